@@ -9,11 +9,12 @@
 
 use std::fs::{DirBuilder, File};
 use std::io::Write as _;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use heed::types::Bytes;
 use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, RoTxn, WithoutTls};
+use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
 use super::explain;
 use super::journal::{JOURNAL, Journal};
@@ -63,7 +64,7 @@ impl std::fmt::Display for StoreIdentity {
 /// Tells a file from another one with the same path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct FileId {
-    device: u64,
+    device: (u32, u32),
     inode: u64,
 }
 
@@ -108,10 +109,11 @@ impl Files {
     }
 }
 
-/// Does not open the file, as the module documentation demands.
+/// Does not open the file, as the module documentation demands. Does not ask for its times either, as `std::fs::metadata` would: Linux
+/// 6.13 and later then record the exact time of the next write, and its sync takes half as long again.
 fn file_id(path: &Path) -> std::io::Result<(FileId, u64)> {
-    let found = std::fs::metadata(path)?;
-    Ok((FileId { device: found.dev(), inode: found.ino() }, found.len()))
+    let found = statx(CWD, path, AtFlags::empty(), StatxFlags::INO | StatxFlags::SIZE)?;
+    Ok((FileId { device: (found.stx_dev_major, found.stx_dev_minor), inode: found.stx_ino }, found.stx_size))
 }
 
 /// An opened data folder.
