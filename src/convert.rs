@@ -21,13 +21,27 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 /// These bytes, and after them those of a value.
 #[expect(clippy::expect_used, reason = "our types derive Serialize from plain fields, which postcard can all write")]
 pub fn append<T: Serialize + ?Sized>(bytes: Vec<u8>, value: &T) -> Vec<u8> {
-    postcard::to_extend(value, bytes).expect("a value of ours has no encoding")
+    postcard::to_io(value, bytes).expect("a value of ours has no encoding")
 }
 
 /// The value that these bytes stand for. Every byte must be used: two readers must never disagree on what a message says.
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     let (value, rest) = postcard::take_from_bytes(bytes).map_err(|error| error.to_string())?;
     if rest.is_empty() { Ok(value) } else { Err(format!("{} bytes after its end", rest.len())) }
+}
+
+/// For `#[serde(with)]`: a list of byte strings, each copied whole. Its bytes are the same as without.
+pub(crate) mod byte_strings {
+    use serde::{Deserialize, Deserializer, Serializer};
+    use serde_bytes::{ByteBuf, Bytes};
+
+    pub(crate) fn serialize<S: Serializer>(all: &[Vec<u8>], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(all.iter().map(|bytes| Bytes::new(bytes)))
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Vec<u8>>, D::Error> {
+        Ok(Vec::<ByteBuf>::deserialize(deserializer)?.into_iter().map(ByteBuf::into_vec).collect())
+    }
 }
 
 /// Whom an address is counted for: everybody has 2^64 addresses of an IPv6 network.

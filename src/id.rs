@@ -4,15 +4,18 @@
 //! printable ASCII characters without spaces; a `UserName` is 1 to 32 characters of `[A-Za-z0-9_-]`. Decoding
 //! checks the same rules as parsing, so a peer cannot bring in a name that a person could not type. Tests stand below.
 
-use std::collections::BTreeMap;
+mod vector;
+
 use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::{BASE32HEX_NOPAD, HEXLOWER_PERMISSIVE};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use uuid::{Uuid, Variant};
+
+pub use vector::VersionVector;
 
 /// A text that is not allowed as a name of its kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -35,15 +38,34 @@ pub(crate) fn is_word(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
 }
 
+/// Decodes a name without a copy of its text: a timeline has eighty names of hosts.
+struct Parser<T>(fn(&str) -> Result<T, InvalidName>);
+
+impl<T> de::Visitor<'_> for Parser<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        self.0(text).map_err(E::custom)
+    }
+}
+
 /// Up to 16 ASCII bytes, padded with zeros: `Copy`, fixed in width on disk, ordered as text.
 macro_rules! short_name {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
         $(#[$doc])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(try_from = "String", into = "String")]
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub struct $name([u8; 16]);
 
         impl $name {
+            fn as_str(&self) -> &str {
+                let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(self.0.len());
+                std::str::from_utf8(&self.0[..end]).unwrap_or("?")
+            }
+
             /// The fixed form, for keys on disk.
             pub fn to_bytes(self) -> [u8; 16] {
                 self.0
@@ -73,23 +95,21 @@ macro_rules! short_name {
             }
         }
 
-        impl TryFrom<String> for $name {
-            type Error = InvalidName;
-            fn try_from(text: String) -> Result<Self, InvalidName> {
-                text.parse()
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
             }
         }
 
-        impl From<$name> for String {
-            fn from(name: $name) -> String {
-                name.to_string()
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_str(Parser(Self::from_str))
             }
         }
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(self.0.len());
-                f.pad(std::str::from_utf8(&self.0[..end]).unwrap_or("?"))
+                f.pad(self.as_str())
             }
         }
 
@@ -115,7 +135,7 @@ macro_rules! checked_text {
     ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $check:expr) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(try_from = "String", into = "String")]
+        #[serde(try_from = "String")]
         pub struct $name(String);
 
         impl $name {
@@ -430,94 +450,6 @@ impl fmt::Debug for EntryId {
     }
 }
 
-/// Origin -> highest seq held without a gap (a version vector). An origin at zero is not kept.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct VersionVector(BTreeMap<Origin, Seq>);
-
-impl VersionVector {
-    /// The empty vector.
-    pub const fn new() -> Self {
-        Self(BTreeMap::new())
-    }
-
-    /// What is held of `origin`.
-    pub fn get(&self, origin: Origin) -> Seq {
-        self.0.get(&origin).copied().unwrap_or_default()
-    }
-
-    /// Whether this entry is among what is held.
-    pub fn holds(&self, entry: EntryId) -> bool {
-        entry.seq <= self.get(entry.origin)
-    }
-
-    /// Whether all of `other` is held.
-    pub fn covers(&self, other: &Self) -> bool {
-        other.iter().all(|(origin, seq)| seq <= self.get(origin))
-    }
-
-    /// Sets one origin, whichever way it moves.
-    pub fn set(&mut self, origin: Origin, seq: Seq) {
-        if seq == Seq::ZERO {
-            self.0.remove(&origin);
-        } else {
-            self.0.insert(origin, seq);
-        }
-    }
-
-    /// Moves one origin forward; never back.
-    pub fn raise(&mut self, origin: Origin, seq: Seq) {
-        if seq > self.get(origin) {
-            self.0.insert(origin, seq);
-        }
-    }
-
-    /// Moves every origin forward to `other`; never back.
-    pub fn merge(&mut self, other: &Self) {
-        for (origin, seq) in other.iter() {
-            self.raise(origin, seq);
-        }
-    }
-
-    /// What both hold.
-    #[must_use]
-    pub fn common(&self, other: &Self) -> Self {
-        let both = self.iter().map(|(origin, seq)| (origin, seq.min(other.get(origin))));
-        both.filter(|(_, seq)| *seq > Seq::ZERO).collect()
-    }
-
-    /// The origins held, in order.
-    pub fn iter(&self) -> impl Iterator<Item = (Origin, Seq)> + '_ {
-        self.0.iter().map(|(origin, seq)| (*origin, *seq))
-    }
-
-    /// How many origins are held.
-    pub fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Whether nothing is held.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-}
-
-impl FromIterator<(Origin, Seq)> for VersionVector {
-    fn from_iter<I: IntoIterator<Item = (Origin, Seq)>>(items: I) -> Self {
-        let mut vector = Self::new();
-        for (origin, seq) in items {
-            vector.set(origin, seq);
-        }
-        vector
-    }
-}
-
-impl fmt::Debug for VersionVector {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_map().entries(self.0.iter()).finish()
-    }
-}
-
 /// What a client has seen: reads and writes wait until a host holds it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SessionToken {
@@ -587,13 +519,5 @@ mod tests {
         assert!("é".repeat(1000).parse::<PostText>().is_ok());
         assert!("é".repeat(1001).parse::<PostText>().is_err());
         assert!("".parse::<PostText>().is_err());
-    }
-
-    #[test]
-    fn a_vector_covers_what_it_holds() {
-        let origin = |n| Origin { host: "h".parse().unwrap(), incarnation: n };
-        let small: VersionVector = [(origin(1), Seq(3))].into_iter().collect();
-        let large: VersionVector = [(origin(1), Seq(5)), (origin(2), Seq(1))].into_iter().collect();
-        assert!(large.covers(&small) && !small.covers(&large));
     }
 }

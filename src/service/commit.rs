@@ -35,6 +35,7 @@ pub struct EntryBatch {
     /// The seq of the first; the rest follow without a gap.
     pub from: Seq,
     /// Their bytes, as in the log.
+    #[serde(with = "crate::convert::byte_strings")]
     pub entries: Vec<Vec<u8>>,
 }
 

@@ -39,6 +39,7 @@ pub struct Part {
     /// Where the chunk begins; empty: at the first key, and an unfinished snapshot is forgotten.
     pub at: Vec<u8>,
     /// The rows, as in [`Chunk`].
+    #[serde(with = "serde_bytes")]
     pub bytes: Vec<u8>,
     /// Where the next one begins; none: this is the last, and the host now holds what all parts held.
     pub next: Option<Vec<u8>>,

@@ -1,0 +1,137 @@
+//! Version vectors. Each is a sorted list and no map: it has few origins, and is copied for every post of a timeline.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::{EntryId, Origin, Seq};
+
+/// Origin -> highest seq held without a gap (a version vector). An origin at zero is not kept.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+#[serde(from = "Vec<(Origin, Seq)>")]
+pub struct VersionVector(Vec<(Origin, Seq)>);
+
+impl VersionVector {
+    /// The empty vector.
+    pub const fn new() -> Self {
+        Self(Vec::new())
+    }
+
+    /// What is held of `origin`.
+    pub fn get(&self, origin: Origin) -> Seq {
+        self.place(origin).map_or(Seq::ZERO, |at| self.0[at].1)
+    }
+
+    /// Where an origin stands, or else where it belongs.
+    fn place(&self, origin: Origin) -> Result<usize, usize> {
+        self.0.binary_search_by_key(&origin, |(origin, _)| *origin)
+    }
+
+    /// Whether this entry is among what is held.
+    pub fn holds(&self, entry: EntryId) -> bool {
+        entry.seq <= self.get(entry.origin)
+    }
+
+    /// Whether all of `other` is held.
+    pub fn covers(&self, other: &Self) -> bool {
+        other.iter().all(|(origin, seq)| seq <= self.get(origin))
+    }
+
+    /// Sets one origin, whichever way it moves.
+    pub fn set(&mut self, origin: Origin, seq: Seq) {
+        match (self.place(origin), seq) {
+            (Ok(at), Seq::ZERO) => _ = self.0.remove(at),
+            (Ok(at), _) => self.0[at].1 = seq,
+            (Err(_), Seq::ZERO) => {}
+            (Err(at), _) => self.0.insert(at, (origin, seq)),
+        }
+    }
+
+    /// Moves one origin forward; never back.
+    pub fn raise(&mut self, origin: Origin, seq: Seq) {
+        if seq > self.get(origin) {
+            self.set(origin, seq);
+        }
+    }
+
+    /// Moves every origin forward to `other`; never back.
+    pub fn merge(&mut self, other: &Self) {
+        for (origin, seq) in other.iter() {
+            self.raise(origin, seq);
+        }
+    }
+
+    /// What both hold.
+    #[must_use]
+    pub fn common(&self, other: &Self) -> Self {
+        let both = self.iter().map(|(origin, seq)| (origin, seq.min(other.get(origin))));
+        both.filter(|(_, seq)| *seq > Seq::ZERO).collect()
+    }
+
+    /// The origins held, in order.
+    pub fn iter(&self) -> impl Iterator<Item = (Origin, Seq)> + '_ {
+        self.0.iter().copied()
+    }
+
+    /// How many origins are held.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether nothing is held.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl FromIterator<(Origin, Seq)> for VersionVector {
+    fn from_iter<I: IntoIterator<Item = (Origin, Seq)>>(items: I) -> Self {
+        let mut vector = Self::new();
+        for (origin, seq) in items {
+            vector.set(origin, seq);
+        }
+        vector
+    }
+}
+
+/// What is decoded may be in any order, and long. Of an origin that is named twice, the last counts.
+impl From<Vec<(Origin, Seq)>> for VersionVector {
+    fn from(mut pairs: Vec<(Origin, Seq)>) -> Self {
+        if !pairs.is_sorted_by(|one, next| one.0 < next.0) {
+            pairs = BTreeMap::from_iter(pairs).into_iter().collect();
+        }
+        pairs.retain(|(_, seq)| *seq != Seq::ZERO);
+        Self(pairs)
+    }
+}
+
+impl fmt::Debug for VersionVector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::convert::{decode, encode};
+
+    fn origin(incarnation: u32) -> Origin {
+        Origin { host: "h".parse().unwrap(), incarnation }
+    }
+
+    #[test]
+    fn a_vector_covers_what_it_holds() {
+        let small: VersionVector = [(origin(1), Seq(3))].into_iter().collect();
+        let large: VersionVector = [(origin(1), Seq(5)), (origin(2), Seq(1))].into_iter().collect();
+        assert!(large.covers(&small) && !small.covers(&large));
+    }
+
+    #[test]
+    fn what_a_peer_sends_is_put_in_order() {
+        let sent = [(3, 1), (1, 9), (2, 0), (1, 4)].map(|(number, seq)| (origin(number), Seq(seq)));
+        let vector: VersionVector = decode(&encode(&sent[..])).unwrap();
+        assert_eq!(vector.iter().collect::<Vec<_>>(), [(origin(1), Seq(4)), (origin(3), Seq(1))]);
+    }
+}
