@@ -21,9 +21,9 @@ const PACKET_THRESHOLD: u32 = 32;
 /// It also counts as lost when a later one has been acknowledged and this many round trips have passed. The default is
 /// 9/8. So a real loss is noticed at most one round trip later.
 const TIME_THRESHOLD: f32 = 2.0;
-/// Between processes, only one side of a connection talks, so each acknowledgement is a packet of its own, with two
-/// wake-ups. The other side sends one for this many packets, or after 25 ms. With the default of 1, every second packet
-/// costs one. This must stay below the smallest congestion windows of a link that works.
+/// The other side sends an acknowledgement for this many packets, or after 25 ms. With the default of 1, every second packet costs one, and
+/// two wake-ups: between processes only one side of a connection talks, and a timeline has four packets. This must stay below the smallest
+/// congestion windows of a link that works.
 const UNACKNOWLEDGED_MAX: u32 = 7;
 
 /// Bytes on all streams of a connection that have arrived and were not read. The default is no limit.
@@ -32,7 +32,9 @@ const RECEIVE_WINDOW_BYTES: u32 = 8 << 20;
 /// For accepted connections. Nobody knows yet whether it is a peer or a client, so this allows what either needs. The
 /// shorter idle timeout of both sides applies, so a peer gets its own.
 pub(crate) fn accepting() -> Arc<TransportConfig> {
-    Arc::new(base(limits::CLIENT_IDLE_TIMEOUT))
+    let mut config = base(limits::CLIENT_IDLE_TIMEOUT);
+    config.ack_frequency_config(Some(few_acknowledgements()));
+    Arc::new(config)
 }
 
 /// For connections to a peer. They need no keep-alives, because there are heartbeats.
@@ -40,9 +42,7 @@ pub(crate) fn peer() -> Arc<TransportConfig> {
     let mut config = base(limits::PEER_IDLE_TIMEOUT);
     config.packet_threshold(PACKET_THRESHOLD);
     config.time_threshold(TIME_THRESHOLD);
-    let mut acknowledgements = AckFrequencyConfig::default();
-    acknowledgements.ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED_MAX));
-    config.ack_frequency_config(Some(acknowledgements));
+    config.ack_frequency_config(Some(few_acknowledgements()));
     Arc::new(config)
 }
 
@@ -53,6 +53,13 @@ pub(crate) fn client() -> Arc<TransportConfig> {
     config.datagram_receive_buffer_size(None);
     config.max_concurrent_uni_streams(VarInt::from_u32(0));
     Arc::new(config)
+}
+
+/// What the other side is asked for.
+fn few_acknowledgements() -> AckFrequencyConfig {
+    let mut config = AckFrequencyConfig::default();
+    config.ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED_MAX));
+    config
 }
 
 /// Path MTU discovery and segmentation offload stay on: a fixed large MTU hangs, and offload halves the CPU time.
