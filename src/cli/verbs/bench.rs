@@ -22,7 +22,7 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::latency::Latencies;
 use crate::cli::options::{ack_level, seconds};
 use crate::cli::output::Output;
-use crate::cli::runner::{Verb, interruptible, on_all_cores};
+use crate::cli::runner::{Verb, interruptible, on_all_cores, on_one_thread};
 use crate::cli::session;
 use crate::cli::table::table_within;
 use crate::cli::tasks::spawn;
@@ -89,7 +89,9 @@ pub(crate) struct Bench {
 
 impl Verb for Bench {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        on_all_cores(bench(context, &self))
+        // One client would be handed from thread to thread, and that would be measured.
+        let run = if self.clients == 1 { on_one_thread } else { on_all_cores };
+        run(bench(context, &self))
     }
 }
 
