@@ -203,6 +203,10 @@ pub const STORE_BYTES_MAX: usize = 1 << 38;
 /// Bytes of the journal, in which commits wait for their way into the tables. All that is in it is read again when a process
 /// takes over, and a commit that finds it full takes longer.
 pub const JOURNAL_BYTES: usize = 128 << 10;
+/// Bytes of a primary's last commits that are kept for its cache. If more is written between two timelines, the cache begins anew.
+pub const HISTORY_BYTES_MAX: usize = 1 << 20;
+/// Bytes of posts that a primary keeps for timelines, some 20,000, and as many of their authors' lists. Then it begins anew.
+pub const CACHE_BYTES_MAX: usize = 32 << 20;
 /// Writes in one commit. The rest wait for the next one.
 pub const COMMIT_WRITES_MAX: usize = 4_096;
 /// Bytes of other hosts' entries in one commit, unless a single message has more: a host that catches up goes on answering in between.

@@ -24,6 +24,7 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, Origin, Seq, SessionToken, VersionVector};
 use crate::limits;
 use crate::net::FrameSender;
+use crate::service::cache::Cache;
 use crate::service::query::{Query, Question};
 use crate::service::rows::{Limited, Rows};
 use crate::service::{answer, commit, feed, log, log_digest, snapshot};
@@ -101,6 +102,8 @@ pub(super) struct Driver {
     feeds: BTreeMap<FeedId, (ClientId, mpsc::Sender<FeedFrame>)>,
     /// Results of reads, and consequences of full queues. They come before all waiting events.
     next: VecDeque<Input>,
+    /// For quick timelines.
+    cache: Cache,
     outcome: Option<Outcome>,
     /// How often the watcher was told to look.
     look_interval: Duration,
@@ -116,6 +119,7 @@ impl Driver {
             clients: BTreeMap::new(),
             feeds: BTreeMap::new(),
             next: VecDeque::new(),
+            cache: Cache::default(),
             outcome: None,
             look_interval: limits::PROC_POLL_INTERVAL,
         }
@@ -300,7 +304,10 @@ impl Driver {
             Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
             Output::Reply { client, frame } => self.reply(client, &frame),
             Output::Feed { feed, frame } => self.feed(feed, frame),
-            Output::TakeEpoch => self.write(WriteCommand::TakeEpoch),
+            Output::TakeEpoch => {
+                self.cache = Cache::default();
+                self.write(WriteCommand::TakeEpoch);
+            }
             Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
             Output::ReadLog { read, after, bytes_max } => {
@@ -411,24 +418,23 @@ impl Driver {
         let length = if query.question.is_long() { Length::Long } else { Length::Short };
         // By the first one clients learn whether this process lives.
         let (is_probe, is_page) = (query.question == Question::WhoAmI, query.question.is_page());
-        let reader = move |rows: &dyn Rows| {
-            let (epoch, result) = (commit::epoch(rows), answer::answer(rows, &shown, readers, &query));
-            Input::QueryDone { client, number, epoch, result }
-        };
-        if is_probe {
-            return self.read(reader);
-        }
-        let mut quick = None;
+        let done =
+            move |rows: &dyn Rows, result| Input::QueryDone { client, number, epoch: commit::epoch(rows), result };
         if is_page {
+            let mut quick = None;
             let read = self.channels.store.read(&mut |rows| {
-                let rows = Limited::new(rows, QUICK_ROWS);
-                quick = Some(reader(&rows)).filter(|_| !rows.is_spent());
+                let few = Limited::new(rows, QUICK_ROWS);
+                let result = self.cache.answer(&few, &shown, readers, &query);
+                quick = (!few.is_spent()).then(|| done(rows, result));
             });
             // If the store fails here, the answer is wrong. It fails in the other thread, too, and there somebody cares.
-            quick = quick.filter(|_| read.is_ok());
+            if let Some(answer) = quick.filter(|_| read.is_ok()) {
+                return self.next.push_back(answer);
+            }
         }
-        if let Some(answer) = quick {
-            self.next.push_back(answer);
+        let reader = move |rows: &dyn Rows| done(rows, answer::answer(rows, &shown, readers, &query));
+        if is_probe {
+            self.read(reader);
         } else if self.channels.readers.read(length, Box::new(reader)).is_err() {
             let refusal = Refusal::new(ErrorCode::Busy, "too many questions wait here: try again in a moment");
             // Through the node, which counts what waits.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{Hashtag, UserId, VersionVector};
 use crate::limits;
+use crate::service::cache::Cache;
 use crate::service::people;
 use crate::service::query::{Answer, PostList, Query, QueryResult, Question};
 use crate::service::reader::{Filter, Reader};
@@ -18,7 +19,18 @@ use crate::topology::Readers;
 
 /// Answers a query by the entries up to the high watermark, if it comes from one of the readers.
 pub fn answer(rows: &dyn Rows, high_watermark: &VersionVector, readers: Readers, query: &Query) -> QueryResult {
-    let view = View { rows, upto: high_watermark };
+    answer_in(View::new(rows, high_watermark), readers, query)
+}
+
+impl Cache {
+    /// The same as [`answer`], with fewer looks at the rows if it is a timeline.
+    pub fn answer(&mut self, rows: &dyn Rows, upto: &VersionVector, readers: Readers, query: &Query) -> QueryResult {
+        answer_in(View { rows, upto, cache: self.of(rows) }, readers, query)
+    }
+}
+
+fn answer_in(view: View<'_>, readers: Readers, query: &Query) -> QueryResult {
+    let rows = view.rows;
     let user = device::reader(rows, query.user, readers)?;
     match &query.question {
         Question::WhoAmI => people::who_am_i(view, user),

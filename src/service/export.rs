@@ -202,7 +202,7 @@ impl Page<'_> {
             let is_topics = *table == Table::Topics;
             let (from, to) =
                 if is_topics { (revisions.clone().max(key), keys::end(&revisions)) } else { (key, Vec::new()) };
-            let view = View { rows: self.view.rows, upto: &upto };
+            let view = View::new(self.view.rows, &upto);
             view.rows.ascend(*table, &from, &to, &mut |key, value| {
                 if self.is_full() {
                     next = Some(key.to_vec());

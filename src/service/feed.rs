@@ -82,7 +82,7 @@ pub(super) fn advance_by(
     high_watermark: &VersionVector,
     feeds: &[Subscription],
 ) -> (Vec<FeedStep>, VersionVector) {
-    let mut walk = FeedWalk::new(View { rows, upto: high_watermark }, from, feeds);
+    let mut walk = FeedWalk::new(View::new(rows, high_watermark), from, feeds);
     let mut source = FeedSource::new(rows, from, high_watermark, entries_max, &walk.subscribers);
     let mut bytes = 0;
     for _ in 0..entries_max {
@@ -187,14 +187,14 @@ impl<'a> FeedWalk<'a> {
 
     /// Feeds tell whom they tell by what their cursor holds, not by what else may be seen by now.
     fn listeners(&mut self, author: UserId) -> Rc<[Listener]> {
-        let (view, subscribers) = (View { rows: self.view.rows, upto: &self.reached }, &self.subscribers);
+        let (view, subscribers) = (View::new(self.view.rows, &self.reached), &self.subscribers);
         self.listeners.entry(author).or_insert_with(|| subscribers.listeners(view, author).into()).clone()
     }
 
     /// The feeds in whose home timeline a post is because somebody made or boosted it at this time, or because of these lists.
     fn homes(&mut self, by: UserId, at: Timestamp, post: &ShownPost, topics: &[Topic]) -> BTreeSet<usize> {
         let listeners = self.listeners(by);
-        let view = View { rows: self.view.rows, upto: &self.reached };
+        let view = View::new(self.view.rows, &self.reached);
         // Whoever listens to somebody wants all posts but some replies and boosts.
         let is_plain = post.details.boosted_by.is_none() && post.details.reply_to.is_none();
         let wants = |index: &usize| Audience::new(view, self.feeds[*index].user).wants(by, post);
@@ -207,7 +207,7 @@ impl<'a> FeedWalk<'a> {
     fn pass_effect(&mut self, entry: &Entry) -> usize {
         let (rows, author) = (self.view.rows, entry.user);
         let topics = entry.payload.topics(author);
-        let view = View { rows, upto: &self.reached };
+        let view = View::new(rows, &self.reached);
         let has_homes = !self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(author).is_empty();
         let is_by = topics.contains(&Topic::By(author)) && has_homes;
         let deed = if entry.payload.kind() == KindId::Post { Deed::Post } else { Deed::Mark };
@@ -269,7 +269,7 @@ impl<'a> FeedWalk<'a> {
         let topics: BTreeSet<Topic> = first.chain(texts).flat_map(|payload| payload.topics(author)).collect();
         let topics: Vec<Topic> = topics.into_iter().collect();
         let mut told = self.homes(author, at, &line, &topics);
-        let view = View { rows, upto: &self.reached };
+        let view = View::new(rows, &self.reached);
         told.extend(self.subscribers.marked(view, &about));
         // Whoever was shown a boost has the post, whatever it answers.
         let hidden_from = hidden_from(rows, author);
@@ -377,7 +377,7 @@ impl<'a> FeedWalk<'a> {
         let indexes = self.subscribers.homes.get(&entry.user).filter(|_| entry.user != followee);
         let Some(indexes) = indexes.cloned() else { return 0 };
         let Some(row) = records::request(rows, entry.user, &entry.request) else { return 0 };
-        let (now, then) = (View { rows, upto: &self.reached }, View { rows, upto: &before });
+        let (now, then) = (View::new(rows, &self.reached), View::new(rows, &before));
         let current =
             now.setting(entry.user, Setting::Join, &Subject::Person(followee)).map(|(timestamp, _)| timestamp);
         let (since, until) = (row.first_in(&self.reached), row.first_in(&before));

@@ -42,7 +42,7 @@ impl<'a> FeedSource<'a> {
         if log::is_whole(rows, from, upto) {
             Self::Log(LogReader::between(rows, from, upto))
         } else {
-            Self::Tables(TableReader::new(View { rows, upto }, from, entries_max, subscribers))
+            Self::Tables(TableReader::new(View::new(rows, upto), from, entries_max, subscribers))
         }
     }
 

@@ -24,14 +24,23 @@ pub(super) struct Found {
 impl Found {
     /// Reads a row of a list, if the effect may be seen.
     pub(super) fn read(view: View<'_>, table: Table, key: &[u8], value: &[u8]) -> Option<Self> {
+        Self::parse(table, key, value).filter(|found| found.is_in(view))
+    }
+
+    /// Whether the effect may be seen.
+    pub(super) fn is_in(&self, view: View<'_>) -> bool {
+        self.entries.any_in(view.upto, self.timestamp.origin)
+    }
+
+    /// Reads a row of a list.
+    pub(super) fn parse(table: Table, key: &[u8], value: &[u8]) -> Option<Self> {
         let (timestamp, author) = keys::parse_listed(key)?;
         let TopicRow { entries, kind, subject } = if table == Table::Topics {
             records::decode(value)?
         } else {
             TopicRow { entries: records::decode_first(value)?, kind: KindId::Post, subject: Vec::new() }
         };
-        let found = Self { timestamp, author, entries, kind, subject };
-        found.entries.any_in(view.upto, timestamp.origin).then_some(found)
+        Some(Self { timestamp, author, entries, kind, subject })
     }
 
     /// A post, if it is there and may be seen.
@@ -39,7 +48,7 @@ impl Found {
         let (timestamp, row) = post::find(view.rows, post)?;
         let entries = records::decode_first::<Cause>(&row)?.entries;
         let found = Self { timestamp, author: post.author, entries, kind: KindId::Post, subject: Vec::new() };
-        found.entries.any_in(view.upto, timestamp.origin).then_some(found)
+        found.is_in(view).then_some(found)
     }
 
     /// The row of the effect.

@@ -6,6 +6,7 @@
 
 pub mod admission;
 pub mod answer;
+pub mod cache;
 pub mod commit;
 pub mod device;
 mod digest;

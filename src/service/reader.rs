@@ -43,6 +43,13 @@ impl<'a> Lines<'a> {
         self.uncounted(found).map(|post| self.counted(post))
     }
 
+    /// The same by way of the cache, if there is one. That of a boost depends on what may be seen, and is not kept.
+    fn cached(&self, found: &Found) -> Option<Option<ShownPost>> {
+        let cache = self.view.cache.filter(|_| found.kind == KindId::Post)?;
+        let line = |rows: &dyn Rows| Lines::new(View::new(rows, &VersionVector::new())).line(found);
+        Some(cache.posts.get(self.view.rows, found.timestamp, line))
+    }
+
     /// The same without the likes, boosts and replies: to count them costs a look at each.
     pub(super) fn uncounted(&mut self, found: &Found) -> Option<ShownPost> {
         // First what costs one look: a suspended person may have thousands of posts.
@@ -141,9 +148,9 @@ impl<'a> Marks<'a> {
     }
 
     pub(super) fn of(&self, post: &ShownPost) -> Vec<Setting> {
-        let about = Subject::Post(post.post_id());
         let possible = self.used.iter().filter(|(_, may_be)| may_be(&post.details, self.user));
-        possible.map(|(setting, _)| *setting).filter(|setting| self.view.is_on(self.user, *setting, &about)).collect()
+        let is_on = |setting: &Setting| self.view.is_on(self.user, *setting, &Subject::Post(post.post_id()));
+        possible.map(|(setting, _)| *setting).filter(is_on).collect()
     }
 }
 
@@ -265,10 +272,11 @@ impl<'a> Reader<'a> {
         if is_left_out {
             return None;
         }
-        let post = match self.filter {
-            Filter::Removed => self.lines.any_line(found),
-            Filter::Nothing | Filter::Boosts | Filter::Hidden | Filter::Home => self.lines.uncounted(found),
-        }?;
+        let (post, is_counted) = match self.filter {
+            Filter::Removed => (self.lines.any_line(found)?, false),
+            _ if let Some(line) = self.lines.cached(found) => (line?, true),
+            Filter::Nothing | Filter::Boosts | Filter::Hidden | Filter::Home => (self.lines.uncounted(found)?, false),
+        };
         let is_shown = match self.filter {
             Filter::Nothing | Filter::Boosts => true,
             Filter::Removed => [post.details.user, operators::id()].contains(&self.audience.user),
@@ -278,7 +286,7 @@ impl<'a> Reader<'a> {
         if !is_shown {
             return None;
         }
-        let mut post = self.lines.counted(post);
+        let mut post = if is_counted { post } else { self.lines.counted(post) };
         post.details.mine = self.marks.of(&post);
         Some(post)
     }

@@ -70,6 +70,19 @@ pub enum Walk {
     Stop,
 }
 
+/// Names what a store holds at one moment. It rises with each commit, and means something only to that store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RowsVersion(pub u64, pub u64);
+
+/// Whether a store could tell which rows have changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Changed {
+    /// All of them were visited.
+    Told,
+    /// Any may have.
+    Unknown,
+}
+
 /// One consistent view of all tables. A range that ends before it begins is empty.
 pub trait Rows {
     /// How many rows a table has. Stores that know it need not count.
@@ -100,6 +113,16 @@ pub trait Rows {
 
     /// Visits the rows with `from <= key < to` in descending order (`to` empty: from the end of the table).
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk);
+
+    /// The version of these rows. None if the store has no versions, or from the moment in which a row was withheld.
+    fn version(&self) -> Option<RowsVersion> {
+        None
+    }
+
+    /// Visits the key of each row that has come, gone or changed since an earlier version.
+    fn changed(&self, _since: RowsVersion, _visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
+        Changed::Unknown
+    }
 }
 
 /// Rows that end after so many looks: for an answer that is only wanted if it is quick.
@@ -142,6 +165,14 @@ impl Rows for Limited<'_> {
             let visit = &mut |key: &[u8], value: &[u8]| if self.look() { visit(key, value) } else { Walk::Stop };
             self.rows.descend(table, from, to, visit);
         }
+    }
+
+    fn version(&self) -> Option<RowsVersion> {
+        self.rows.version().filter(|_| !self.is_spent())
+    }
+
+    fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
+        self.rows.changed(since, visit)
     }
 }
 

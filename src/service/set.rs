@@ -361,7 +361,7 @@ fn check_value(asker: Asker<'_>, set: &Set) -> Result<(), Refusal> {
 /// Refuses a post that nobody is shown, or whose author has blocked whoever asks.
 pub(super) fn check_welcome(asker: Asker<'_>, post: &PostId) -> Result<(), Refusal> {
     post::check_shown(asker.rows, post)?;
-    let held = View { rows: asker.rows, upto: asker.held };
+    let held = View::new(asker.rows, asker.held);
     // What is imported was done before the block.
     let is_asked = asker.rules.source != Source::Import;
     match is_asked && held.is_on(post.author, Setting::Block, &Subject::Person(asker.user)) {
@@ -424,7 +424,7 @@ impl Kind for Set {
         }
         check_value(asker, &set)?;
         let (verb, done) = set.setting.rule().words;
-        let held = View { rows, upto: asker.held };
+        let held = View::new(rows, asker.held);
         let last = held.setting(user, set.setting, &set.subject).map(|(_, row)| row.set.value);
         // What was joined before is counted already. To count at each change would take long, while others wait.
         let (is_new, now) = (last.is_none(), last.unwrap_or(Value::Off));

@@ -30,6 +30,8 @@ use crate::time::Hlc;
 
 /// Rows that the first step into a list reads: a second row costs less than a second seek.
 const READ_AHEAD: usize = 2;
+/// Effects of each author that the cache keeps: few have more of them on a first page.
+const CACHED: usize = 6;
 /// Rows that one refill reads ahead at most.
 const READ_AHEAD_MAX: usize = 64;
 /// Effects after a page among which one of each host is looked for.
@@ -96,15 +98,39 @@ enum Order {
 
 /// One list, read ahead in growing steps.
 struct Run {
-    range: Range,
     ready: VecDeque<Found>,
+    /// What comes after these; none if they are the last.
+    rest: Option<Range>,
     step: usize,
 }
 
 impl Run {
+    fn new(range: Range) -> Self {
+        Self { ready: VecDeque::new(), rest: Some(range).filter(|range| !range.is_empty()), step: READ_AHEAD }
+    }
+
+    /// A list before a timestamp. That of an author begins with what the cache has.
+    fn newest(view: View<'_>, source: &Source, before: Option<Timestamp>) -> Self {
+        let (Some(cache), Some(Topic::By(author)), None) = (view.cache, &source.topic, before) else {
+            return Self::new(source.range(before));
+        };
+        let mut newest = cache.newest.get(view.rows, *author, |rows| {
+            let (list, mut newest) = (Topic::By(*author).key(), Vec::new());
+            rows.descend(Table::Topics, &list, &keys::end(&list), &mut |key, value| {
+                newest.extend(Found::parse(Table::Topics, key, value));
+                if newest.len() < CACHED { Walk::On } else { Walk::Stop }
+            });
+            newest
+        });
+        newest.retain(|found| source.after < Some(found.timestamp));
+        let rest = newest.get(CACHED - 1).map(|last| source.range(Some(last.timestamp)));
+        newest.retain(|found| found.is_in(view));
+        Self { ready: newest.into(), rest, step: READ_AHEAD }
+    }
+
     fn pop(&mut self, view: View<'_>, order: Order, words: Option<&Words>) -> Option<Found> {
-        if self.ready.is_empty() && self.step > 0 {
-            let Range { table, from, to } = &self.range;
+        if let Some(range) = self.rest.take_if(|_| self.ready.is_empty()) {
+            let Range { table, from, to } = &range;
             let mut last = Vec::new();
             let visit = &mut |key: &[u8], value: &[u8]| {
                 if words.is_none_or(|words| words.are_in(value))
@@ -122,12 +148,13 @@ impl Run {
                 Order::Newest => view.rows.descend(*table, from, to, visit),
                 Order::Oldest => view.rows.ascend(*table, from, to, visit),
             }
-            // Without a full step there is nothing behind it.
-            self.step = if last.is_empty() { 0 } else { (self.step * 2).min(READ_AHEAD_MAX) };
-            match order {
-                Order::Newest => self.range.to = last,
-                Order::Oldest => self.range.from = keys::after(&last),
-            }
+            self.step = (self.step * 2).min(READ_AHEAD_MAX);
+            self.rest = match order {
+                // Without a full step there is nothing behind it.
+                _ if last.is_empty() => None,
+                Order::Newest => Some(Range { to: last, ..range }),
+                Order::Oldest => Some(Range { from: keys::after(&last), ..range }),
+            };
         }
         self.ready.pop_front()
     }
@@ -147,7 +174,7 @@ pub(super) struct Merged<'a> {
 impl<'a> Merged<'a> {
     /// What is before a timestamp, newest first.
     pub(super) fn new(view: View<'a>, sources: &[Source], before: Option<Timestamp>) -> Self {
-        Self::of(view, Order::Newest, sources.iter().map(|source| source.range(before)), None)
+        Self::of(view, Order::Newest, sources.iter().map(|source| Run::newest(view, source, before)), None)
     }
 
     /// What there is from a clock on, oldest first.
@@ -156,13 +183,11 @@ impl<'a> Merged<'a> {
             let range = source.range(None);
             Range { from: range.from.max([&source.place().1[..], &keys::timestamp_of(from)].concat()), ..range }
         };
-        Self::of(view, Order::Oldest, sources.iter().map(range), None)
+        Self::of(view, Order::Oldest, sources.iter().map(range).map(Run::new), None)
     }
 
-    fn of(view: View<'a>, order: Order, ranges: impl Iterator<Item = Range>, words: Option<&'a Words>) -> Self {
-        let run = |range| Run { range, ready: VecDeque::new(), step: READ_AHEAD };
-        let runs = ranges.filter(|range| !range.is_empty()).map(run).collect();
-        let mut merged = Self { view, order, runs, next: BTreeSet::new(), words };
+    fn of(view: View<'a>, order: Order, runs: impl Iterator<Item = Run>, words: Option<&'a Words>) -> Self {
+        let mut merged = Self { view, order, runs: runs.collect(), next: BTreeSet::new(), words };
         (0..merged.runs.len()).for_each(|index| merged.refill(index));
         merged
     }
@@ -300,7 +325,8 @@ pub(super) fn search(
     }
     let before = before.map_or(vec![u8::MAX], |before| keys::timestamp(before).to_vec());
     let ranges = Candidates::new(view.rows, &words, before).map(|(from, to)| Range { table: Table::Posts, from, to });
-    let found = ranges.flat_map(|range| Merged::of(view, Order::Newest, std::iter::once(range), Some(&words)));
+    let found =
+        ranges.flat_map(|range| Merged::of(view, Order::Newest, std::iter::once(Run::new(range)), Some(&words)));
     newest_of(view, reader, found, view.upto.clone(), limit)
 }
 

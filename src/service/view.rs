@@ -4,6 +4,7 @@
 //! retry that was taken twice during a partition is one post, whichever entry arrived first.
 
 use crate::id::{UserId, VersionVector};
+use crate::service::cache::Cache;
 use crate::service::entry::Timestamp;
 use crate::service::keys;
 use crate::service::names::UserRow;
@@ -20,9 +21,15 @@ const CHANGES_WALKED: usize = 16;
 pub(super) struct View<'a> {
     pub(super) rows: &'a dyn Rows,
     pub(super) upto: &'a VersionVector,
+    /// What was made of the same rows before.
+    pub(super) cache: Option<&'a Cache>,
 }
 
-impl View<'_> {
+impl<'a> View<'a> {
+    pub(super) fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
+        Self { rows, upto, cache: None }
+    }
+
     fn sees(&self, at: Timestamp, cause: &Cause) -> bool {
         cause.entries.any_in(self.upto, at.origin)
     }

@@ -1,6 +1,7 @@
 //! The tests that every store must pass. `on_disk.rs` has those that need a disk, `formats.rs` those of the disk
-//! format.
+//! format, `cache.rs` those of the cache.
 
+mod cache;
 mod formats;
 mod on_disk;
 

@@ -20,6 +20,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::rows::Newer;
 use crate::convert::to_usize;
 use crate::error::REPLACE_DATA;
+use crate::service::rows::RowsVersion;
 
 /// The file's name.
 pub(super) const JOURNAL: &str = "journal";
@@ -50,6 +51,16 @@ impl Place {
         Self { txn, end: 0, sum, newer: Newer::default() }
     }
 
+    /// Names the rows here.
+    pub(super) fn version(&self) -> RowsVersion {
+        RowsVersion(self.txn, self.end)
+    }
+
+    /// Names the rows once the tables have taken them in.
+    pub(super) fn version_in_tables(&self) -> RowsVersion {
+        RowsVersion(self.txn + 1, 0)
+    }
+
     /// The place after a record.
     pub(super) fn then(&self, rows: &[u8], newer: Newer) -> Self {
         let mut sum = [0; SUM_BYTES];
@@ -69,8 +80,10 @@ pub(super) struct Journal {
     file: File,
     bytes: u64,
     synced: File,
-    /// How far this process knows it.
+    /// How far the readers of this process know it.
     known: Mutex<Place>,
+    /// Where its last commit has ended. The writer has rows of its own, because it would have to copy shared ones at each commit.
+    written: Mutex<Option<Place>>,
 }
 
 impl Journal {
@@ -92,7 +105,8 @@ impl Journal {
         };
         let file = open(JOURNAL)?;
         let (bytes, synced) = (file.metadata()?.len(), open(SYNCED)?);
-        let journal = Self { file, bytes, synced, known: Mutex::new(Place::after(txn as u64)) };
+        let journal =
+            Self { file, bytes, synced, known: Mutex::new(Place::after(txn as u64)), written: Mutex::default() };
         journal.catch_up(&mut journal.known(), journal.bytes)?;
         journal.file.sync_data()?;
         Ok(journal)
@@ -103,9 +117,13 @@ impl Journal {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn written(&self) -> MutexGuard<'_, Option<Place>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The rows that belong over the tables as this transaction sees them. None if the journal has begun anew since: only a
     /// later transaction sees what it was.
-    pub(super) fn over(&self, txn: usize) -> io::Result<Option<Newer>> {
+    pub(super) fn over(&self, txn: usize) -> io::Result<Option<Place>> {
         let txn = txn as u64;
         let mut known = self.known();
         let (synced_txn, end) = self.synced()?;
@@ -121,14 +139,15 @@ impl Journal {
                 return Ok(None);
             }
         }
-        Ok(Some(known.newer.clone()))
+        Ok(Some(known.clone()))
     }
 
     /// The end of the journal after this transaction, for whoever holds the write lock.
     pub(super) fn last(&self, txn: usize) -> io::Result<Place> {
-        let mut known = self.known();
+        let written = self.written().take();
+        let mut known = written.unwrap_or_else(|| self.known().clone());
         if known.txn != txn as u64 {
-            *known = Place::after(txn as u64);
+            known = Place::after(txn as u64);
         }
         self.catch_up(&mut known, self.bytes)?;
         let (synced_txn, synced_end) = self.synced()?;
@@ -143,7 +162,12 @@ impl Journal {
             self.file.sync_data()?;
             self.publish(&known)?;
         }
-        Ok(known.clone())
+        Ok(known)
+    }
+
+    /// Keeps the end of the journal for the next commit, which would otherwise read up to there again.
+    pub(super) fn keep(&self, last: Place) {
+        *self.written() = Some(last);
     }
 
     /// Linux tells a failed write once to each process that had the file open. The one that failed by it is gone, and has told nobody of
@@ -156,7 +180,7 @@ impl Journal {
 
     /// Bytes that wait for their way into the tables.
     pub(super) fn waiting_bytes(&self) -> u64 {
-        self.known().end
+        self.written().as_ref().map_or(0, |last| last.end)
     }
 
     /// Whether the journal reaches as far as this.
@@ -173,9 +197,10 @@ impl Journal {
     /// Syncs the journal up to a place, and shows it to readers. If this fails, nobody knows whether the last record is there.
     pub(super) fn sync(&self, next: Place) -> io::Result<()> {
         self.file.sync_data()?;
-        let mut known = self.known();
+        // A read of the file is not atomic.
+        let _readers = self.known();
         self.publish(&next)?;
-        *known = next;
+        self.keep(next);
         Ok(())
     }
 
@@ -298,18 +323,19 @@ mod tests {
     fn a_reader_sees_what_is_synced_and_asks_again_if_the_journal_began_anew() {
         let folder = tempfile::tempdir().unwrap();
         let (writer, reader) = (journal(folder.path()), Journal::open(folder.path(), 5).unwrap());
+        let over = |txn| reader.over(txn).unwrap().map(|place| place.newer);
         let first = append(&writer, 5, 1);
-        assert_eq!(reader.over(5).unwrap(), Some(Newer::default()), "it is written, but not synced");
+        assert_eq!(over(5), Some(Newer::default()), "it is written, but not synced");
         writer.sync(first.clone()).unwrap();
-        assert_eq!(reader.over(5).unwrap(), Some(first.newer.clone()));
+        assert_eq!(over(5), Some(first.newer.clone()));
         let second = append(&writer, 5, 2);
         // The writer was killed. Whoever gets the lock after it goes on behind what it wrote.
         assert_eq!(reader.last(5).unwrap().newer, second.newer);
-        assert_eq!(reader.over(5).unwrap(), Some(second.newer));
+        assert_eq!(over(5), Some(second.newer));
         // The tables took all in, with the transaction 6.
         let anew = append(&writer, 6, 3);
         writer.sync(anew.clone()).unwrap();
-        assert_eq!(reader.over(5).unwrap(), None);
-        assert_eq!(reader.over(6).unwrap(), Some(anew.newer));
+        assert_eq!(over(5), None);
+        assert_eq!(over(6), Some(anew.newer));
     }
 }

@@ -7,6 +7,7 @@
 //! this handle writes nothing more: once a sync has failed, a later one that succeeds proves nothing.
 
 mod env;
+mod history;
 mod journal;
 mod rows;
 
@@ -22,7 +23,8 @@ pub(crate) use env::SUBFOLDER;
 pub use env::StoreIdentity;
 pub(super) use env::{FORMAT, Options};
 use env::{Files, IfMissing, StoreEnv};
-use journal::Journal;
+use history::History;
+use journal::{Journal, Place};
 use rows::{Dbs, FirstError, Newer, RowError, View, WriteView};
 
 use super::{OpenError, Store, StoreError};
@@ -47,6 +49,7 @@ pub struct LmdbStore {
     env: StoreEnv,
     dbs: Dbs,
     journal: Journal,
+    history: History,
     /// See [`Options`].
     journal_since: u16,
     files: Files,
@@ -90,7 +93,8 @@ impl LmdbStore {
     }
 
     fn of(env::Opened { env, dbs, journal, journal_since, files }: env::Opened) -> Self {
-        Self { env, dbs, journal, journal_since, files, failed: OnceLock::new(), cleared_at: AtomicU64::new(0) }
+        let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
+        Self { env, dbs, journal, history, journal_since, files, failed, cleared_at }
     }
 
     /// Runs a batch in a write transaction, and returns its result with what the store has of its disk.
@@ -101,7 +105,10 @@ impl LmdbStore {
         if let Some(reason) = self.failed.get() {
             return Err(StoreError::Failed(format!("it failed earlier: {reason}")));
         }
-        self.transact(batch).inspect_err(|error| self.remember(error))
+        self.transact(batch).inspect_err(|error| {
+            self.history.clear();
+            self.remember(error);
+        })
     }
 
     fn transact<T>(
@@ -112,12 +119,13 @@ impl LmdbStore {
         let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
         // Inside the transaction, because the files may have been replaced while this process waited for the lock.
         self.files.check().map_err(StoreError::Failed)?;
-        let last = self.journal.last(txn.id() - 1).map_err(failed)?;
+        let mut last = self.journal.last(txn.id() - 1).map_err(failed)?;
         let error = FirstError::default();
         // As the tables have it: that is all that an older program would see.
-        let tables = View { dbs: &self.dbs, txn: &txn, newer: Newer::default(), error: &error };
+        let (dbs, version, history) = (&self.dbs, last.version(), &self.history);
+        let tables = View { dbs, txn: &txn, newer: Newer::default(), version, history, error: &error };
         let has_journal = commit::version(&tables) >= self.journal_since;
-        let view = View { newer: last.newer.clone(), ..tables };
+        let view = View { newer: std::mem::take(&mut last.newer), ..tables };
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
         let WriteView { view: View { newer, .. }, record } = rows;
@@ -129,13 +137,21 @@ impl LmdbStore {
         #[expect(clippy::disallowed_methods, reason = "measures the disk, and decides nothing")]
         let begun = Instant::now();
         match last.then(&record, newer) {
-            _ if record.is_empty() => txn.abort(),
+            next if record.is_empty() => {
+                last.newer = next.newer;
+                self.journal.keep(last);
+                txn.abort();
+            }
             next if has_journal && self.journal.has_room(&next) => {
+                history.push(version, next.version(), &record);
                 self.journal.append(&last, &next, &record).map_err(|error| self.classify(error.into()))?;
                 self.journal.sync(next).map_err(failed)?;
                 txn.abort();
             }
-            next => self.fill_tables(txn, &next.newer)?,
+            next => {
+                history.push(version, next.version_in_tables(), &record);
+                self.fill_tables(txn, &next.newer)?;
+            }
         }
         let sync = begun.elapsed();
         let bytes = self.files.check().map_err(StoreError::Failed)?;
@@ -225,12 +241,12 @@ impl LmdbStore {
     }
 
     /// Begins a read transaction, with the rows that belong over it.
-    fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Newer), StoreError> {
+    fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Place), StoreError> {
         for _ in 0..READ_ATTEMPTS_MAX {
             let txn = self.read_txn()?;
-            let newer = self.journal.over(txn.id()).map_err(failed).inspect_err(|error| self.remember(error))?;
-            if let Some(newer) = newer {
-                return Ok((txn, newer));
+            let place = self.journal.over(txn.id()).map_err(failed).inspect_err(|error| self.remember(error))?;
+            if let Some(place) = place {
+                return Ok((txn, place));
             }
         }
         Err(failed(journal::damaged())).inspect_err(|error| self.remember(error))
@@ -294,9 +310,9 @@ impl Store for LmdbStore {
     }
 
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
-        let (txn, newer) = self.begin_read()?;
-        let error = FirstError::default();
-        reader(&View { dbs: &self.dbs, txn: &txn, newer, error: &error });
+        let (txn, place) = self.begin_read()?;
+        let (dbs, version, history, error) = (&self.dbs, place.version(), &self.history, FirstError::default());
+        reader(&View { dbs, txn: &txn, newer: place.newer, version, history, error: &error });
         drop(txn);
         match error.take() {
             Some(error) => Err(self.row_error(error)).inspect_err(|error| self.remember(error)),

@@ -15,9 +15,10 @@ use data_encoding::HEXLOWER;
 use heed::types::Bytes;
 use heed::{AnyTls, Database, MdbError, RoTxn, RwTxn};
 
+use super::history::History;
 use crate::convert;
 use crate::error::REPLACE_DATA;
-use crate::service::rows::{KEY_BYTES_MAX, KeyRange, Rows, RowsMut, Table, Walk, key_range};
+use crate::service::rows::{Changed, KEY_BYTES_MAX, KeyRange, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
 
 /// An LMDB database from bytes to bytes.
 pub(super) type Db<'t> = Database<'t, Bytes, Bytes>;
@@ -114,15 +115,8 @@ impl Newer {
     }
 
     /// Adds the rows of a record.
-    pub(super) fn add(&mut self, mut record: &[u8]) -> Result<(), String> {
-        while !record.is_empty() {
-            let (row, rest) = postcard::take_from_bytes(record).map_err(|error| error.to_string())?;
-            let (number, key, value): RecordRow<'_> = row;
-            let table = Table::ALL.get(usize::from(number)).ok_or_else(|| format!("there is no table {number}"))?;
-            self.set(*table, key, value);
-            record = rest;
-        }
-        Ok(())
+    pub(super) fn add(&mut self, record: &[u8]) -> Result<(), String> {
+        each_row(record, |table, key, value| self.set(table, key, value))
     }
 
     /// Writes the rows into the tables.
@@ -145,13 +139,27 @@ impl Newer {
 }
 
 /// A row of a record: the table's number, the key, the value.
-type RecordRow<'a> = (u8, &'a [u8], Option<&'a [u8]>);
+type RecordRow<'a> = (u8, &'a serde_bytes::Bytes, Option<&'a serde_bytes::Bytes>);
+
+/// Visits the rows of a record.
+fn each_row(mut record: &[u8], mut visit: impl FnMut(Table, &[u8], Option<&[u8]>)) -> Result<(), String> {
+    while !record.is_empty() {
+        let (row, rest) = postcard::take_from_bytes(record).map_err(|error| error.to_string())?;
+        let (number, key, value): RecordRow<'_> = row;
+        let table = Table::ALL.get(usize::from(number)).ok_or_else(|| format!("there is no table {number}"))?;
+        visit(*table, key, value.map(|value| &**value));
+        record = rest;
+    }
+    Ok(())
+}
 
 /// What a transaction sees: the tables, and over them the newer rows.
 pub(super) struct View<'a> {
     pub(super) dbs: &'a Dbs,
     pub(super) txn: &'a RoTxn<'a, AnyTls>,
     pub(super) newer: Newer,
+    pub(super) version: RowsVersion,
+    pub(super) history: &'a History,
     pub(super) error: &'a FirstError,
 }
 
@@ -254,6 +262,16 @@ impl Rows for View<'_> {
         let newer = self.newer.0[table as usize].range::<[u8], _>(range).rev();
         self.walk(table, stored.into_iter().flatten(), newer, Ordering::Greater, visit);
     }
+
+    fn version(&self) -> Option<RowsVersion> {
+        self.error.is_none().then_some(self.version)
+    }
+
+    fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
+        let Some(records) = self.history.between(since, self.version) else { return Changed::Unknown };
+        let told = records.iter().try_for_each(|record| each_row(record, |table, key, _| visit(table, key)));
+        told.map_or(Changed::Unknown, |()| Changed::Told)
+    }
 }
 
 /// A view whose changes become a record.
@@ -264,7 +282,7 @@ pub(super) struct WriteView<'a> {
 
 impl WriteView<'_> {
     fn set(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
-        let row: RecordRow<'_> = (table as u8, key, value);
+        let row: RecordRow<'_> = (table as u8, key.into(), value.map(Into::into));
         self.record = convert::append(std::mem::take(&mut self.record), &row);
         self.view.newer.set(table, key, value);
     }
