@@ -305,6 +305,7 @@ impl Driver {
             Output::Reply { client, frame } => self.reply(client, &frame),
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
+                // Others have served meanwhile.
                 self.cache = Cache::default();
                 self.write(WriteCommand::TakeEpoch);
             }

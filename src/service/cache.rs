@@ -18,6 +18,8 @@ use crate::service::rows::{Changed, Rows, RowsVersion, Table, Walk};
 
 /// What a value takes besides its texts, with the notes of where it comes from.
 const VALUE_BYTES: usize = 1 << 10;
+/// Values that one answer takes from a memo, as it looks at a limited number of rows. It makes any further ones from the rows.
+const HITS_MAX: usize = 200;
 
 /// All that is kept.
 #[derive(Debug, Default)]
@@ -40,6 +42,7 @@ impl Cache {
             *self = Self::default();
         }
         self.version = Some(version);
+        (self.newest.0.get_mut().hits, self.posts.0.get_mut().hits) = (0, 0);
         Some(self)
     }
 }
@@ -75,7 +78,12 @@ impl<K, V> Default for Memo<K, V> {
 impl<K: Ord + Copy, V: Value> Memo<K, V> {
     /// What `make` makes of the rows. It must depend on nothing else but the key.
     pub(super) fn get(&self, rows: &dyn Rows, key: K, make: impl Fn(&dyn Rows) -> V) -> V {
-        if let Some(value) = self.0.borrow().values.get(&key) {
+        let kept = &mut *self.0.borrow_mut();
+        if let Some(value) = kept.values.get(&key) {
+            kept.hits += 1;
+            if kept.hits > HITS_MAX {
+                return make(rows);
+            }
             debug_assert!(*value == make(rows) || rows.version().is_none(), "the cache has an old {value:?}");
             return value.clone();
         }
@@ -83,7 +91,7 @@ impl<K: Ord + Copy, V: Value> Memo<K, V> {
         let value = make(&watched);
         // Otherwise rows were missing.
         if rows.version().is_some() {
-            self.0.borrow_mut().keep(key, value.clone(), watched.prefixes.into_inner());
+            kept.keep(key, value.clone(), watched.prefixes.into_inner());
         }
         value
     }
@@ -98,11 +106,13 @@ struct Kept<K, V> {
     lengths: [BTreeSet<usize>; Table::ALL.len()],
     /// Of all that was ever kept: a value that is forgotten stays in the lists of its other prefixes.
     bytes: usize,
+    /// Values that the present answer has asked for and found.
+    hits: usize,
 }
 
 impl<K, V> Kept<K, V> {
     fn new() -> Self {
-        Self { values: BTreeMap::new(), made_from: BTreeMap::new(), lengths: Default::default(), bytes: 0 }
+        Self { values: BTreeMap::new(), made_from: BTreeMap::new(), lengths: Default::default(), bytes: 0, hits: 0 }
     }
 }
 
