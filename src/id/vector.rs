@@ -57,9 +57,16 @@ impl VersionVector {
 
     /// Moves every origin forward to `other`; never back.
     pub fn merge(&mut self, other: &Self) {
+        // Not one by one: a peer may send very many.
+        let mut new = Vec::new();
         for (origin, seq) in other.iter() {
-            self.raise(origin, seq);
+            match self.place(origin) {
+                Ok(at) => self.0[at].1 = self.0[at].1.max(seq),
+                Err(_) => new.push((origin, seq)),
+            }
         }
+        self.0.extend(new);
+        self.0.sort_unstable();
     }
 
     /// What both hold.
@@ -87,11 +94,7 @@ impl VersionVector {
 
 impl FromIterator<(Origin, Seq)> for VersionVector {
     fn from_iter<I: IntoIterator<Item = (Origin, Seq)>>(items: I) -> Self {
-        let mut vector = Self::new();
-        for (origin, seq) in items {
-            vector.set(origin, seq);
-        }
-        vector
+        Self::from(Vec::from_iter(items))
     }
 }
 

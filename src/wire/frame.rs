@@ -36,8 +36,10 @@ pub fn body_length(prefix: [u8; PREFIX_BYTES], max: usize) -> Result<usize, Fram
 
 /// A message with its prefix, of at most [`FRAME_BYTES_MAX`].
 pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, FrameError> {
-    // Room for the prefix. The buffer is one in which most messages fit.
-    let mut frame = convert::append(convert::encode(&[0_u8; PREFIX_BYTES]), message);
+    // Most messages fit, so that the bytes are not moved to a larger place again and again.
+    let mut prefix = Vec::with_capacity(256);
+    prefix.resize(PREFIX_BYTES, 0);
+    let mut frame = convert::append(prefix, message);
     let (length, max) = (frame.len() - PREFIX_BYTES, FRAME_BYTES_MAX);
     let prefix = u32::try_from(length).ok().filter(|_| length <= max).ok_or(FrameError::TooLong { length, max })?;
     frame[..PREFIX_BYTES].copy_from_slice(&prefix.to_be_bytes());
