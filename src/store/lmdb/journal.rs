@@ -197,8 +197,6 @@ impl Journal {
     /// Syncs the journal up to a place, and shows it to readers. If this fails, nobody knows whether the last record is there.
     pub(super) fn sync(&self, next: Place) -> io::Result<()> {
         self.file.sync_data()?;
-        // A read of the file is not atomic.
-        let _readers = self.known();
         self.publish(&next)?;
         self.keep(next);
         Ok(())
@@ -231,6 +229,8 @@ impl Journal {
     }
 
     fn publish(&self, place: &Place) -> io::Result<()> {
+        // A read of the file is not atomic.
+        let _readers = self.known();
         self.synced.write_all_at(&[place.txn.to_le_bytes(), place.end.to_le_bytes()].concat(), 0)
     }
 
