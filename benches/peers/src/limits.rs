@@ -2,50 +2,37 @@
 
 use std::fs::File;
 use std::io::Write;
-use std::net::UdpSocket;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use rustix::time::{ClockId, clock_gettime};
 
-const TIMES: usize = 300;
+use crate::{Workload, load, quic};
+
+const SYNCS: usize = 300;
+const ECHO_TIME: Duration = Duration::from_secs(1);
 
 /// The median time of one sync of 4 KiB more.
 pub fn sync(folder: &Path) -> Result<Duration> {
     let mut file = File::create(folder.join("synced"))?;
-    median(|| {
-        file.write_all(&[1; 4096])?;
-        Ok(file.sync_data()?)
-    })
-}
-
-/// The median time of a datagram to another thread and back.
-pub fn round_trip() -> Result<Duration> {
-    let (here, there) = (UdpSocket::bind("127.0.0.1:0")?, UdpSocket::bind("127.0.0.1:0")?);
-    here.connect(there.local_addr()?)?;
-    there.connect(here.local_addr()?)?;
-    here.set_read_timeout(Some(Duration::from_secs(1)))?;
-    let mut buffer = [0; 100];
-    std::thread::scope(|scope| {
-        scope.spawn(move || {
-            let mut buffer = [0; 100];
-            (0..TIMES).try_for_each(|_| there.recv(&mut buffer).and_then(|_| there.send(&buffer)).map(|_| ()))
-        });
-        median(|| {
-            here.send(&buffer)?;
-            here.recv(&mut buffer)?;
-            Ok(())
-        })
-    })
-}
-
-fn median(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
     let mut times = Vec::new();
-    for _ in 0..TIMES {
+    for _ in 0..SYNCS {
         let started = Instant::now();
-        work()?;
+        file.write_all(&[1; 4096])?;
+        file.sync_data()?;
         times.push(started.elapsed());
     }
     times.sort();
-    Ok(times[TIMES / 2])
+    Ok(times[SYNCS / 2])
+}
+
+/// The median time of 70 bytes over QUIC and back, and the processor time of both ends for that, in microseconds.
+pub async fn echo() -> Result<(f64, f64)> {
+    let used = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime));
+    let (_server, connections) = quic::start(1).await?;
+    let before = used()?;
+    let figures = load::measure(connections, Workload::Post, 1, ECHO_TIME).await?;
+    let echoes = figures.ops_per_s * ECHO_TIME.as_secs_f64();
+    Ok((figures.p50_us, (used()? - before).as_secs_f64() * 1e6 / echoes))
 }

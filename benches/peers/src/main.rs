@@ -17,6 +17,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{Parser, ValueEnum};
 use serde_json::Value;
 use tokio::process::Command;
+use tokio::runtime::Builder;
 
 use load::Figures;
 use servers::Server;
@@ -54,6 +55,9 @@ struct Arguments {
     /// Clients, each with one request at a time and a connection of its own
     #[arg(long, default_value_t = 64)]
     clients: usize,
+    /// Connections that Gaggle's clients share instead
+    #[arg(long)]
+    connections: Option<usize>,
     /// People of retwis and famous
     #[arg(long, default_value_t = 10_000)]
     people: usize,
@@ -76,9 +80,14 @@ fn name(value: impl ValueEnum) -> String {
     value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
 }
 
-#[tokio::main]
-async fn main() -> Result<()> {
+fn main() -> Result<()> {
     let arguments = Arguments::parse();
+    // As in `gaggle bench`: one client would be handed from thread to thread, and that would be measured.
+    let mut runtime = if arguments.clients == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    runtime.enable_all().build()?.block_on(until_interrupted(arguments))
+}
+
+async fn until_interrupted(arguments: Arguments) -> Result<()> {
     let mut terminate = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
     // Whatever ends it, the servers and their folders go with it.
     tokio::select! {
@@ -90,7 +99,8 @@ async fn main() -> Result<()> {
 
 async fn compare(arguments: &Arguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    println!("a sync takes {:?}, a datagram there and back {:?}", limits::sync(folder.path())?, limits::round_trip()?);
+    let (sync, (round_trip, cpu)) = (limits::sync(folder.path())?.as_micros(), limits::echo().await?);
+    println!("a sync takes {sync} us, a QUIC round trip {round_trip} us, with {cpu:.0} us of processor time");
     for workload in &arguments.workloads {
         let mut systems = vec![System::Gaggle];
         systems.extend(arguments.systems.iter().filter(|system| workload.fits(**system)));
@@ -128,7 +138,10 @@ async fn measure(arguments: &Arguments, workload: Workload, system: System) -> R
             let (servers, connections) = etcd::start(path, clients).await?;
             (servers, load::measure(connections, workload, people, time).await?)
         }
-        System::Quic => (Vec::new(), load::measure(quic::start(clients).await?, workload, people, time).await?),
+        System::Quic => {
+            let (_server, connections) = quic::start(clients).await?;
+            return load::measure(connections, workload, people, time).await;
+        }
     };
     for server in servers {
         server.end().await?;
@@ -140,9 +153,12 @@ async fn measure(arguments: &Arguments, workload: Workload, system: System) -> R
 async fn gaggle(arguments: &Arguments, workload: Workload, folder: &Path) -> Result<Figures> {
     let mut command = Command::new(&arguments.gaggle);
     command.args(["bench", &name(workload), "--json"]).env("TMPDIR", folder).kill_on_drop(true);
-    for (flag, value) in
-        [("--clients", arguments.clients), ("--people", arguments.people), ("--seconds", arguments.seconds as usize)]
-    {
+    for (flag, value) in [
+        ("--clients", arguments.clients),
+        ("--connections", arguments.connections.unwrap_or(arguments.clients)),
+        ("--people", arguments.people),
+        ("--seconds", arguments.seconds as usize),
+    ] {
         command.args([flag, &value.to_string()]);
     }
     let output = command.output().await.with_context(|| format!("cannot run {}", arguments.gaggle.display()))?;
@@ -170,7 +186,7 @@ fn report(workload: Workload, figures: &BTreeMap<System, Vec<Figures>>) {
         let ratios = sorted(pairs.map(|(gaggle, other)| gaggle.ops_per_s / other.ops_per_s));
         let [least, median, most] = [0, ratios.len() / 2, ratios.len() - 1].map(|place| ratios[place]);
         let (name, p50, p99) = (name(*system), p50 / 1000.0, p99 / 1000.0);
-        println!("{:<8} {name:<11} {ops:>9.0} {p50:>9.2} {p99:>9.2}   {median:.2} ({least:.2} to {most:.2})", "");
+        println!("{:<8} {name:<11} {ops:>9.0} {p50:>9.3} {p99:>9.2}   {median:.2} ({least:.2} to {most:.2})", "");
     }
 }
 

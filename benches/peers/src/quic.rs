@@ -6,6 +6,7 @@ use anyhow::Result;
 use quinn::rustls::RootCertStore;
 use quinn::rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use quinn::{ClientConfig, Connection, Endpoint, Incoming, RecvStream, SendStream, ServerConfig};
+use tokio::sync::oneshot;
 
 use crate::load;
 
@@ -17,19 +18,29 @@ const TIMELINE: u16 = 4_096;
 /// Bytes of a request: the number of those it wants, and a text.
 const REQUEST: usize = 72;
 
+/// The server. It has a thread of its own, as any real one: one that shares a thread with its client wakes nobody up.
+pub struct Server {
+    _running: oneshot::Sender<()>,
+}
+
 /// Starts the server, and connects the clients.
-pub async fn start(clients: usize) -> Result<Vec<Quic>> {
+pub async fn start(clients: usize) -> Result<(Server, Vec<Quic>)> {
     let own = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
     let certificate: CertificateDer = own.cert.into();
     let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
     let config = ServerConfig::with_single_cert(vec![certificate.clone()], key.into())?;
-    let server = Endpoint::server(config, "127.0.0.1:0".parse()?)?;
-    let address = server.local_addr()?;
-    tokio::spawn(async move {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let server = {
+        let _within = runtime.enter();
+        Endpoint::server(config, "127.0.0.1:0".parse()?)?
+    };
+    let (address, (running, ended)) = (server.local_addr()?, oneshot::channel());
+    runtime.spawn(async move {
         while let Some(incoming) = server.accept().await {
             tokio::spawn(answer(incoming));
         }
     });
+    std::thread::spawn(move || runtime.block_on(ended));
     let mut roots = RootCertStore::empty();
     roots.add(certificate)?;
     let config = ClientConfig::with_root_certificates(Arc::new(roots))?;
@@ -40,7 +51,7 @@ pub async fn start(clients: usize) -> Result<Vec<Quic>> {
         let (sender, receiver) = connection.open_bi().await?;
         connections.push(Quic { sender, receiver, _connection: connection });
     }
-    Ok(connections)
+    Ok((Server { _running: running }, connections))
 }
 
 /// Answers with as many bytes as each request wants, until the client goes.
