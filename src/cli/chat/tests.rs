@@ -257,6 +257,10 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
     say(&mut chat, "/delete id-c");
     chat.handle_answer(&id("id-2"), Ok("deleted id-c: hello".into()));
     assert_eq!(chat.handle_item(&deleted("id-c")), []);
+    // A post is no command, however it begins.
+    chat.handle_post(&post("id-d", "ann", "hello"));
+    say(&mut chat, "Deleted my branch, and all is well");
+    assert_eq!(chat.handle_item(&deleted("id-d")), [Effect::Print("id-d was deleted".into())]);
 }
 
 #[test]
