@@ -380,8 +380,10 @@ pub const COMMIT_HANGS: Duration = Duration::from_secs(3);
 pub const COMMIT_PATIENCE: Duration = Duration::from_secs(2);
 /// How long a commit says something of the disk.
 pub const COMMIT_MEMORY: Duration = Duration::from_secs(60);
-/// A disk with less free space than this, and than a tenth of its size, raises an alarm: there is time to react.
-pub const DISK_LOW_BYTES: u64 = 2 << 30;
+/// A disk of this size with less free space raises an alarm: there is time to react.
+pub fn disk_low_bytes(size: u64) -> u64 {
+    (size / 10).min(2 << 30)
+}
 /// A disk with less free space than this, and than a hundredth of its size, is full.
 pub const DISK_FULL_BYTES: u64 = 1 << 20;
 /// After a write that found no room, a disk counts as full for this long: the next small one may find some.

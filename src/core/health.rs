@@ -138,13 +138,10 @@ impl Monitor {
 
 /// Whether so many free bytes are enough on a disk of this size.
 fn disk_space(before: DiskSpace, free: u64, size: u64) -> DiskSpace {
-    let is_below = |share: u64, bytes: u64, was: bool| {
-        let min = (size / share).min(bytes);
-        free < if was { min + min / 4 } else { min }
-    };
-    if is_below(100, limits::DISK_FULL_BYTES, before == DiskSpace::Full) {
+    let is_below = |min: u64, was: bool| free < if was { min + min / 4 } else { min };
+    if is_below(limits::DISK_FULL_BYTES.min(size / 100), before == DiskSpace::Full) {
         DiskSpace::Full
-    } else if is_below(10, limits::DISK_LOW_BYTES, before != DiskSpace::Enough) {
+    } else if is_below(limits::disk_low_bytes(size), before != DiskSpace::Enough) {
         DiskSpace::Low
     } else {
         DiskSpace::Enough

@@ -141,7 +141,7 @@ impl Primary {
     /// The disk has so much free space now. When that is little, the store says with each commit what its rows can use.
     pub(crate) fn on_disk(&mut self, free: u64, out: &mut Outputs) {
         if self.can_make_room() && (self.room == Room::Reserve || free < limits::DISK_RESERVE) {
-            self.writer.persist(Write::Truncate(VersionVector::new()), out);
+            self.ask_store(out);
         }
     }
 

@@ -160,7 +160,7 @@ impl<'a> SparingFile<'a> {
     fn new(file: &'a File, folder: PathBuf, data: &Path) -> io::Result<Self> {
         let is_same_disk = file.metadata()?.dev() == fs::metadata(data)?.dev();
         let (_, size) = disk_bytes(&folder)?;
-        let spared = if is_same_disk { limits::DISK_LOW_BYTES.min(size / 10) } else { 0 };
+        let spared = if is_same_disk { limits::disk_low_bytes(size) } else { 0 };
         Ok(Self { file, folder, spared })
     }
 }

@@ -28,7 +28,7 @@ use crate::web::error::{ApiError, ApiResult};
 /// Connections of browsers and apps to one door.
 const CONNECTIONS_MAX: usize = 32_768;
 /// Live streams of one person or address.
-const STREAMS_MAX: usize = 64;
+const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
 /// Requests of one person or address that have no answer yet. All people of a door share the calls to a server.
 const UNDER_WAY_MAX: usize = 192;
 

@@ -232,6 +232,13 @@ mod tests {
         assert_eq!(cache(&ask("/api/v1/bookmarks", "").await.1), "no-store");
     }
 
+    #[test]
+    fn the_page_counts_as_many_characters_as_a_post_may_have() {
+        let (_, editor) = FILES.iter().find(|(name, _)| *name == "compose.js").unwrap();
+        let line = format!("const CHARS_MAX = {};", crate::limits::POST_CHARS_MAX);
+        assert!(String::from_utf8_lossy(editor).contains(&line), "compose.js lacks `{line}`");
+    }
+
     /// A file that the page names but nobody serves would only be missed in a browser.
     #[test]
     fn every_file_that_the_page_names_is_there() {

@@ -264,7 +264,7 @@ fn check_disk(folder: &Path) -> [Finding; 2] {
     let space = match disk_bytes(folder) {
         Ok((free, size)) => {
             let message = format!("{} MiB are free for {shown}", free >> 20);
-            let is_low = free < limits::DISK_LOW_BYTES.min(size / 10);
+            let is_low = free < limits::disk_low_bytes(size);
             if is_low { bad(check, message, "free some space: `df -h`") } else { good(check, message) }
         }
         Err(error) => bad(check, format!("{shown}: {error}"), "correct `data` in the topology file"),

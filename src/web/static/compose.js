@@ -13,7 +13,7 @@ import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
 
-const CHARS_MAX = 1_000;
+const CHARS_MAX = 1000;
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
 const WARNING_CHARS_MAX = 200;
 /** Below each of these, what is left is read out. At each letter it would be in the way. */
