@@ -132,6 +132,9 @@ async fn chat_shows_posts_takes_lines_and_gives_the_terminal_back() {
     (0..10_000).for_each(|_| ann.signal(Signal::WINCH));
     ann.types("ngi");
     ann.shows("ngi").await;
+    // More keys than are read at once.
+    ann.types(&("\x7f".repeat(3_000) + "kahle"));
+    ann.shows("kahle").await;
     ann.signal(Signal::TERM);
     assert_eq!(ann.status().await, Some(130));
     assert!(ann.is_given_back());

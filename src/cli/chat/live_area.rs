@@ -24,6 +24,7 @@ use crossterm::{execute, queue};
 use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::io::retry_on_intr;
 use rustix::process::{Signal as ProcessSignal, kill_current_process_group};
+use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -180,21 +181,28 @@ fn watch(keys: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
 fn waiting_events(keys: &OwnedFd) -> io::Result<Vec<Event>> {
     let mut events = Vec::new();
     loop {
-        check_open(keys)?;
+        let has_keys = has_keys(keys)?;
         if !event::poll(Duration::ZERO)? {
+            if has_keys {
+                // crossterm is told of keys once, and forgets them if a signal comes with them, or more than it reads at once. They would wait
+                // for the next key. Setting the terminal's modes makes the kernel tell of them again.
+                tcsetattr(keys, OptionalActions::Now, &tcgetattr(keys)?)?;
+            }
             return Ok(events);
         }
         events.push(event::read()?);
     }
 }
 
-/// Fails when the terminal is closed: crossterm would read its end again and again, and never return.
-fn check_open(keys: &OwnedFd) -> io::Result<()> {
+/// Whether keys can be read. Fails when the terminal is closed: crossterm would read its end again and again, and never return.
+fn has_keys(keys: &OwnedFd) -> io::Result<bool> {
     let mut state = [PollFd::new(keys, PollFlags::IN)];
     // A signal may come meanwhile, such as that of another size.
     retry_on_intr(|| rustix::event::poll(&mut state, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })))?;
-    let is_closed = state[0].revents().intersects(PollFlags::HUP | PollFlags::ERR);
-    if is_closed { Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it was closed")) } else { Ok(()) }
+    if state[0].revents().intersects(PollFlags::HUP | PollFlags::ERR) {
+        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it was closed"));
+    }
+    Ok(state[0].revents().contains(PollFlags::IN))
 }
 
 /// Ends this process some time after the terminal was closed. If that happens just before crossterm reads, it does so again
