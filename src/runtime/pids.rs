@@ -87,6 +87,15 @@ pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> 
     replace(path, &format!("{} {}\n", process.pid, process.start))
 }
 
+/// Writes the pid file of this process again if somebody has removed it: whoever starts next would take this one for dead.
+pub(super) fn write_again_if_gone(path: &Path) -> io::Result<()> {
+    if path.try_exists()? {
+        return Ok(());
+    }
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    write_pid_file(path, OsProcess::current()?)
+}
+
 /// Notes in the pid file that the process was shut down, so that nobody starts it again.
 pub(super) fn write_left(path: &Path) -> io::Result<()> {
     replace(path, &format!("{LEFT}\n"))

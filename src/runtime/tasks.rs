@@ -16,6 +16,7 @@ use super::driver::{Driver, DriverChannels};
 use super::event::Event;
 use super::inbound;
 use super::links::Links;
+use super::pids;
 use super::reader::ReaderThreads;
 use super::shared::Shared;
 use super::siblings::SiblingWatcher;
@@ -85,6 +86,11 @@ pub(super) fn start(
     let readers = ReaderThreads::start(&store, clock, &client_events, writer, &tracker)?;
     let mut watcher = SiblingWatcher::new(data, host.id, siblings);
     let first = watcher.look();
+    if writer == RunIn::Thread {
+        let (folder, pid_file) = (data.join(host.id.to_string()), pids::pid_path(data, host.id, config.me));
+        let files = Files { store: Arc::clone(&store), folder, pid_file };
+        tracker.spawn(files.watch(cancel.clone(), events.clone()));
+    }
     let channels = DriverChannels {
         store,
         events: inbox,
@@ -98,34 +104,70 @@ pub(super) fn start(
     };
     tracker.spawn(watcher.run(tracker.clone(), cancel.clone(), events.clone()));
     tracker.spawn(Arc::clone(&shared).watch_keys());
-    if writer == RunIn::Thread {
-        tracker.spawn(watch_disk(data.join(host.id.to_string()), cancel.clone(), events.clone()));
-    }
     tracker.spawn(inbound::accept_all(shared));
     let driver = Driver::new(Node::new(config, clock.now()), clock, channels);
     Ok(Tasks { driver, first, events, tracker, cancel })
 }
 
-/// Looks how much room the disk has, and whether anybody found damage on it. On a thread of its own, because a disk that
-/// hangs must not hold up the others.
-async fn watch_disk(folder: PathBuf, cancel: CancellationToken, events: mpsc::Sender<Event>) {
-    loop {
-        let path = folder.clone();
-        let look = move || {
-            let space = disk_bytes(&path).ok().map(|(free, size)| Input::DiskSpace { free, size });
-            [space, LmdbStore::is_damaged(&path).then_some(Input::Damaged)]
-        };
-        for input in tokio::task::spawn_blocking(look).await.into_iter().flatten().flatten() {
-            if events.send(Event::Input(input)).await.is_err() {
+/// What a process has on the disk.
+#[derive(Clone)]
+struct Files {
+    store: Arc<dyn Store>,
+    folder: PathBuf,
+    pid_file: PathBuf,
+}
+
+impl Files {
+    /// Looks again and again. On a thread of its own, because a disk that hangs must not hold up the others.
+    async fn watch(self, cancel: CancellationToken, events: mpsc::Sender<Event>) {
+        loop {
+            let files = self.clone();
+            for event in tokio::task::spawn_blocking(move || files.look()).await.into_iter().flatten() {
+                if events.send(event).await.is_err() {
+                    return;
+                }
+            }
+            if cancel.run_until_cancelled(sleep_until_beat(limits::DISK_LOOK_INTERVAL)).await.is_none() {
                 return;
             }
         }
-        if cancel.run_until_cancelled(sleep_until_beat(limits::DISK_LOOK_INTERVAL)).await.is_none() {
-            return;
+    }
+
+    /// Whether they are still there, how much room the disk has, and whether anybody found damage on it.
+    fn look(&self) -> Vec<Event> {
+        // A process that only reads would never notice, and a relay would send from the old log for ever.
+        if let Err(error) = self.store.check() {
+            return vec![Event::Failed(error.to_string())];
         }
+        if let Err(error) = pids::write_again_if_gone(&self.pid_file) {
+            tracing::debug!(%error, "the pid file cannot be written again");
+        }
+        let space = disk_bytes(&self.folder).ok().map(|(free, size)| Input::DiskSpace { free, size });
+        space
+            .into_iter()
+            .chain(LmdbStore::is_damaged(&self.folder).then_some(Input::Damaged))
+            .map(Event::Input)
+            .collect()
     }
 }
 
 fn hello(config: &NodeConfig) -> PeerHello {
     PeerHello { versions: config.versions, cluster: config.topology.cluster.clone(), boot_id: config.boot_id }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::{SUBFOLDER, StoreIdentity};
+
+    #[test]
+    fn no_process_goes_on_with_a_store_that_was_taken_away() {
+        let folder = tempfile::tempdir().unwrap();
+        let identity = StoreIdentity { cluster: "test".to_owned(), host: "one".parse().unwrap() };
+        let store = Arc::new(LmdbStore::open(folder.path(), &identity).unwrap());
+        let files = Files { store, folder: folder.path().to_owned(), pid_file: folder.path().join("run/W1") };
+        assert!(matches!(&files.look()[..], [Event::Input(Input::DiskSpace { .. })]));
+        std::fs::remove_dir_all(folder.path().join(SUBFOLDER)).unwrap();
+        assert!(matches!(&files.look()[..], [Event::Failed(reason)] if reason.contains("replaced")));
+    }
 }

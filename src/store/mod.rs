@@ -90,6 +90,11 @@ pub trait Store: Send + Sync + 'static {
 
     /// Releases what dead processes still hold: a dead reader keeps freed pages from being used again.
     fn clear_dead_readers(&self);
+
+    /// Fails if this is no longer the store that other processes of the host find.
+    fn check(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 /// Free and all bytes of the disk that has this folder.

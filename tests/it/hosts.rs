@@ -45,6 +45,17 @@ async fn a_host_whose_data_was_emptied_fetches_it_from_the_others() {
     lose("lenss4", async |cluster| std::fs::remove_dir_all(cluster.path("data/lenss4")).unwrap()).await;
 }
 
+/// Who starts next would take the others for dead, and serve beside them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn processes_find_each_other_after_their_pid_files_were_taken_away() {
+    let cluster = Cluster::start(Ups::One).await;
+    let pid = cluster.wait("healthy", Status::is_healthy).await.process("W5").pid;
+    std::fs::rename(cluster.path("data/lenss3/run"), cluster.path("old")).unwrap();
+    signal(pid, Signal::KILL);
+    let have_files = || ["W5", "W6", "W7"].iter().all(|id| cluster.path("data/lenss3/run").join(id).exists());
+    cluster.wait("found", |status| have_files() && status.process("W5").pid != pid && status.is_healthy()).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_of_one_up_that_dies_as_a_whole_is_started_again_by_itself() {
     let mut cluster = Cluster::start(Ups::One).await;

@@ -325,6 +325,10 @@ impl Store for LmdbStore {
             tracing::warn!(%error, "cannot clear the reader slots of dead processes: the store may grow");
         }
     }
+
+    fn check(&self) -> Result<(), StoreError> {
+        self.files.check().map(drop).map_err(StoreError::Failed)
+    }
 }
 
 /// Direct access for tests.
