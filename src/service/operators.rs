@@ -10,11 +10,12 @@
 
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PostText, PublicKey, RequestId, UserId};
+use crate::service::entry::Timestamp;
 use crate::service::keys;
-use crate::service::kind::{Asker, WriteOp};
+use crate::service::kind::{Asker, Kind, WriteOp};
 use crate::service::names;
-use crate::service::post::PostId;
-use crate::service::records::{self, RequestRow};
+use crate::service::post::{Post, PostId};
+use crate::service::records::{self, Cause, RequestRow};
 use crate::service::rows::{Rows, Table, Walk};
 use crate::service::set::{self, Set, Setting, Subject, Value};
 use crate::time::{Hlc, Wall};
@@ -95,6 +96,15 @@ impl<'a> Hidden<'a> {
     pub(super) fn has(&self, post: &PostId) -> bool {
         let is_removed = || set::is_on_of_any(self.rows, Setting::Remove, &Subject::Post(post.clone()));
         self.has_all_of(post.author) || (self.in_use.contains(&Setting::Remove) && is_removed())
+    }
+
+    /// The same of the post that a row of a list names.
+    pub(super) fn has_listed(&self, at: Timestamp, author: UserId) -> bool {
+        let request = || records::decode_first::<Cause>(&self.rows.get(Table::Posts, &Post::key(author, &[], at))?);
+        match self.in_use.contains(&Setting::Remove).then(request).flatten() {
+            Some(Cause { request, .. }) => self.has(&PostId { author, request }),
+            None => self.has_all_of(author),
+        }
     }
 
     pub(super) fn has_all_of(&self, person: UserId) -> bool {

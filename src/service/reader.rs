@@ -105,7 +105,8 @@ impl<'a> Lines<'a> {
         let counts = self.counts.entry(post.post_id()).or_insert_with_key(|id| {
             let (replies, about) = (Topic::RepliesTo(id.clone()).key(), Subject::Post(id.clone()));
             let is_shown = |user| !hidden.has_all_of(user);
-            let is_reply = |key: &[u8], _: &[u8]| keys::parse_listed(key).is_some_and(|(_, user)| is_shown(user));
+            let is_reply =
+                |key: &[u8], _: &[u8]| keys::parse_listed(key).is_some_and(|(at, by)| !hidden.has_listed(at, by));
             [
                 people::count_people(view, Setting::Like, &about, is_shown),
                 people::count_people(view, Setting::Boost, &about, is_shown),

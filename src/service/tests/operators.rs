@@ -413,6 +413,17 @@ fn a_removed_post_is_gone_for_everybody_while_that_holds() {
 }
 
 #[test]
+fn a_removed_reply_is_not_counted() {
+    let mut host = posts::three_people();
+    let post = host.say(1, "mine", None);
+    let [rude, _] = ["rude", "kind"].map(|text| host.say(2, text, Some(&post)));
+    for (value, count) in [(Value::On, 1), (Value::Off, 2)] {
+        host.remove(&rude, value);
+        assert_eq!(host.posts(1, PostList::Thread(post.clone()))[0].details.replies, count);
+    }
+}
+
+#[test]
 fn authors_find_what_was_removed_of_theirs_and_can_delete_it() {
     let mut host = posts::three_people();
     let posts = [2, 3].map(|who| host.say(who, "my number is 0170 1234567", None));
