@@ -179,7 +179,10 @@ export class List {
     if (event === "open") this.refresh();
     else if (event === "update") this.add(this.keep(payload));
     else if (event === "status.update") keepPost(payload);
-    else if (event === "delete") forgetPost(payload);
+    else if (event === "delete") {
+      forgetPost(payload);
+      this.#change({ waiting: this.state.value.waiting.filter((id) => id !== payload) });
+    }
   }
 }
 

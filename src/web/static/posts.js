@@ -61,7 +61,11 @@ export function keepPost(status) {
   return status.id;
 }
 
-export const forgetPost = (id) => posts.get(id)?.set(null);
+/** Takes a post off the screen, and out of the count of what it answered. */
+export function forgetPost(id) {
+  recount(signalOf(id).value?.in_reply_to_id);
+  posts.get(id)?.set(null);
+}
 
 /** The ids of people who were muted or blocked since the page was loaded. */
 export const shunned = new Signal([]);

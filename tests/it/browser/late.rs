@@ -41,6 +41,31 @@ async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_was_deleted_is_not_counted_any_more() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        let delete =
+            |id| ann.ask(&format!("return fetch('/api/v1/statuses/{id}', {{ method: 'DELETE' }}).then(() => true)"));
+        let post = answer(&ann, "", "who comes?");
+        let reply = answer(&ann, &post, "I do");
+        ann.open(&format!("{door}/@ann/{post}"));
+        ann.wait_until("document.querySelector('.thread')?.innerText.includes('I do')");
+        ann.wait_for(".post.main [aria-label='Reply, 1']");
+        delete(reply);
+        ann.wait_until("!document.querySelector(\".post.main [aria-label='Reply, 1']\")");
+
+        ann.open(&format!("{door}/everybody"));
+        ann.wait_for("main article [data-action=reply]");
+        ann.ask("document.body.style.minHeight = '9000px'; scrollTo(0, 900)");
+        let new = answer(&ann, "", "oops");
+        ann.wait_for("[data-action=show-new]");
+        delete(new);
+        ann.wait_until("!document.querySelector('[data-action=show-new]')");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
     in_browser(|driver, door| {
         let ann = Page::register(driver, door, "ann", PASSWORD);
