@@ -86,8 +86,9 @@ async fn find_app(door: &Door, id: &str) -> ApiResult<App> {
 pub(super) async fn register_app(visitor: Visitor, params: Params) -> ApiResult {
     let uris: Vec<String> =
         params.list("redirect_uris").iter().flat_map(|uris| uris.split_whitespace()).map(str::to_owned).collect();
-    if uris.is_empty() {
-        return Err(ApiError::unprocessable("Validation failed: Redirect URI can't be blank"));
+    if uris.is_empty() || uris.iter().any(|uri| uri.contains('#') || uri.contains(char::is_control)) {
+        let message = "Validation failed: Redirect URI can't be blank, or have a fragment or a control character";
+        return Err(ApiError::unprocessable(message));
     }
     let app = App {
         name: params.required("client_name")?.to_owned(),

@@ -298,6 +298,10 @@ fn check_scopes(ann: &App) {
     let (status, answer) =
         ann.ask("POST", "/api/v1/apps", "{\"client_name\": \"x\", \"redirect_uris\": \"urn:x\", \"scopes\": \"all\"}");
     assert_eq!(status, 422, "{answer}");
+    for uri in ["http://x/\u{1}", "http://x/#f"] {
+        let app = json!({"client_name": "x", "redirect_uris": uri}).to_string();
+        assert_eq!(ann.ask("POST", "/api/v1/apps", &app).0, 422, "{uri}");
+    }
 }
 
 /// The cookie of a browser in which somebody logs in.
