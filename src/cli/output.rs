@@ -319,12 +319,12 @@ impl Output {
         format!("{}  {by} {words}{about}", self.paint(Paint::Dim, time))
     }
 
-    /// A post that was shown before is gone.
+    /// A post that was shown before is gone. A feed does not say whether its author or an operator did that.
     pub(crate) fn deleted(self, id: &str) -> String {
         if self.is_json() {
             return versioned(json!({"deleted": id}));
         }
-        format!("{} was deleted", self.paint(Paint::Dim, short_id(id)))
+        format!("{} was deleted or hidden", self.paint(Paint::Dim, short_id(id)))
     }
 
     /// What has become of a post, behind its text.

@@ -116,7 +116,7 @@ impl<'a> People<'a> {
             self.tmux.say(name, &format!("/delete {id}")).await;
             // The author can post it again.
             let deleted = format!("deleted {id}: {}", in_one_line(&text));
-            let told = |viewer| if viewer == me { deleted.clone() } else { format!("{id} was deleted") };
+            let told = |viewer| if viewer == me { deleted.clone() } else { format!("{id} was deleted or hidden") };
             return (0..PEOPLE.len()).map(|viewer| line(viewer, told(viewer))).collect();
         }
         self.number += 1;

@@ -232,7 +232,7 @@ fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
     assert_eq!(chat.handle_item(&FeedItem::Edited(bobs.clone())), [line]);
     assert_eq!(chat.handle_item(&FeedItem::Edited(bobs.clone())), [], "this text was shown");
     let deleted = FeedItem::Deleted { post: bobs.post_id(), made: bobs.timestamp.hlc, cursor: cursor.clone() };
-    assert_eq!(chat.handle_item(&deleted), [Effect::Print("id-a was deleted".into())]);
+    assert_eq!(chat.handle_item(&deleted), [Effect::Print("id-a was deleted or hidden".into())]);
     let notification =
         Notification { kind: NotificationKind::Join, by: "carl".into(), timestamp: bobs.timestamp, post: None };
     let joined = FeedItem::Notification { notification, cursor };
@@ -249,7 +249,7 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
     for name in ["id-a", "id-b", "id-c"] {
         chat.handle_post(&post(name, "ann", "hello"));
     }
-    assert_eq!(chat.handle_item(&deleted("id-a")), [Effect::Print("id-a was deleted".into())]);
+    assert_eq!(chat.handle_item(&deleted("id-a")), [Effect::Print("id-a was deleted or hidden".into())]);
     // The feed may be faster than the answer, or slower.
     say(&mut chat, "/delete id-b");
     assert_eq!(chat.handle_item(&deleted("id-b")), []);
@@ -260,7 +260,7 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
     // A post is no command, however it begins.
     chat.handle_post(&post("id-d", "ann", "hello"));
     say(&mut chat, "Deleted my branch, and all is well");
-    assert_eq!(chat.handle_item(&deleted("id-d")), [Effect::Print("id-d was deleted".into())]);
+    assert_eq!(chat.handle_item(&deleted("id-d")), [Effect::Print("id-d was deleted or hidden".into())]);
 }
 
 #[test]
