@@ -9,7 +9,7 @@ use crate::cli::session::Session;
 use crate::client::{Set, Setting, Subject, Value, WriteOp};
 use crate::id::Hashtag;
 
-/// Join (follow) somebody, or a hashtag
+/// Join (follow) somebody, or a hashtag: what is posted from now on is in your timeline
 #[derive(Debug, Args)]
 #[command(visible_alias = "follow", after_help = "Examples:\n  gaggle join bob\n  gaggle join '#gaggle'")]
 pub(crate) struct Join {
