@@ -16,8 +16,8 @@ use crate::time::Hlc;
 
 /// Entries read ahead from one origin's log.
 const READ_AHEAD: usize = 64;
-/// Posts among which one of an origin is looked for.
-const NEIGHBOURS: usize = 256;
+/// Posts among which one of an origin is looked for: more than another host makes in one commit.
+const NEIGHBOURS: usize = 2 * limits::COMMIT_WRITES_MAX;
 
 /// An entry as the log has it.
 pub(super) struct LogRecord {
@@ -121,9 +121,9 @@ pub(super) fn first_clock_after(rows: &dyn Rows, cursor: &VersionVector) -> Hlc 
 /// The same of one origin whose log is cut: after the last post that is held and found by halving. Clocks rise with sequence
 /// numbers. An origin of few posts may not be met, and a clock that is too early is as good, but slower.
 fn clock_of_held(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
-    let is_held_after = |clock: u64| {
+    let held_between = |from: u64, to: u64| {
         let (mut looks, mut found) = (0, None);
-        rows.ascend(Table::Posts, &keys::timestamp_of(Hlc(clock)), &[], &mut |key, value| {
+        rows.ascend(Table::Posts, &keys::timestamp_of(Hlc(from)), &keys::timestamp_of(Hlc(to)), &mut |key, value| {
             looks += 1;
             let at = keys::parse_listed(key).map(|(at, _)| at).filter(|at| at.origin == origin);
             found = at.zip(records::decode_first::<Carriers>(value)).map(|(at, entries)| (at.hlc, entries.seq));
@@ -134,7 +134,7 @@ fn clock_of_held(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
     let mut clocks = 0..u64::MAX;
     while !clocks.is_empty() {
         let middle = clocks.start + (clocks.end - clocks.start) / 2;
-        match is_held_after(middle) {
+        match held_between(middle, clocks.end) {
             Some(held) => clocks.start = held.0.saturating_add(1),
             None => clocks.end = middle,
         }

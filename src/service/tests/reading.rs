@@ -120,6 +120,29 @@ fn a_page_after_a_cursor_does_not_read_what_is_before_or_after_it() {
     }
 }
 
+/// Under load, or if their people live at other times of the day, hosts write in long turns.
+#[test]
+fn a_page_after_a_cursor_is_found_where_hosts_wrote_in_turns_and_the_logs_are_cut() {
+    let (mut host, mut other) = (Host::new("a", 1_000), Host::new("b", 1_000));
+    host.register(1, "ann");
+    let mut since = VersionVector::new();
+    for turn in 0..20 {
+        (0..300).for_each(|_| drop(host.post(1, &format!("a{turn}"))));
+        other.pull(&host);
+        (0..300).for_each(|_| drop(other.post(1, &format!("b{turn}"))));
+        host.pull(&other);
+        if turn == 18 {
+            since = host.store_state().vector;
+        }
+    }
+    let shown = host.store_state().vector;
+    host.write(Write::Truncate(shown.clone()));
+    let rows = Limited::new(&host.rows, 6_000);
+    let page = timeline(&rows, &shown, 2, Some(&since), None, None);
+    assert!(!rows.is_spent(), "it has read half of all posts");
+    assert_eq!(texts(&page.posts), ["a19", "a19"]);
+}
+
 /// Somebody who is followed may answer thousands of strangers, and thousands of people may like each answer.
 #[test]
 fn likes_are_not_counted_of_what_a_timeline_leaves_out() {
