@@ -99,7 +99,7 @@ impl Crowd {
     pub(super) async fn count_posts(&self, client: &Client, before: SessionToken) -> Result<u64, Failure> {
         let (mut count, mut since) = (0, before.vector);
         loop {
-            let request = client.timeline().posts(PostList::Everybody).limit(limits::TIMELINE_POSTS_MAX).since(since);
+            let request = client.timeline().posts(PostList::Everybody).limit(limits::ANSWER_POSTS_MAX).since(since);
             let page = request.await?;
             if page.posts.is_empty() {
                 return Ok(count);
