@@ -335,9 +335,10 @@ impl Calls {
 fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<HostId>) -> ClientError {
     let refused = call.refusal.as_ref().map(|refusal| refusal.message.clone());
     let failed = || trouble.map(|(process, trouble)| format!("{process}: {}", trouble.why));
-    let why = refused.or_else(failed).unwrap_or_else(|| match via {
-        Some(host) => format!("no process of {host} serves, or its keys (*.pub) that are here are old"),
-        None => "no host serves".to_owned(),
+    let why = refused.or_else(failed).unwrap_or_else(|| match (call.place, via) {
+        (Place::Sent(_), _) => "a host has the request, and may need more time".to_owned(),
+        (_, Some(host)) => format!("no process of {host} serves, or its keys (*.pub) that are here are old"),
+        (_, None) => "no host serves".to_owned(),
     });
     if let Some(unknown) = call.unknown_outcome(&why) {
         return unknown;

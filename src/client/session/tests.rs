@@ -461,6 +461,17 @@ fn a_write_that_was_sent_and_not_answered_is_unknown_and_one_that_was_not_is_not
 }
 
 #[test]
+fn a_host_that_is_slow_to_answer_is_not_said_to_be_down() {
+    let mut rig = Rig::served(|_| {});
+    rig.call(1, RequestBody::PROBE);
+    rig.ms = 5_000;
+    let mut out = Vec::new();
+    rig.session.handle_timeout(rig.now(), &mut out);
+    let slow = ClientError::Unreachable { why: "a host has the request, and may need more time".to_owned() };
+    assert!(out.contains(&Output::Answer { call: CallId(1), result: Err(slow) }), "{out:?}");
+}
+
+#[test]
 fn what_is_missing_is_told_once_and_own_lost_writes_are_offered_again() {
     let mut rig = Rig::served(|config| config.via = Some(host("h3")));
     rig.call(1, post_body("a"));
