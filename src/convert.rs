@@ -12,10 +12,12 @@ use serde::{Deserialize, Serialize};
 #[cfg(not(target_pointer_width = "64"))]
 compile_error!("gaggle maps its store into memory and needs a 64-bit machine");
 
+/// Most values fit, so that their bytes are not moved to a larger place again and again.
+pub(crate) const USUAL_BYTES: usize = 256;
+
 /// The bytes of a value, on the wire and on disk.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    // Most values fit, so that the bytes are not moved to a larger place again and again.
-    append(Vec::with_capacity(256), value)
+    append(Vec::with_capacity(USUAL_BYTES), value)
 }
 
 /// These bytes, and after them those of a value.

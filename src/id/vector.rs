@@ -72,8 +72,7 @@ impl VersionVector {
     /// What both hold.
     #[must_use]
     pub fn common(&self, other: &Self) -> Self {
-        let both = self.iter().map(|(origin, seq)| (origin, seq.min(other.get(origin))));
-        both.filter(|(_, seq)| *seq > Seq::ZERO).collect()
+        self.iter().map(|(origin, seq)| (origin, seq.min(other.get(origin)))).collect()
     }
 
     /// The origins held, in order.

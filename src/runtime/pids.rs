@@ -87,13 +87,16 @@ pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> 
     replace(path, &format!("{} {}\n", process.pid, process.start))
 }
 
-/// Writes the pid file of this process again if somebody has removed it: whoever starts next would take this one for dead.
-pub(super) fn write_again_if_gone(path: &Path) -> io::Result<()> {
-    if path.try_exists()? {
-        return Ok(());
-    }
+/// Writes the pid file of this process, and its folder.
+pub(super) fn write_own(path: &Path) -> io::Result<OsProcess> {
+    let me = OsProcess::current()?;
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    write_pid_file(path, OsProcess::current()?)
+    write_pid_file(path, me).map(|()| me)
+}
+
+/// Writes it again if somebody has removed it: whoever starts next would take this process for dead.
+pub(super) fn write_again_if_gone(path: &Path) -> io::Result<()> {
+    if path.try_exists()? { Ok(()) } else { write_own(path).map(drop) }
 }
 
 /// Notes in the pid file that the process was shut down, so that nobody starts it again.

@@ -1,6 +1,5 @@
 //! Runs one process of the topology on this machine, from its start to its shutdown.
 
-use std::fs;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -20,7 +19,7 @@ use super::clock::Clock;
 use super::driver::Outcome;
 use super::event::Event;
 use super::monitoring;
-use super::pids::{self, OsProcess, PidFile, ProcessHandle};
+use super::pids::{self, PidFile, ProcessHandle};
 use super::place::HostPlace;
 use super::restart::{self, Restart, Successor};
 use super::supervise::{ChildMessage, PARENT};
@@ -173,14 +172,6 @@ impl LocalProcess {
         }
     }
 
-    fn write_pid_file(&self) -> Result<OsProcess, RunError> {
-        let folder = pids::pid_folder(&self.data, self.spec.host);
-        fs::create_dir_all(folder).map_err(|error| folder_error(&self.data, &error))?;
-        let me = OsProcess::current().map_err(start_error)?;
-        pids::write_pid_file(&self.pid_path, me).map_err(|error| folder_error(&self.pid_path, &error))?;
-        Ok(me)
-    }
-
     /// Its own key, which is got like this, and the public ones.
     fn keys(&self, get: fn(&Path) -> Result<Identity, IdentityError>) -> Result<(Identity, Keyring), RunError> {
         let identity = get(&Keyring::private_key(&self.certs, self.spec.id)).map_err(identity_error)?;
@@ -219,7 +210,7 @@ async fn run(
     let signals = Signals::new().map_err(start_error)?;
     let (mut ends, asked) = (Signals::new().map_err(start_error)?, restart::asked().map_err(start_error)?);
     // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
-    let me = process.write_pid_file()?;
+    let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
 
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, ..node_config(options, &*store)? },

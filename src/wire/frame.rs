@@ -36,8 +36,7 @@ pub fn body_length(prefix: [u8; PREFIX_BYTES], max: usize) -> Result<usize, Fram
 
 /// A message with its prefix, of at most [`FRAME_BYTES_MAX`].
 pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, FrameError> {
-    // Most messages fit, so that the bytes are not moved to a larger place again and again.
-    let mut prefix = Vec::with_capacity(256);
+    let mut prefix = Vec::with_capacity(convert::USUAL_BYTES);
     prefix.resize(PREFIX_BYTES, 0);
     let mut frame = convert::append(prefix, message);
     let (length, max) = (frame.len() - PREFIX_BYTES, FRAME_BYTES_MAX);
