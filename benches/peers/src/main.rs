@@ -109,7 +109,7 @@ async fn compare(arguments: &Arguments) -> Result<()> {
             for system in &systems {
                 let measured = measure(arguments, *workload, *system).await;
                 let measured = measured.with_context(|| format!("{} on {}", name(*workload), name(*system)))?;
-                eprintln!("{} on {}: {measured:?}", name(*workload), name(*system));
+                eprintln!("{} on {}: {:.0} operations/s", name(*workload), name(*system), measured.ops_per_s);
                 figures.entry(*system).or_default().push(measured);
             }
         }
