@@ -88,7 +88,7 @@ impl Chat {
 
     /// Whether a command that was typed here, and has no answer yet, will tell that one's own post is gone.
     fn is_deleting(&self, post: &PostId) -> bool {
-        let is_delete = |typed: &str| typed.trim_start_matches('/').to_ascii_lowercase().starts_with("delete");
+        let is_delete = |typed: &str| typed.trim_start_matches([' ', '/']).to_ascii_lowercase().starts_with("delete");
         let mut commands = self.pending.iter().filter(|pending| pending.until == Until::Answered);
         post.author == self.me.user && commands.any(|command| is_delete(&command.typed))
     }

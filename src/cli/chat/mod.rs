@@ -236,7 +236,7 @@ impl Chat {
     pub(crate) fn handle_key(&mut self, key: KeyEvent, now: Wall) -> Vec<Effect> {
         self.refusal = None;
         if let Some(pasted) = self.pasted.take() {
-            return self.handle_choice(key, pasted, now);
+            return self.handle_choice(key, &pasted, now);
         }
         let is_plain = !key.modifiers.intersects(KeyModifiers::ALT | KeyModifiers::CONTROL | KeyModifiers::SHIFT);
         let is_control = |character| key == KeyEvent::new(KeyCode::Char(character), KeyModifiers::CONTROL);
@@ -267,6 +267,9 @@ impl Chat {
         let text = convert::plain(text);
         let text = text.trim_matches('\n');
         (self.completion, self.refusal) = (None, None);
+        if let Some(earlier) = self.pasted.take() {
+            self.input.insert(&earlier);
+        }
         match self.place {
             Place::Chat if text.contains('\n') => self.pasted = Some(text.to_owned()),
             // At the prompt all lines but the last are done, as if they had been typed.
@@ -285,17 +288,21 @@ impl Chat {
         Vec::new()
     }
 
-    /// Takes the answer to what the pasted lines are.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "other keys leave the question open")]
-    fn handle_choice(&mut self, key: KeyEvent, pasted: String, now: Wall) -> Vec<Effect> {
+    /// Takes the answer to what the pasted lines are. Who has not seen the question and types on, posts nothing.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "other keys are no answer")]
+    fn handle_choice(&mut self, key: KeyEvent, pasted: &str, now: Wall) -> Vec<Effect> {
         match key.code {
-            KeyCode::Char('o') | KeyCode::Enter => self.input.insert(&pasted),
-            KeyCode::Char('e') => {
+            KeyCode::Enter => self.input.insert(pasted),
+            KeyCode::Tab => {
                 let lines = pasted.lines().filter(|line| !line.trim().is_empty());
                 return lines.flat_map(|line| self.post(line, now)).collect();
             }
-            KeyCode::Esc | KeyCode::Char('c') => {}
-            _ => self.pasted = Some(pasted),
+            KeyCode::Esc => {}
+            KeyCode::Char('c') if key.modifiers == KeyModifiers::CONTROL => {}
+            _ => {
+                self.input.insert(pasted);
+                return self.handle_key(key, now);
+            }
         }
         Vec::new()
     }
@@ -342,7 +349,7 @@ impl Chat {
                 effects.push(Effect::Print(echo));
                 Some(typed.as_str())
             }
-            Place::Chat => typed.strip_prefix('/').filter(|rest| !rest.starts_with('/')),
+            Place::Chat => typed.trim_start().strip_prefix('/').filter(|rest| !rest.starts_with('/')),
         };
         effects.extend(match command {
             Some(command) => self.command(command.trim(), &typed, now),

@@ -187,15 +187,34 @@ fn pasted_lines_are_one_post_or_one_each() {
     assert_eq!(chat.input.take(), "one");
     chat.handle_paste("one\r\n\ttwo\n", NOON);
     assert!(drawn(&mut chat, 80, NOON).0[1].starts_with("2 lines were pasted"));
-    press(&mut chat, KeyCode::Char('o'));
+    press(&mut chat, KeyCode::Enter);
     assert_eq!(chat.input.take(), "one\n    two");
     chat.handle_paste("one\n\n/two\n", NOON);
     let posts = ["one", "/two"].map(|text| text.parse().unwrap());
     let [one, two] = posts;
-    assert_eq!(press(&mut chat, KeyCode::Char('e')), [Effect::Post(id("id-1"), one), Effect::Post(id("id-2"), two)]);
+    assert_eq!(press(&mut chat, KeyCode::Tab), [Effect::Post(id("id-1"), one), Effect::Post(id("id-2"), two)]);
     chat.handle_paste("one\ntwo", NOON);
     assert_eq!(press(&mut chat, KeyCode::Esc), []);
     assert_eq!(chat.input.text(), "");
+}
+
+#[test]
+fn who_goes_on_typing_or_pasting_after_a_paste_posts_nothing_and_loses_nothing() {
+    let mut chat = chat(Place::Chat);
+    chat.handle_paste("one\ntwo", NOON);
+    for key in " see ".chars() {
+        assert_eq!(press(&mut chat, KeyCode::Char(key)), []);
+    }
+    chat.handle_paste("three\nfour", NOON);
+    chat.handle_paste("!", NOON);
+    assert_eq!(chat.input.text(), "one\ntwo see three\nfour!");
+}
+
+#[test]
+fn a_space_before_a_command_does_not_make_it_a_post() {
+    let mut chat = chat(Place::Chat);
+    chat.handle_paste(" /delete last", NOON);
+    assert_eq!(press(&mut chat, KeyCode::Enter).pop(), Some(Effect::Run(id("id-1"), "delete last".to_owned())));
 }
 
 #[test]
