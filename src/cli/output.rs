@@ -60,6 +60,11 @@ pub(crate) async fn captured<T>(prefix: &'static str, work: impl Future<Output =
     PREFIX.scope(prefix, PRINTED.scope(RefCell::default(), work)).await
 }
 
+/// Of what [`captured`] has taken, the lines of [`Output::notice`].
+pub(crate) fn notices(printed: &str) -> String {
+    printed.split_inclusive('\n').filter(|line| line.starts_with("gaggle: ")).collect()
+}
+
 /// Adds a text to what [`captured`] takes, if that is under way.
 fn is_captured(text: &str) -> bool {
     PRINTED.try_with(|printed| printed.borrow_mut().push_str(text)).is_ok()

@@ -121,13 +121,18 @@ impl Acknowledged {
             Err(failure) if failure.kind == Kind::Failed => output.notice("not-printed", &failure.message),
             printed => printed?,
         }
+        self.warn_of_copies(output);
+        Ok(())
+    }
+
+    /// Says so if fewer hosts have it than were asked for.
+    pub(crate) fn warn_of_copies(&self, output: Output) {
         if self.lacks_copies() {
             let (copies, wanted) = (self.written.copies, self.written.ack.copies(self.hosts));
             let message =
                 format!("safe on {copies} of {wanted} hosts now; the rest follows as soon as it can be reached");
             output.notice("few-copies", &message);
         }
-        Ok(())
     }
 
     /// Whether fewer hosts have it than were asked for.

@@ -161,3 +161,21 @@ async fn a_terminal_that_knows_only_lines_gets_lines_and_takes_commands() {
     }
     assert!(!ann.text.contains('\u{1b}'), "{:?}", ann.text);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn chat_says_when_a_post_has_one_copy() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
+    cluster.kill_host("lenss1").await;
+    cluster.kill_host("lenss4").await;
+    let (chat, warning) = (["chat", "--via", "lenss3"], "safe on 1 of 2 hosts");
+    let piped = cli::run(&mut cluster.command(&chat), "from a script\n").await;
+    assert!(piped.err.contains(warning), "{piped:?}");
+
+    let mut ann = Terminal::start(&cluster, &chat);
+    ann.shows("commands").await;
+    for line in ["alone\r", "/reply last still alone\r"] {
+        ann.types(line);
+        ann.shows(warning).await;
+    }
+}

@@ -86,9 +86,9 @@ impl Lines {
     async fn take(&mut self, session: &Session, mut line: Line) -> Result<bool, Failure> {
         if self.output.is_typed()
             && let Ok(text) = &mut line.text
-            && text.starts_with('/')
+            && let Some(rest) = text.trim_start().strip_prefix('/')
         {
-            text.remove(0);
+            *text = rest.to_owned();
             // Two slashes begin a post with one.
             if !text.starts_with('/') {
                 return self.command(session, text.trim()).await;
@@ -135,9 +135,13 @@ impl Lines {
                 let id = session.new_id();
                 self.unseen.insert(id.clone());
                 let write = session.begin_write(id.clone(), WriteOp::post(text), None);
+                let output = self.output;
                 self.writes.spawn(async move {
                     match write.await {
-                        Ok(Ok(_)) => Ok(()),
+                        Ok(Ok(answer)) => {
+                            answer.warn_of_copies(output);
+                            Ok(())
+                        }
                         Ok(Err(failure)) => Err((id, failure.at_line(number))),
                         Err(error) => Err((id, Failure::failed(format!("a post was not followed: {error}")))),
                     }

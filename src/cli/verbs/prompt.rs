@@ -16,7 +16,7 @@ use crate::cli::chat::{Bell, Chat, Effect, History, Left, Me, Place};
 use crate::cli::context::Context;
 use crate::cli::escape::{escape, escape_lines};
 use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{Paint, captured};
+use crate::cli::output::{Paint, captured, notices};
 use crate::cli::runner::as_person_quietly;
 use crate::cli::session::Session;
 use crate::cli::verbs::commands;
@@ -307,8 +307,10 @@ impl Prompt<'_> {
                 self.answers.spawn(async move {
                     let _turn = turn.lock().await;
                     let write = || session.write(id.clone(), WriteOp::post(text.clone()), None);
-                    let (answer, printed) = captured(prefix, until_answered(write)).await;
-                    (id, answer.map(|_| printed))
+                    let post =
+                        async { until_answered(write).await.map(|answer| answer.warn_of_copies(session.output())) };
+                    let (answer, printed) = captured(prefix, post).await;
+                    (id, answer.map(|()| printed))
                 });
             }
             Effect::Run(id, line) => self.run_command(id, &line),
@@ -341,7 +343,7 @@ impl Prompt<'_> {
             let (answer, printed) = captured(prefix, until_answered(|| command.run(&session))).await;
             let told = |()| match (place, command.name()) {
                 // The feed shows the post.
-                (Place::Chat, "post" | "reply" | "edit") => String::new(),
+                (Place::Chat, "post" | "reply" | "edit") => notices(&printed),
                 // Posts that were asked for stand among those that arrive: the command above them tells why.
                 (Place::Chat, _) if command.is_question() => format!("{typed}\n{printed}"),
                 (Place::Chat | Place::Prompt, _) => printed,
