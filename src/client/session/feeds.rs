@@ -75,6 +75,13 @@ struct Recent {
 impl Recent {
     /// Remembers the item; says whether it is new.
     fn insert(&mut self, item: &FeedItem) -> bool {
+        if let FeedItem::Edited(post) = item {
+            // If it was said to be gone, operators had removed it and have taken that back. It may yet be deleted.
+            let delete = Told::Delete(post.post_id());
+            if self.told.remove(&delete).is_some() {
+                self.order.retain(|told| *told != delete);
+            }
+        }
         let Some(told) = Told::of(item) else { return true };
         let at = if let FeedItem::Notification { notification, .. } = item {
             notification.timestamp.hlc.wall()
