@@ -217,7 +217,7 @@ impl WriteOp {
     /// Blocks somebody, whom one follows no longer: the two writes for that.
     pub fn block(name: impl Into<String>) -> [Self; 2] {
         let name = name.into();
-        [Self::leave(name.clone()), Self::set_person(Setting::Block, name, Value::On)]
+        [Self::set_person(Setting::Block, name.clone(), Value::On), Self::leave(name)]
     }
 
     /// Sets something about a post: likes it, boosts it, keeps it.

@@ -190,3 +190,19 @@ async fn people_have_profiles_devices_and_their_peace() {
     let again = other(&["login", "ann", "--code", "aaaa-bbbb-cccc"]).await;
     assert!(again.status == Some(0) && again.err.contains("was not checked"), "{again:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_block_leaves_somebody_only_if_it_blocks() {
+    let cluster = ann_and_bob().await;
+    let joined = async || lines(&cluster, "bob", &["list"]).await[0]["joined"].clone();
+    lines(&cluster, "bob", &["post", "hi", "--id", "used"]).await;
+    assert_eq!(run(&cluster, "bob", &["block", "ann", "--id", "used"]).await.status, Some(2));
+    assert_eq!(joined().await, json!(["ann"]), "it was refused");
+
+    lines(&cluster, "bob", &["block", "ann", "--id", "first"]).await;
+    lines(&cluster, "bob", &["block", "ann", "--undo"]).await;
+    assert_eq!(joined().await, json!([]));
+    lines(&cluster, "bob", &["join", "ann"]).await;
+    lines(&cluster, "bob", &["block", "ann", "--id", "first"]).await;
+    assert_eq!(joined().await, json!(["ann"]), "it was a repeat");
+}

@@ -5,7 +5,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::context::Context;
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::{PersonVerb, Verb, as_operator};
 use crate::cli::session::Session;
@@ -158,15 +158,30 @@ impl PersonVerb for Block {
             return self.arguments.set(session, Setting::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let [leave, block] = WriteOp::block(self.arguments.name);
-        // The id names the block. Whoever asks again with it leaves again, too, so nobody needs the id of that.
-        match session.client().write(leave).await {
-            Err(ClientError::Refused(refusal)) if refusal.code == ErrorCode::NotJoined => {}
-            Err(ClientError::OutcomeUnknown { why, .. }) => return Err(ClientError::OutcomeUnknown { id, why }.into()),
-            left => drop(left?),
+        let [block, leave] = WriteOp::block(&self.arguments.name);
+        let blocked = session.write(id.clone(), block, None).await;
+        // An earlier attempt may have ended before it left.
+        if blocked.as_ref().err().is_none_or(|failure| failure.kind == Kind::Refused(ErrorCode::AlreadyJoined)) {
+            match leave_if_blocked(session, self.arguments.name, leave).await {
+                Err(ClientError::Refused(refusal)) if refusal.code == ErrorCode::NotJoined => {}
+                // The id names the block. Whoever asks again with it comes here again, so nobody needs the id of the leave.
+                Err(ClientError::OutcomeUnknown { why, .. } | ClientError::Unreachable { why }) => {
+                    return Err(ClientError::OutcomeUnknown { id, why }.into());
+                }
+                left => left?,
+            }
         }
-        session.write(id, block, None).await?.print_person(session.output(), "blocked")
+        blocked?.print_person(session.output(), "blocked")
     }
+}
+
+/// The block may have been a repeat of one that was taken back since.
+async fn leave_if_blocked(session: &Session, name: String, leave: WriteOp) -> Result<(), ClientError> {
+    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
+    if session.client().ask(Question::Relations(vec![name]), take).await?.iter().any(|relation| relation.blocked) {
+        session.client().write(leave).await?;
+    }
+    Ok(())
 }
 
 /// For operators: take nothing from somebody, and show nothing of theirs, on every host

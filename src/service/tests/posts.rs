@@ -336,7 +336,7 @@ fn whoever_is_blocked_counts_nowhere_as_a_follower() {
     host.ask(1, WriteOp::join("carl"));
     host.ask(2, WriteOp::join("carl"));
     // Whom one has not joined one cannot leave.
-    let [_, block] = WriteOp::block("ann");
+    let [block, _] = WriteOp::block("ann");
     host.ask(3, block);
     let ask = |question| host.read(&Query { user: user(3), question }).unwrap();
     let Answer::Names { names, .. } = ask(Question::List { part: ListPart::JoinedBy, after: String::new() }) else {
