@@ -13,7 +13,7 @@ use crate::service::operators;
 use crate::service::query::{Answer, Notification, NotificationKind, ReadOnes, ShownPost};
 use crate::service::reader::{Audience, Lines, Marks};
 use crate::service::records;
-use crate::service::set::{SetRow, Setting};
+use crate::service::set::{SetRow, Setting, Subject};
 use crate::service::timeline::{Merged, Source};
 use crate::service::topic::Topic;
 use crate::service::view::View;
@@ -70,7 +70,7 @@ pub(super) fn notification(
         let set = records::decode::<SetRow>(&found.row(view)?)?.set;
         let (last, _) = view.setting(found.author, set.setting, &set.subject)?;
         // It may have been undone, or its post deleted.
-        let is_there = last == found.timestamp && (set.setting == Setting::Join || post.is_some());
+        let is_there = last == found.timestamp && (matches!(set.subject, Subject::Person(_)) || post.is_some());
         let kinds = [
             (Setting::Join, NotificationKind::Join),
             (Setting::Like, NotificationKind::Like),

@@ -70,7 +70,7 @@ impl Parsed {
         self.entry.name
     }
 
-    /// Whether it shows something, and changes nothing.
+    /// Whether it takes no request id: such commands show something.
     pub(super) fn is_question(&self) -> bool {
         !is_write(&self.entry.command())
     }

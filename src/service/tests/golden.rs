@@ -1,7 +1,7 @@
 //! Golden bytes: entries and rows as they stand on wires and disks. A change here is a new version of the format.
 
 use super::*;
-use crate::service::{digest_of, snapshot};
+use crate::service::{digest_of, records, snapshot};
 
 /// `user(1)` and `user(2)`.
 const ANN: &str = "9515049071ed913149a80d3bb7891fcd";
@@ -24,6 +24,16 @@ fn one_of_each() -> [Entry; 4] {
         entry("h1", 3, 0x3000, 1, "r3", joining(user(2), Value::Off)),
         entry("h1", 4, 0x4000, 1, "r4", Payload::Post(Post::new("hé".parse().unwrap()))),
     ]
+}
+
+/// A setting is stored as its place in the table. So a new one comes last: else old rows would mean something else.
+#[test]
+fn settings_have_these_numbers() {
+    let numbered = (0..=u8::MAX).map_while(|number| records::decode::<Setting>(&[number]));
+    let names: Vec<_> = numbered.map(|setting| format!("{setting:?}")).collect();
+    let recorded = "Join Like Boost Bookmark Pin Mute Block DisplayName About NotificationsRead Device DeviceCode DeviceName \
+                    Password App Preferences HomeRead NotificationsCleared FollowTag Invite Suspend Remove";
+    assert!(names.join(" ").starts_with(recorded), "{names:?}");
 }
 
 #[test]
