@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::client::{Feed, FeedItem, LiveList, ShownPost};
 use crate::convert;
@@ -30,6 +30,8 @@ use crate::web::{entities, ids};
 const STREAMS_MAX: usize = 16;
 /// Events that wait for a slow reader; then its feeds stand still.
 const EVENTS_WAITING_MAX: usize = 64;
+/// Bytes of a message from an app.
+const SAID_BYTES_MAX: usize = 4 << 10;
 /// So that proxies and apps see that the connection lives.
 const PING: Duration = Duration::from_secs(15);
 /// Whoever answers none of three pings has vanished.
@@ -200,7 +202,11 @@ pub(super) async fn socket(
     // A browser gives its token as the protocol, and wants it back.
     let protocol = headers.get(header::SEC_WEBSOCKET_PROTOCOL).and_then(|value| value.to_str().ok());
     let protocol = protocol.and_then(|value| value.split(',').next()).map(|value| value.trim().to_owned());
-    let upgrade = upgrade.protocols(protocol).max_message_size(4 << 10);
+    let upgrade = upgrade
+        .protocols(protocol)
+        .max_message_size(SAID_BYTES_MAX)
+        .max_frame_size(SAID_BYTES_MAX)
+        .read_buffer_size(SAID_BYTES_MAX);
     let caller = caller.answered();
     let response: Response = upgrade.on_upgrade(move |socket| serve(caller, wanted, socket));
     Ok(response)
@@ -249,22 +255,26 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
             }
             said = socket.recv() => {
                 heard = Instant::now();
-                let Some(Ok(said)) = said else { return };
-                let said = if let Message::Text(text) = said { serde_json::from_str(&text).ok() } else { None };
                 match said {
-                    // A page does not see the pings of WebSockets.
-                    Some(Said { r#type, .. }) if r#type == "ping" => {
-                        Message::Text(json!({"event": "pong"}).to_string().into())
-                    }
-                    Some(Said { r#type, wanted }) => {
-                        change(&r#type, wanted);
-                        continue;
-                    }
-                    None => continue,
+                    // The library would answer by itself, without waiting until the answers are read.
+                    Some(Ok(Message::Ping(bytes))) => Message::Pong(bytes),
+                    Some(Ok(Message::Text(text))) => match serde_json::from_str(&text) {
+                        // A page does not see the pings of WebSockets.
+                        Ok(Said { r#type, .. }) if r#type == "ping" => {
+                            Message::Text(json!({"event": "pong"}).to_string().into())
+                        }
+                        Ok(Said { r#type, wanted }) => {
+                            change(&r#type, wanted);
+                            continue;
+                        }
+                        Err(_) => continue,
+                    },
+                    Some(Ok(_)) => continue,
+                    Some(Err(_)) | None => return,
                 }
             }
         };
-        if socket.send(message).await.is_err() {
+        if !matches!(timeout(SILENCE_MAX, socket.send(message)).await, Ok(Ok(()))) {
             return;
         }
     }

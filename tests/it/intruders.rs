@@ -1,7 +1,8 @@
 //! What others did to get in, or to shut somebody out, and what it is answered now.
 
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
+use std::time::Duration;
 
 use gaggle::convert;
 use gaggle::id::{Origin, Seq, VersionVector};
@@ -122,6 +123,37 @@ fn check_pages_elsewhere(intruder: &Intruder) {
         let answer = intruder.send(method, path, &elsewhere, body);
         assert_eq!((answer.status().as_u16(), cookie(&answer)), (expected, None), "{method} {path}: {}", answer.body());
     }
+    // A browser gets the page at any address, also at those that apps may ask.
+    for path in ["/", "/nodeinfo/x"] {
+        let page = intruder.send("GET", path, &[("accept", "text/html")], &Value::Null);
+        let policy = page.headers().get("content-security-policy").and_then(|policy| policy.to_str().ok());
+        assert!(policy.is_some_and(|policy| policy.contains("frame-ancestors 'none'")), "{path} can be framed");
+    }
+}
+
+/// What a stranger sends on a WebSocket does not pile up in the door.
+fn check_socket(intruder: &Intruder) {
+    let open = || {
+        let mut socket = TcpStream::connect(&intruder.door).unwrap();
+        let upgrade =
+            "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAA";
+        write!(socket, "GET /api/v1/streaming HTTP/1.1\r\nhost: {}\r\n{upgrade}\r\n\r\n", intruder.door).unwrap();
+        let mut status = [0; 12];
+        socket.read_exact(&mut status).unwrap();
+        assert_eq!(&status, b"HTTP/1.1 101");
+        socket
+    };
+    let mut socket = open();
+    socket.set_write_timeout(Some(Duration::from_secs(1))).unwrap();
+    let pings = [&b"\x89\xfd\0\0\0\0"[..], &[0; 125]].concat().repeat(8_000);
+    assert!((0..100).any(|_| socket.write_all(&pings).is_err()), "it takes 100 MB of pings whose answers nobody reads");
+
+    let mut socket = open();
+    // A frame of 1 MiB begins.
+    socket.write_all(b"\x81\xff\0\0\0\0\0\x10\0\0\0\0\0\0").unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    let end = socket.read_to_end(&mut Vec::new());
+    assert!(!end.is_err_and(|error| error.kind() == ErrorKind::WouldBlock), "it waits for the rest");
 }
 
 /// What the person is shown and what the app gets must be the same, and no request of one may cost all others their connection.
@@ -233,6 +265,7 @@ async fn nobody_gets_more_than_was_granted() {
         check_versions(&intruder);
         check_others(&intruder, &ann);
         check_pages_elsewhere(&intruder);
+        check_socket(&intruder);
         check_cursor(&intruder);
         check_password(&intruder, &ann);
     });
