@@ -168,3 +168,19 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
     }
     assert_eq!(cluster.gaggle(&["export"]).await.out.lines().count(), 2_000, "from the tables");
 }
+
+/// An import takes a UUID with hyphens and without for the same id.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_cannot_keep_an_export_from_being_imported() {
+    let (cluster, other) = (Cluster::start(Ups::One).await, Cluster::start(Ups::One).await);
+    cluster.gaggle(&["login", "mal", "--json"]).await.json();
+    let id = uuid::Uuid::now_v7();
+    cluster.gaggle(&["post", "one", "--id", &id.to_string(), "--json"]).await.json();
+    cluster.gaggle(&["post", "its twin", "--id", &id.simple().to_string(), "--json"]).await.json();
+    cluster.gaggle(&["post", "two", "--ack", "all", "--json"]).await.json();
+    cluster.wait("healthy", Status::is_healthy).await;
+    std::fs::write(other.path("all.jsonl"), cluster.gaggle(&["export"]).await.out).unwrap();
+    let imported = other.gaggle(&["import", "all.jsonl"]).await;
+    assert_eq!((imported.status, &*imported.out), (Some(2), "3 lines are in the cluster\n"), "{imported:?}");
+    assert!(imported.err.contains("line 3 is left out"), "{imported:?}");
+}

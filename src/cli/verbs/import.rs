@@ -13,11 +13,12 @@ use tokio::task::JoinHandle;
 
 use crate::cli::context::Context;
 use crate::cli::copies::{Line, Request};
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Kind};
 use crate::cli::input;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Import as Outcome, Session};
 use crate::cli::verbs::post::WAITING_MAX;
+use crate::error::ErrorCode;
 
 /// For operators: bring the lines of an export into this cluster; those that are there stay as they are
 #[derive(Debug, Args)]
@@ -48,15 +49,23 @@ impl Verb for Import {
 
 async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input::Line>) -> Result<(), Failure> {
     let (mut waiting, mut done, mut idle) = (VecDeque::new(), 0_u64, 0_u64);
-    let mut is_input_open = true;
+    let (mut is_input_open, mut end) = (true, Ok(()));
     while is_input_open || !waiting.is_empty() {
         tokio::select! {
             biased;
             answer = first_answer(&mut waiting), if !waiting.is_empty() => {
                 let Some(sent) = waiting.pop_front() else { break };
-                match finish(session, sent, answer).await? {
-                    Outcome::Done => done += 1,
-                    Outcome::Idle => idle += 1,
+                let number = sent.number;
+                match finish(session, sent, answer).await {
+                    Ok(Outcome::Done) => done += 1,
+                    Ok(Outcome::Idle) => idle += 1,
+                    // Anybody can make such a line, and it concerns nobody else.
+                    Err(failure) if failure.kind == Kind::Refused(ErrorCode::IdReused) => {
+                        let message = format!("line {number} is left out: its author has used its id for something else");
+                        session.output().notice("left-out", &message);
+                        end = Err(Failure::status(failure.kind));
+                    }
+                    Err(failure) => return Err(failure),
                 }
             }
             line = lines.recv(), if is_input_open && waiting.len() < WAITING_MAX => match line {
@@ -66,7 +75,10 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
         }
     }
     let others = if idle > 0 { format!("; {idle} more had nothing to change") } else { String::new() };
-    session.output().print(json!({"imported": done, "idle": idle}), &format!("{done} lines are in the cluster{others}"))
+    session
+        .output()
+        .print(json!({"imported": done, "idle": idle}), &format!("{done} lines are in the cluster{others}"))?;
+    end
 }
 
 fn read(session: &Session, line: input::Line) -> Result<Sent, Failure> {
