@@ -90,7 +90,7 @@ fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
     let last = std::iter::once(("last".to_owned(), Some("your newest post".to_owned())));
     let shown = newest.into_iter().take(POSTS_MAX);
     let value = |post: KnownPost| {
-        (short_id(post.id.request.as_str()).to_owned(), Some(format!("{}: {}", post.author, escape(&post.text))))
+        (short_id(post.id.request.as_str()), Some(format!("{}: {}", post.author, escape(&post.text))))
     };
     matching(typed, last.chain(shown.map(value)))
 }

@@ -276,7 +276,7 @@ impl Output {
     pub(crate) fn post_at(self, time: &str, name: Paint, post: &ShownPost) -> String {
         let details = &post.details;
         let time = self.paint(Paint::Dim, time);
-        let id = self.paint(Paint::Dim, short_id(post.id.as_str()));
+        let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
         let is_marked = name == Paint::Attention && self.reader != Reader::Coloured;
         let author = format!("{}{}", if is_marked { "* " } else { "" }, self.paint(name, &escape(&post.author)));
         let to = details.reply_to.as_ref().map(|to| format!(" to {}", short_id(to.request.as_str())));
@@ -318,7 +318,7 @@ impl Output {
             NotificationKind::Boost => "boosted your post",
         };
         let about =
-            |post: &ShownPost| format!(" {}: {}", self.paint(Paint::Dim, short_id(post.id.as_str())), self.text(post));
+            |post: &ShownPost| format!(" {}: {}", self.paint(Paint::Dim, &short_id(post.id.as_str())), self.text(post));
         let about = notification.post.as_ref().map(about).unwrap_or_default();
         let by = self.paint(Paint::Name, &escape(&notification.by));
         format!("{}  {by} {words}{about}", self.paint(Paint::Dim, time))
@@ -329,7 +329,7 @@ impl Output {
         if self.is_json() {
             return versioned(json!({"deleted": id}));
         }
-        format!("{} was deleted or hidden", self.paint(Paint::Dim, short_id(id)))
+        format!("{} was deleted or hidden", self.paint(Paint::Dim, &short_id(id)))
     }
 
     /// What has become of a post, behind its text.

@@ -171,6 +171,16 @@ mod tests {
         KnownPost { id, author: format!("user{author}"), text: "hi".into() }
     }
 
+    /// Operators copy what is shown into a shell, behind `gaggle remove`.
+    #[test]
+    fn an_id_that_would_mean_something_else_is_not_shown() {
+        for id in ["last", "--undo", "http://x/@ann/7", "x$(reboot)"] {
+            let shown = short_id(id);
+            assert!(shown.len() == 6 && shown.bytes().all(|byte| byte.is_ascii_hexdigit()), "{shown}");
+            assert_eq!(find(vec![post(1, id), post(1, "other")], &shown).unwrap(), Some(post(1, id).id));
+        }
+    }
+
     #[test]
     fn a_post_is_found_by_its_id_or_the_end_of_it() {
         let posts = || vec![post(1, "x-1111aaaa"), post(2, "x-2222aaaa"), post(1, "aaaa"), post(1, "x-1111aaaa")];

@@ -46,7 +46,7 @@ impl Chat {
     pub(crate) fn add_posts(&mut self, posts: &[KnownPost]) {
         for post in &posts[posts.len().saturating_sub(POSTS_MAX)..] {
             let about = format!("{}: {}", escape(&post.author), escape(&post.text));
-            self.known.add_post(short_id(post.id.request.as_str()), about);
+            self.known.add_post(&short_id(post.id.request.as_str()), about);
         }
     }
 
@@ -115,7 +115,7 @@ impl Chat {
         }
         self.note_printed(post);
         self.known.add_post(
-            short_id(post.id.as_str()),
+            &short_id(post.id.as_str()),
             format!("{}: {}", escape(&post.author), escape(&post.headline().replace('\n', " "))),
         );
         let at = post.timestamp.hlc.wall();
