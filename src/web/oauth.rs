@@ -234,11 +234,11 @@ pub(super) async fn grant(visitor: Visitor, params: Params) -> ApiResult {
         };
         return Ok(Redirect::to(&target).into_response());
     }
-    let here = of_cookie(&visitor).await;
-    let (caller, new) = match &here {
-        Some(caller) if params.filled("username").is_none() => (caller.clone(), None),
-        _ => match log_in(&visitor, &params, Token::of_browser()?).await {
-            Ok(caller) => (caller.clone(), caller.token),
+    let here = of_cookie(&visitor).await.filter(|_| params.filled("username").is_none());
+    let caller = match here.clone() {
+        Some(caller) => caller,
+        None => match log_in(&visitor, &params, Token::of_browser()?).await {
+            Ok(caller) => caller,
             Err(error) => return Ok(authorize_page(&params, &request, None, error.message())),
         },
     };
@@ -248,21 +248,18 @@ pub(super) async fn grant(visitor: Visitor, params: Params) -> ApiResult {
     let offered = device_code(&code, &request.client_id, &request.redirect_uri, &request.challenge);
     let op = WriteOp::offer_code(&offered, caller.client.time_in(CODE)).map_err(ApiError::unreadable)?;
     caller.client.write(op).await?;
-    let mut response = match request.redirect_uri.as_str() {
+    if here.is_none() {
+        // The person has let an app in, and not this browser, which may be somebody else's.
+        end(&caller).await?;
+    }
+    Ok(match request.redirect_uri.as_str() {
         // The keyboard can select all of a field, and in this one everybody sees all of it.
         BY_HAND => {
             let field = format!("<textarea rows=\"5\" readonly autofocus>{}</textarea>", escape(&code));
             page("The code", &format!("<p><label>Copy this into the app: {field}</label></p>"))
         }
         _ => Redirect::to(&request.target("code", &code)).into_response(),
-    };
-    match new {
-        // Whom the browser knows already may have nothing else to come back with.
-        Some(_) if here.is_some() => end(&caller).await?,
-        Some(token) => keep_in_browser(&visitor, &token, &mut response).await,
-        None => {}
-    }
-    Ok(response)
+    })
 }
 
 /// Lets a person in who shows the password, or a code from another device.

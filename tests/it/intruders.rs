@@ -52,6 +52,11 @@ fn cookie(answer: &Response<String>) -> Option<String> {
 fn check_app(intruder: &Intruder, anns: &str) {
     let app =
         intruder.json("/api/v1/apps", &json!({"client_name": "figures", "redirect_uris": [BACK], "scopes": "read"}));
+    // The browser may be borrowed.
+    let login =
+        json!({"client_id": app["client_id"], "redirect_uri": BACK, "username": "ann", "password": "correct horse"});
+    let allowed = intruder.send("POST", "/oauth/authorize", &[OWN_PAGE], &login);
+    assert_eq!((allowed.status().as_u16(), cookie(&allowed)), (303, None), "only the app gets in");
     let code = intruder.authorize(anns, &app, "read").unwrap();
     let parts = [&code, app["client_id"].as_str().unwrap(), BACK, ""].join("\n");
     let device = blake3::Hash::from(blake3::derive_key("gaggle authorization code", parts.as_bytes())).to_hex();
