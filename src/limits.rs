@@ -355,6 +355,8 @@ pub const REQUEST_MEMORY_MARGIN: Duration = DAY;
 
 /// A host that lacks more entries than this raises an alarm in `status`. Under load a second's worth is normal.
 pub const LAG_ALARM: u64 = 20_000;
+/// A new cluster has fewer entries than this, and no host of it counts as empty.
+pub const FEW_ENTRIES: u64 = 1_000;
 /// A host that has not got what others hold for this long raises an alarm, however little it is.
 pub const MISSING_PATIENCE: Duration = Duration::from_secs(5);
 /// Clocks that differ by more than this raise an alarm.

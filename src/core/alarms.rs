@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::core::membership::ClusterView;
-use crate::core::serving::FEW_ENTRIES;
 use crate::error::REPLACE_DATA;
 use crate::id::{EntryId, HostId, ProcessId, Seq};
 use crate::limits;
@@ -104,7 +103,7 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Str
     alarms.extend(host.processes.iter().filter_map(|process| process_alarm(host, process, health)));
     let missing = health.missing.max(if host.lag > limits::LAG_ALARM { host.lag } else { 0 });
     // A host that begins with an empty disk learns only after a moment that others have entries.
-    let lacks_most = host.lag > host.entries.max(FEW_ENTRIES);
+    let lacks_most = host.lacks_most();
     if missing > 0 {
         alarms.push(format!(
             "{name} lacks {missing} of the entries that other hosts hold: `gaggle status --watch` shows if they come, or how DISK grows on a host that fetches everything. If they do not, `gaggle doctor` on the other machines says why"

@@ -106,8 +106,6 @@ const ASK_AGAIN: Duration = Duration::from_millis(50);
 const LOCK_LOOK: Duration = Duration::from_millis(20);
 /// A host that could not catch up in this time takes clients all the same, unless it lacks most of all: tokens keep them safe.
 const CATCH_UP_MAX: Duration = Duration::from_secs(30);
-/// A new cluster has less than this, and no host of it counts as empty.
-pub(crate) const FEW_ENTRIES: u64 = 1_000;
 
 impl Leadership {
     /// Has clients sent elsewhere until all is here that can come: what the other hosts hold that are up.
@@ -468,7 +466,7 @@ impl Serving {
         let Some(leadership) = self.leadership_mut() else { return };
         let held = leadership.primary.store_state().entries;
         // A host that answers lags behind by a second's worth under load.
-        let most = (held.max(FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
+        let most = (held.max(limits::FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
         let has_most = |view: &HostView| view.serving().is_some() && view.record.entries > most;
         leadership.is_nearly_empty = members.views().any(has_most);
     }

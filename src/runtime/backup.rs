@@ -228,7 +228,8 @@ pub fn restore_backup(
     let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
     if found != wanted {
         let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
-        let hint = "give the backup's host, and the topology file of its cluster";
+        let hint =
+            "give the backup's host, and the topology file of its cluster; a host that was removed must be in it again";
         return Err(BackupError::new(Blame::Request, message, hint));
     }
     check_stopped(place)?;

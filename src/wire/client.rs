@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Refusal;
 use crate::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
+use crate::limits;
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::query::{Answer, FeedItem, LiveList, Question};
 use crate::topology::{AckLevel, Role};
@@ -261,6 +262,13 @@ pub struct HostStatus {
     pub report: Option<HostReport>,
     /// Its processes.
     pub processes: Vec<ProcessStatus>,
+}
+
+impl HostStatus {
+    /// Whether it lacks more than it holds, as after its disk was lost.
+    pub fn lacks_most(&self) -> bool {
+        self.lag > self.entries.max(limits::FEW_ENTRIES)
+    }
 }
 
 /// One process's status.

@@ -76,3 +76,20 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
         .await;
     assert!(refused(&cluster, "file", HOST, 1).await.contains("processes of lenss3 are running"));
 }
+
+/// The timer would put it in the place of last week's.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_waits_for_its_data_makes_no_backup() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["backup", "create", "new", "--host", HOST, "--json"]).await.json();
+    cluster.gaggle(&["login", "ann", "--json", "--via", "lenss4"]).await.json();
+    for host in ["lenss1", "lenss4", HOST] {
+        cluster.kill_host(host).await;
+    }
+    cluster.gaggle(&["backup", "create", "stopped", "--host", "lenss4", "--json"]).await.json();
+    std::fs::rename(cluster.path("data/lenss3"), cluster.path("lost")).unwrap();
+    cluster.start_host(HOST);
+    cluster.wait("alone", |status| status.host(HOST).up && !status.host("lenss4").up).await;
+    let made = cluster.gaggle(&["backup", "create", "file", "--host", HOST]).await;
+    assert!(made.status == Some(1) && made.err.contains("lacks what other hosts"), "{made:?}");
+}

@@ -1,9 +1,11 @@
 //! `backup`: saves one host's data, and restores it, on the machine of that host.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value, json};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::cli::context::{Context, TopologyFile};
@@ -11,11 +13,17 @@ use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{bytes_text, rfc3339, seconds_text};
 use crate::cli::runner::{Verb, on_one_thread};
+use crate::cli::session::{Credentials, Session};
 use crate::cli::tasks::interrupted;
+use crate::client::HostStatus;
 use crate::id::HostId;
+use crate::limits;
 use crate::runtime::{
     BackupError, BackupHead, BackupSummary, Blame, HostPlace, create_backup, hosts_here, restore_backup, verify_backup,
 };
+
+/// How long a running cluster may take to say how its hosts are.
+const STATUS_WAIT: Duration = Duration::from_secs(3);
 
 const HELP: &str = "A backup holds the data of one host. Make it on the machine of that host, which may be running. It does not contain keys: save the folder `certs/private` as well.\n\nExamples:\n  gaggle backup create lenss3.backup --host lenss3\n  gaggle backup verify lenss3.backup\n  gaggle backup restore lenss3.backup --host lenss3";
 
@@ -76,7 +84,11 @@ impl From<BackupError> for Failure {
 async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     let stop = interrupted();
     let work = match action {
-        Action::Create { file, host } => Work::Create(local_host_place(context.topology()?, host)?, file),
+        Action::Create { file, host } => {
+            let place = local_host_place(context.topology()?, host)?;
+            check_has_its_data(context, place.host).await?;
+            Work::Create(place, file)
+        }
         Action::Verify { file } => Work::Verify(file),
         Action::Restore { file, host } => {
             let topology = context.topology()?;
@@ -96,6 +108,23 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     };
     let summary = joined.map_err(|error| Failure::failed(format!("the backup was interrupted: {error}")))??;
     context.output.print(work.to_json(&summary), &work.to_text(&summary))
+}
+
+/// Refuses a host that has begun with an empty disk, and waits for its data: the file would be sound, and worthless. Its store
+/// does not show that. If nobody answers, the host is taken to be stopped.
+async fn check_has_its_data(context: &Context, host: HostId) -> Result<(), Failure> {
+    let ask = async {
+        let session = Session::open(context, &context.target()?, Credentials::None).await?;
+        Ok::<_, Failure>(session.client().status().await?)
+    };
+    let Ok(Ok(status)) = timeout(STATUS_WAIT, ask).await else { return Ok(()) };
+    let is_any_down = status.hosts.iter().any(|other| !other.up && other.name != host);
+    let lacks = |own: &HostStatus| own.lacks_most() || own.lag > limits::LAG_ALARM || (own.entries == 0 && is_any_down);
+    if status.hosts.iter().any(|own| own.name == host && own.up && lacks(own)) {
+        return Err(Failure::failed(format!("{host} still lacks what other hosts may hold"))
+            .hint("wait until `gaggle status` says healthy, or use another host"));
+    }
+    Ok(())
 }
 
 /// What to do with which file.
@@ -169,7 +198,10 @@ impl Work {
             Self::Create(_, file) => format!("{}: holds {what}", escape(&file.to_string_lossy())),
             Self::Verify(file) => format!("{}: sound, holds {what}", escape(&file.to_string_lossy())),
             Self::Restore(..) => {
-                format!("restored {what}\nstart {host} now: it fetches from the others what came later")
+                format!(
+                    "restored {what}\nstart {host} now: it fetches what came later from every host that still has data\n\
+                     if none has, repeat all suspensions, removals, revocations and deletions since {made}"
+                )
             }
         }
     }
