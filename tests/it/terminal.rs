@@ -10,7 +10,7 @@ use tokio::process::Child;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::harness::{Chat, Cluster, PATIENCE, Ups, cli};
+use crate::harness::{Chat, Cluster, HOSTS, PATIENCE, Ups, cli};
 
 /// A terminal that shows, and answers nothing.
 struct Terminal {
@@ -178,4 +178,25 @@ async fn chat_says_when_a_post_has_one_copy() {
         ann.types(line);
         ann.shows(warning).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_line_that_was_never_stored_is_given_back() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "before", "--json"]).await.json();
+    let [mut stays, mut leaves] = [(); 2].map(|()| Terminal::start(&cluster, &["chat"]));
+    stays.shows("before").await;
+    leaves.shows("before").await;
+    for host in HOSTS {
+        cluster.kill_host(host).await;
+    }
+    stays.types("one\r");
+    leaves.types("two\r\x04");
+    leaves.shows("Ctrl-C gives up").await;
+    // The cluster begins anew, and knows nobody.
+    std::fs::rename(cluster.path("data"), cluster.path("lost")).unwrap();
+    HOSTS.into_iter().for_each(|host| cluster.start_host(host));
+    stays.shows("not stored: one").await;
+    leaves.shows("not stored: two").await;
 }

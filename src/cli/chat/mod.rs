@@ -210,6 +210,11 @@ impl Chat {
         left.map(|pending| (pending.id.clone(), pending.typed.clone())).collect()
     }
 
+    /// What stands in the input, such as a post that was refused.
+    pub(crate) fn typed(&self) -> Option<&str> {
+        Some(self.input.text()).filter(|text| !text.is_empty())
+    }
+
     pub(crate) fn set_columns(&mut self, columns: usize) {
         self.columns = columns;
     }

@@ -91,7 +91,11 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
         let left = prompt.run(place).await;
         let Prompt { area, answers, chat, .. } = prompt;
         drop(area);
-        let left = left?;
+        let left = left.inspect_err(|_| {
+            for typed in chat.unanswered().values().map(String::as_str).chain(chat.typed()) {
+                context.output.notice("unanswered", &format!("perhaps not stored: {typed}"));
+            }
+        })?;
         last_answers(session, answers, chat.unanswered()).await;
         match left {
             Left::ByCommand => Ok(()),
@@ -107,20 +111,26 @@ fn terminal_failure(error: &std::io::Error) -> Failure {
 /// Waits for what is still on its way, and tells what was refused. `left` is what was typed there.
 async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left: BTreeMap<RequestId, String>) {
     let output = session.output();
+    // Says whether all was stored.
     let mut wait = async |left: &mut BTreeMap<RequestId, String>| {
+        let mut is_stored = true;
         while let Some(answer) = answers.join_next().await {
             let Ok((id, answer)) = answer else { continue };
-            left.remove(&id);
+            let typed = left.remove(&id).unwrap_or_default();
             if let Err(failure) = answer {
                 output.failure(&failure);
+                output.notice("refused", &format!("not stored: {typed}"));
+                is_stored = false;
             }
         }
+        is_stored
     };
     if timeout(SILENT_WAIT, wait(&mut left)).await.is_err() {
         left.values().for_each(|typed| output.notice("waiting", &format!("not stored yet: {typed}")));
         output.notice("waiting", "waiting for it; Ctrl-C gives up");
-        wait(&mut left).await;
-        output.notice("stored", "the rest is stored now");
+        if wait(&mut left).await {
+            output.notice("stored", "it is stored now");
+        }
     }
 }
 
@@ -262,8 +272,10 @@ impl Prompt<'_> {
         if failure.kind != Kind::Refused(ErrorCode::NotRegistered) {
             return failure;
         }
-        Failure { message: "this device was logged out from another one".into(), ..failure }.hint(format!(
-            "log in again with your password: gaggle login {0} --password; or with a code from there: gaggle login {0} --code CODE",
+        let message =
+            "this device is not logged in any more: another one has revoked it, or the cluster has begun anew".into();
+        Failure { message, ..failure }.hint(format!(
+            "log in again: gaggle login {0}; if the name is still there, with --password, or with --code CODE from another device",
             self.chat.name()
         ))
     }
