@@ -66,19 +66,18 @@ async fn add(context: &Context, session: &Session) -> Result<(), Failure> {
     let (code, until) = offer_code(session).await?;
     let name = session.who_am_i().await?.name;
     let mut text = format!("on the other machine, within ten minutes:\n  gaggle login {name} --code {code}");
-    if let Some(page) = page(context)? {
+    let file = context.target_of_profile(&context.profile()?)?.file;
+    if let Some(page) = file.and_then(|file| file.page_url(|_| true)) {
         let link = login_link(&page, &name, &code);
-        let picture = columns().and_then(|columns| picture(&link, columns)).unwrap_or_default();
-        text = format!("{picture}{text}\nor in a browser, as on a phone:\n  {link}");
+        // What other machines can reach is encrypted, or the topology is refused.
+        if page.starts_with("https:") {
+            let picture = columns().and_then(|columns| picture(&link, columns)).unwrap_or_default();
+            text = format!("{picture}{text}\nor in a browser, as on a phone:\n  {link}");
+        } else {
+            text = format!("{text}\nor in a browser on the machine that serves the page:\n  {link}");
+        }
     }
     context.output.print(json!({"code": code, "until": rfc3339(until)}), &text)
-}
-
-/// The address of the page, if other machines can reach it: then it is encrypted, or the topology is refused.
-fn page(context: &Context) -> Result<Option<String>, Failure> {
-    let file = context.target_of_profile(&context.profile()?)?.file;
-    let page = file.and_then(|file| file.page_url(|_| true));
-    Ok(page.filter(|page| page.starts_with("https:")))
 }
 
 /// The link that logs one browser in.
@@ -123,7 +122,9 @@ fn this_key(context: &Context) -> Result<UserId, Failure> {
 
 async fn list(context: &Context, session: &Session) -> Result<(), Failure> {
     let this = this_key(context)?;
-    for device in session.client().devices().await? {
+    let mut devices = session.client().devices().await?;
+    devices.sort_by_key(|device| device.added);
+    for device in devices {
         let (id, added, is_this) = (device.key.to_string(), device.added.wall(), device.key == this);
         let name = if device.name.is_empty() { String::new() } else { format!("  {}", escape(&device.name)) };
         let mark = if is_this { "  (this one)" } else { "" };

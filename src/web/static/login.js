@@ -81,7 +81,7 @@ export function Login({ children }) {
       />
       ${
         !isNew &&
-        html`<details>
+        html`<details open=${Boolean(error) || undefined}>
           <summary>Without a password</summary>
           <label>
             <span>Code from <code>gaggle device add</code></span>
