@@ -121,7 +121,9 @@ fn usage_failure(error: &clap::Error, arguments: &[OsString]) -> Failure {
     }
     let is_unknown = error.kind() == ErrorKind::UnknownArgument;
     let written = |argument: &clap::Arg| {
-        argument.get_long().map_or_else(|| argument.get_id().as_str().to_uppercase(), |flag| format!("--{flag}"))
+        let flag = argument.get_long().map(|flag| format!("--{flag}"));
+        let flag = flag.or_else(|| argument.get_short().map(|flag| format!("-{flag}")));
+        flag.unwrap_or_else(|| argument.get_id().as_str().to_uppercase())
     };
     let arguments: Vec<_> = verb.get_arguments().map(written).collect();
     let hint = if let Some(tip) = tip {

@@ -180,7 +180,7 @@ pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
             let hosts: BTreeSet<String> = gaps.iter().map(|(first, _)| first.origin.host.to_string()).collect();
             let (hosts, changes) = (Vec::from_iter(hosts).join(" and "), if count == 1 { "change" } else { "changes" });
             let message = format!(
-                "{count} {changes} that you have seen or made at {hosts} can be found nowhere now; going on without"
+                "no host in reach has {count} {changes} that you have seen or made at {hosts}; going on without"
             );
             ("missing", message)
         }
@@ -461,7 +461,8 @@ impl Session {
                 ))
                 .hint("name the post that you mean by its id"));
             }
-            return post.map(|post| post.post_id()).ok_or_else(|| unknown("you have not posted anything yet".into()));
+            let done = if self.0.profile.is_some() { "posted" } else { "removed" };
+            return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
         }
         // People can delete what operators have removed.
         for list in [own, PostList::Everybody, PostList::Marked(Setting::Remove)] {

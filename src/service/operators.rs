@@ -172,9 +172,9 @@ pub(super) fn check_registration(asker: Asker<'_>, invite: Option<&PostText>) ->
     match (asker.rules.registration, invite) {
         (Registration::Open, _) => Ok(()),
         (Registration::Closed, _) => refuse("this cluster takes nobody new"),
-        (Registration::Invite, None) => {
-            refuse("who runs this cluster makes an invite with `gaggle invite`: gaggle login NAME --invite TEXT")
-        }
+        (Registration::Invite, None) => refuse(
+            "a new name needs an invite, which who runs this cluster makes with `gaggle invite`: gaggle login NAME --invite TEXT",
+        ),
         (Registration::Invite, Some(text)) => {
             let invite = invite_key(text.as_str());
             let Some((_, made)) = set::last(asker.rows, id(), Setting::Invite, &Subject::Key(invite)) else {

@@ -264,7 +264,7 @@ export function Settings() {
     <section class="settings">
       <h2>Keys</h2>
       <${SingleKeys} />
-      <p>Turn this off if you dictate, or often press a wrong key. It counts in this browser.</p>
+      <p>Turn this off if you dictate, or often press a wrong key. It applies only to this browser.</p>
     </section>
     <${Hashtags} />
     <${Silenced} title="Muted" list="mutes" action="unmute" text="Unmute" />

@@ -43,7 +43,7 @@ function Timeline({ title, path, stream, empty, isMine }) {
 
 function Home() {
   const list = useList(HOME, { isKept: true });
-  const empty = html`<p>Your home fills with what you write, and what those write whom you follow, from now on. <a href="/everybody">Everybody</a> has
+  const empty = html`<p>Your home fills with your posts, and from now on with those of people you follow. <a href="/everybody">Everybody</a> has
       what was written before.</p>
     <${Suggestions} />`;
   return html`
