@@ -68,28 +68,23 @@ impl Told {
 #[derive(Debug, Default)]
 struct Recent {
     order: VecDeque<Told>,
-    /// With the time of a notification.
-    told: BTreeMap<Told, Wall>,
+    /// With the time of a notification, and the stream that brought it.
+    told: BTreeMap<Told, (Wall, StreamId)>,
 }
 
 impl Recent {
     /// Remembers the item; says whether it is new.
-    fn insert(&mut self, item: &FeedItem) -> bool {
-        if let FeedItem::Edited(post) = item {
-            // If it was said to be gone, operators had removed it and have taken that back. It may yet be deleted.
-            let delete = Told::Delete(post.post_id());
-            if self.told.remove(&delete).is_some() {
-                self.order.retain(|told| *told != delete);
-            }
-        }
+    fn insert(&mut self, item: &FeedItem, stream: StreamId) -> bool {
         let Some(told) = Told::of(item) else { return true };
         let at = if let FeedItem::Notification { notification, .. } = item {
             notification.timestamp.hlc.wall()
         } else {
             Wall(0)
         };
-        let before = self.told.insert(told.clone(), at);
-        if before.is_some_and(|before| at.0.abs_diff(before.0) < micros(DONE_AGAIN)) {
+        let before = self.told.insert(told.clone(), (at, stream));
+        // Operators may take a removal back, and the post may go again.
+        let is_gone_again = |on: StreamId| matches!(told, Told::Delete(_)) && on == stream;
+        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DONE_AGAIN) && !is_gone_again(on)) {
             return false;
         }
         if before.is_none() {
@@ -160,8 +155,8 @@ impl Feeds {
     /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
     /// before the join arrived here, is told late.
     pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<FeedItem>, cursor: &VersionVector) {
-        let Some(feed) = self.all.get_mut(&key) else { return };
-        let items = items.into_iter().filter(|item| feed.recent.insert(item)).collect();
+        let Some(feed @ &mut Feed { place: Place::Open { stream, .. }, .. }) = self.all.get_mut(&key) else { return };
+        let items = items.into_iter().filter(|item| feed.recent.insert(item, stream)).collect();
         feed.cursor.merge(cursor);
         feed.tries = 0;
         cx.out.push(Output::FeedItems { feed: key, items, cursor: feed.cursor.clone() });

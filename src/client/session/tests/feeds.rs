@@ -53,14 +53,16 @@ fn a_delete_is_told_once_whatever_entry_brings_it() {
         let (post, cursor) = (shown("h3", 2, "p").post_id(), vector("h3", seq));
         vec![FeedItem::Deleted { post, made: Hlc(2), cursor }]
     };
-    // The first one may be a removal that operators take back: then the post can be edited, and deleted.
-    let edited = || vec![FeedItem::Edited(shown("h3", 5, "p"))];
-    for (seq, items, told) in
-        [(3, gone(3), gone(3)), (4, gone(4), Vec::new()), (5, edited(), edited()), (6, gone(6), gone(6))]
-    {
+    // The same server tells it again only if operators had removed the post, and took that back.
+    for (stream, seq, told) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5))] {
+        if seq == 4 {
+            rig.input(Input::FeedBroken { feed, stream: StreamId(1) });
+            rig.ms += 100;
+            rig.session.handle_timeout(rig.now(), &mut Vec::new());
+        }
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
-        let frame = FeedFrame::Items { items, cursor: vector("h3", seq), token };
-        let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
+        let frame = FeedFrame::Items { items: gone(seq), cursor: vector("h3", seq), token };
+        let out = rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame });
         assert_eq!(out, [Output::FeedItems { feed, items: told, cursor: vector("h3", seq) }]);
     }
 }
