@@ -71,7 +71,9 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let parsed = command_line().try_get_matches_from(&arguments);
     let parsed = parsed.and_then(|matches| Ok((GlobalOptions::from_arg_matches(&matches)?, matches)));
     let (output, result) = match parsed {
-        Ok((options, matches)) => (options.output(), execute(options, &matches)),
+        Ok((options, matches)) => {
+            (options.output(), check_text(&matches, &arguments).and_then(|()| execute(options, &matches)))
+        }
         Err(error) if !error.use_stderr() => {
             // Help and version are answers. A reader that has closed standard output has what it wanted.
             let _ = error.print();
@@ -90,6 +92,18 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             output.failure(&failure);
             ExitCode::from(failure.kind.exit_status())
         }
+    }
+}
+
+/// A text may begin with a hyphen. But a mistyped option must not be published.
+fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failure> {
+    let text = matches.subcommand().and_then(|(_, verb)| verb.try_get_one::<String>("text").ok()?);
+    let is_option = |name: &str| name.starts_with(|first: char| first.is_ascii_lowercase()) && !name.contains(' ');
+    match text.filter(|text| text.strip_prefix("--").is_some_and(is_option)) {
+        Some(text) if !arguments.contains(&"--".into()) => {
+            Err(Failure::usage(format!("there is no option {text}")).hint("if it is the text, write -- before it"))
+        }
+        Some(_) | None => Ok(()),
     }
 }
 

@@ -10,7 +10,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use crate::cli::failure::Failure;
-use crate::cli::short_id::short_id;
+use crate::cli::short_id::{harmless, is_made_up, short_id};
 use crate::client::{PostId, ShownPost};
 use crate::id::RequestId;
 use crate::time::Hlc;
@@ -21,7 +21,7 @@ const KEPT: usize = 1_000;
 const FILE_BYTES_MAX: u64 = 512 << 10;
 /// How much of a text is kept, for the completion of ids.
 const TEXT_CHARS: usize = 40;
-/// Requests about `last` that are remembered.
+/// Requests about a post that are remembered.
 const LAST_KEPT: usize = 100;
 /// Posts of each list in which a post is looked for that the profile was not shown.
 pub(crate) const ASKED_MAX: u32 = 2_000;
@@ -62,7 +62,7 @@ impl KnownPost {
 
     /// What names it among the posts of all people: two may have chosen the same id.
     pub(crate) fn full_name(&self) -> String {
-        format!("{}/{}", self.author, self.id.request)
+        format!("{}/{}", self.author, harmless(self.id.request.as_str()))
     }
 }
 
@@ -108,7 +108,7 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str) -> Result<Option<PostId>, 
             || post.full_name().eq_ignore_ascii_case(text)
         {
             shown.insert(post.id.clone(), post);
-        } else if text.len() >= ENDING_CHARS_MIN && request.ends_with(text) {
+        } else if text.len() >= ENDING_CHARS_MIN && is_made_up(request) && request.ends_with(text) {
             ending.insert(post.id.clone(), post);
         }
     }
@@ -129,8 +129,13 @@ pub(crate) fn clock_of_link(text: &str) -> Option<Hlc> {
     post.split(['/', '?', '#']).nth(1)?.parse().ok().map(Hlc)
 }
 
-/// Remembers which post `last` meant in this request, so that a retry means the same one.
-pub(crate) fn note_last(path: &Path, request: &RequestId, post: &PostId) {
+/// Names a request with the word by which it named a post.
+pub(crate) fn naming(request: &RequestId, word: &str) -> String {
+    format!("{request}:{}", &blake3::hash(word.as_bytes()).to_hex()[..16])
+}
+
+/// Remembers which post was meant by a [`naming`], so that a retry means the same one: `last` may be another by then, or the post deleted.
+pub(crate) fn note_meant(path: &Path, request: &str, post: &PostId) {
     let text = fs::read_to_string(path).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     let kept = lines[lines.len().saturating_sub(LAST_KEPT)..].iter().map(|line| format!("{line}\n"));
@@ -151,11 +156,11 @@ pub(crate) fn newest(path: &Path) -> Option<(Hlc, PostId)> {
     Some((Hlc(words.next()?.parse().ok()?), parse_id(words.next()?, words.next()?)?))
 }
 
-/// Which post `last` meant in this request, if it was made before.
-pub(crate) fn noted_last(path: &Path, request: &RequestId) -> Option<PostId> {
+/// Which post was meant by a [`naming`], if the request was made before.
+pub(crate) fn meant(path: &Path, request: &str) -> Option<PostId> {
     let text = fs::read_to_string(path).ok()?;
     let post = |line: &str| {
-        let (author, post) = line.strip_prefix(request.as_str())?.strip_prefix(' ')?.split_once(' ')?;
+        let (author, post) = line.strip_prefix(request)?.strip_prefix(' ')?.split_once(' ')?;
         parse_id(author, post)
     };
     text.lines().rev().find_map(post)
@@ -174,23 +179,27 @@ mod tests {
     /// Operators copy what is shown into a shell, behind `gaggle remove`.
     #[test]
     fn an_id_that_would_mean_something_else_is_not_shown() {
-        for id in ["last", "--undo", "http://x/@ann/7", "x$(reboot)"] {
+        for id in ["last", "--undo", "http://x/@ann/7", "x$(reboot)", "ann/daily"] {
             let shown = short_id(id);
             assert!(shown.len() == 6 && shown.bytes().all(|byte| byte.is_ascii_hexdigit()), "{shown}");
             assert_eq!(find(vec![post(1, id), post(1, "other")], &shown).unwrap(), Some(post(1, id).id));
+            let both = || vec![post(1, id), post(2, &shown)];
+            assert!(find(both(), &shown).unwrap_err().message.ends_with(&format!("user1/{shown}, user2/{shown}")));
+            assert_eq!(find(both(), &format!("user1/{shown}")), Ok(Some(post(1, id).id)));
         }
     }
 
     #[test]
     fn a_post_is_found_by_its_id_or_the_end_of_it() {
-        let posts = || vec![post(1, "x-1111aaaa"), post(2, "x-2222aaaa"), post(1, "aaaa"), post(1, "x-1111aaaa")];
+        let [one, two] = ["06h8710l2lpbhar1054t11aaa4", "06h87413rdqqhf2un9ph22aaa4"];
+        let posts = || vec![post(1, one), post(2, two), post(1, "aaa4"), post(1, one), post(1, "rebuild-7")];
         let found = |text: &str| find(posts(), text).map(|post| post.map(|post| post.request.to_string()));
-        assert_eq!(found("1aaaa"), Ok(Some("x-1111aaaa".into())), "the same post twice is one");
-        assert_eq!(found("aaaa"), Ok(Some("aaaa".into())), "a whole id comes first");
-        assert_eq!(found("aaa"), Ok(None), "too short");
-        assert_eq!(found("bbbb"), Ok(None));
+        assert_eq!(found("1aaa4"), Ok(Some(one.into())), "the same post twice is one");
+        assert_eq!(found("aaa4"), Ok(Some("aaa4".into())), "a whole id comes first");
+        assert_eq!(found("aa4"), Ok(None), "too short");
+        assert_eq!(found("build-7"), Ok(None), "an id that somebody chose is named whole: this may be another one");
         assert!(
-            find(posts()[..2].to_vec(), "aaaa").unwrap_err().message.ends_with("user1/x-1111aaaa, user2/x-2222aaaa")
+            find(posts()[..2].to_vec(), "aaa4").unwrap_err().message.ends_with(&format!("user1/{one}, user2/{two}"))
         );
     }
 
@@ -234,15 +243,15 @@ mod tests {
     #[test]
     fn a_retry_means_the_same_last_post() {
         let home = tempfile::tempdir().unwrap();
-        let (path, id) = (home.path().join("last"), |id: &str| id.parse::<RequestId>().unwrap());
-        assert_eq!(noted_last(&path, &id("a")), None);
+        let (path, id) = (home.path().join("last"), |id: &str| naming(&id.parse().unwrap(), "last"));
+        assert_eq!(meant(&path, &id("a")), None);
         for number in 0..=LAST_KEPT {
-            note_last(&path, &id(&format!("a{number}")), &post(1, &format!("p{number}")).id);
+            note_meant(&path, &id(&format!("a{number}")), &post(1, &format!("p{number}")).id);
         }
-        assert_eq!(noted_last(&path, &id("a1")), Some(post(1, "p1").id));
-        assert_eq!(noted_last(&path, &id("a")), None, "another id that begins so");
-        note_last(&path, &id("b"), &post(1, "p").id);
-        assert_eq!(noted_last(&path, &id("a0")), None, "too long ago");
+        assert_eq!(meant(&path, &id("a1")), Some(post(1, "p1").id));
+        assert_eq!(meant(&path, &id("a")), None, "another id that begins so");
+        note_meant(&path, &id("b"), &post(1, "p").id);
+        assert_eq!(meant(&path, &id("a0")), None, "too long ago");
     }
 
     #[test]

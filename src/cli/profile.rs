@@ -202,7 +202,7 @@ impl Profile {
         self.folder.join("posts")
     }
 
-    /// Where it is noted which posts `last` meant.
+    /// Where it is noted which posts the last requests meant.
     pub(crate) fn last_path(&self) -> PathBuf {
         self.folder.join("last")
     }
@@ -223,6 +223,16 @@ impl Profile {
         let text = toml::to_string_pretty(&self.file).map_err(|error| trouble(&path, &error))?;
         let _lock = self.lock()?;
         replace(&path, &text)
+    }
+
+    /// Changes the director alone: the rest of the file may be newer than this profile.
+    pub(crate) fn save_director(&self, director: ProcessId) -> Result<(), Failure> {
+        let path = self.folder.join("profile.toml");
+        let _lock = self.lock()?;
+        let Some(text) = read(&path)? else { return Ok(()) };
+        let file = toml::from_str(&text).map_err(|error| trouble(&path, &error))?;
+        let file = ProfileFile { director: Some(director), ..file };
+        replace(&path, &toml::to_string_pretty(&file).map_err(|error| trouble(&path, &error))?)
     }
 
     /// Whether its folder is there.
@@ -333,6 +343,19 @@ mod tests {
         assert_eq!(profiles.current().unwrap(), None);
         profile.discard().unwrap();
         assert!(profiles.find(&"ann".parse().unwrap()).unwrap().is_none());
+    }
+
+    #[test]
+    fn a_command_that_ends_after_a_login_does_not_undo_it() {
+        let home = tempfile::tempdir().unwrap();
+        let profiles = Profiles::at(home.path().to_owned());
+        let (old, director) = (begin(&profiles, "ann"), "M2".parse().unwrap());
+        let mut new = old.clone();
+        new.file.topology = Some("new.toml".into());
+        new.save().unwrap();
+        old.save_director(director).unwrap();
+        let found = profiles.find(&"ann".parse().unwrap()).unwrap().unwrap().file;
+        assert_eq!((found.topology, found.director), (new.file.topology, Some(director)));
     }
 
     #[test]

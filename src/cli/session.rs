@@ -403,15 +403,12 @@ impl Session {
 
     /// The post that a person means in this request. A retry means the same one, even if `last` has moved meanwhile.
     pub(crate) async fn post_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
-        let Some(path) = self.0.profile.as_ref().map(Profile::last_path).filter(|_| text == "last") else {
-            return self.find_post(text).await;
-        };
-        if let Some(post) = posts::noted_last(&path, request) {
+        let Some(path) = self.0.profile.as_ref().map(Profile::last_path) else { return self.find_post(text).await };
+        let naming = posts::naming(request, text);
+        if let Some(post) = posts::meant(&path, &naming) {
             return Ok(post);
         }
-        let post = self.find_post(text).await?;
-        posts::note_last(&path, request, &post);
-        Ok(post)
+        self.find_post(text).await.inspect(|post| posts::note_meant(&path, &naming, post))
     }
 
     /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
@@ -579,12 +576,7 @@ impl Inner {
 
     fn save_director(&self) -> Result<(), Failure> {
         let (Some(profile), Some(director)) = (self.kept_profile(), self.client.director()) else { return Ok(()) };
-        if profile.file.director == Some(director) {
-            return Ok(());
-        }
-        let mut changed = profile.clone();
-        changed.file.director = Some(director);
-        changed.save()
+        if profile.file.director == Some(director) { Ok(()) } else { profile.save_director(director) }
     }
 
     /// A token that cannot be saved is no failure: that would say that nothing was stored, and people would post again.

@@ -7,14 +7,25 @@ use crate::id::RequestId;
 /// Characters of a short id: among 1,000 posts, two end alike in one case of 500.
 const SHORT_ID_CHARS: usize = 6;
 
-/// The short form of a post's id: the last characters of one that was made up for a post, and all of one that a person chose. If
-/// that would mean something else to a command or to a shell, a hash stands for it.
+/// The short form of a post's id: the last characters of one that was made up for a post, and all of one that a person chose.
 pub(crate) fn short_id(id: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.,:/+=".contains(&byte);
-    if id == "last" || id.starts_with('-') || !id.bytes().all(is_plain) {
-        return blake3::hash(id.as_bytes()).to_hex()[..SHORT_ID_CHARS].to_owned();
+    ending(&harmless(id)).to_owned()
+}
+
+/// The id, or a hash of it if it would mean something else to a command or to a shell. Lines of `post -` have ids such as `batch/7`.
+pub(crate) fn harmless(id: &str) -> String {
+    let is_line = |(_, line): &(&str, &str)| line.bytes().all(|byte| byte.is_ascii_digit());
+    let word = id.rsplit_once('/').filter(is_line).map_or(id, |(base, _)| base);
+    let is_plain = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.,:+=".contains(&byte));
+    if is_plain && id != "last" && !id.starts_with('-') {
+        return id.to_owned();
     }
-    ending(id).to_owned()
+    blake3::hash(id.as_bytes()).to_hex()[..SHORT_ID_CHARS].to_owned()
+}
+
+/// Whether a program has made this id up.
+pub(crate) fn is_made_up(id: &str) -> bool {
+    ending(id) != id
 }
 
 /// The last characters of an id that was made up, here or by the web; all of any other word.

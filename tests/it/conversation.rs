@@ -1,5 +1,9 @@
 //! Two people answer, like, correct and find posts, and use what people have besides: profiles, devices, and their peace.
 
+use std::fs::File;
+use std::process::Stdio;
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -205,4 +209,40 @@ async fn a_block_leaves_somebody_only_if_it_blocks() {
     lines(&cluster, "bob", &["join", "ann"]).await;
     lines(&cluster, "bob", &["block", "ann", "--id", "first"]).await;
     assert_eq!(joined().await, json!(["ann"]), "it was a repeat");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_script_repeats_or_mistypes_does_no_harm() {
+    let cluster = ann_and_bob().await;
+    let [one, other] = [id_of(&cluster, "ann", &["post", "one"]).await, id_of(&cluster, "ann", &["post", "two"]).await];
+    for _ in 0..2 {
+        assert_eq!(id_of(&cluster, "ann", &["delete", &one, "--id", "once"]).await, one);
+    }
+    let long = "x".repeat(1_001);
+    for refused in [
+        &["post", "--jsno"][..],
+        &["edit", "last", "--dry-run"],
+        &["profile", "--display-name", "Ann", "--about", &long],
+    ] {
+        assert_eq!(run(&cluster, "ann", refused).await.status, Some(2), "{refused:?}");
+    }
+    assert_eq!(lines(&cluster, "ann", &["profile"]).await[0]["display_name"], "");
+    cluster.gaggle(&["post", "--as", "ann", "--json", "--", "--meant"]).await.json();
+    let texts: Vec<_> = lines(&cluster, "ann", &["timeline"]).await.iter().map(|post| post["text"].clone()).collect();
+    assert_eq!(texts, ["two", "--meant"]);
+    assert_eq!(id_of(&cluster, "ann", &["delete", &other, "--id", "once"]).await, other, "this is no retry");
+}
+
+/// As with `| less`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lines_are_posted_however_slowly_the_answers_are_read() {
+    let cluster = ann_and_bob().await;
+    std::fs::write(cluster.path("lines"), "a line\n".repeat(1_000)).unwrap();
+    let mut post = cluster.command(&["post", "-", "--json", "--timeout", "5"]);
+    post.stdin(File::open(cluster.path("lines")).unwrap()).stdout(Stdio::piped()).kill_on_drop(true);
+    let post = post.spawn().unwrap();
+    // The pause is what is tested: the pipe fills, and the timeout passes.
+    sleep(Duration::from_secs(7)).await;
+    let ended = post.wait_with_output().await.unwrap();
+    assert_eq!((ended.status.code(), String::from_utf8_lossy(&ended.stdout).lines().count()), (Some(0), 1_000));
 }

@@ -273,7 +273,7 @@ impl Chat {
         let text = text.trim_matches('\n');
         (self.completion, self.refusal) = (None, None);
         if let Some(earlier) = self.pasted.take() {
-            self.input.insert(&earlier);
+            self.input.insert(&format!("{earlier}\n"));
         }
         match self.place {
             Place::Chat if text.contains('\n') => self.pasted = Some(text.to_owned()),
@@ -359,7 +359,7 @@ impl Chat {
         effects.extend(match command {
             Some(command) => self.command(command.trim(), &typed, now),
             // Two slashes begin a post with one.
-            None if typed.starts_with('/') => self.post(&typed[1..], now),
+            None if typed.trim_start().starts_with('/') => self.post(&typed.trim_start()[1..], now),
             None => self.post(&typed, now),
         });
         if command.is_none() {

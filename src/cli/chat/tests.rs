@@ -207,7 +207,7 @@ fn who_goes_on_typing_or_pasting_after_a_paste_posts_nothing_and_loses_nothing()
     }
     chat.handle_paste("three\nfour", NOON);
     chat.handle_paste("!", NOON);
-    assert_eq!(chat.input.text(), "one\ntwo see three\nfour!");
+    assert_eq!(chat.input.text(), "one\ntwo see three\nfour\n!");
 }
 
 #[test]

@@ -101,6 +101,12 @@ pub(super) fn print(output: Output, id: &RequestId, answer: &Acknowledged) -> Re
     )
 }
 
+/// The same on another thread: this one must go on while a reader is slow, or the posts under way would run out of time.
+async fn print_aside(output: Output, id: RequestId, answer: Acknowledged) -> Result<(), Failure> {
+    let printed = tokio::task::spawn_blocking(move || print(output, &id, &answer)).await;
+    printed.map_err(|error| Failure::failed(format!("an answer was not printed: {error}")))?
+}
+
 /// A line of standard input, on its way.
 struct Sent {
     number: u64,
@@ -133,7 +139,7 @@ impl Post {
                 result = first_answer(&mut waiting), if !waiting.is_empty() => {
                     waiting.pop_front();
                     match result {
-                        Ok((id, answer)) if is_output_open => match print(output, &id, &answer) {
+                        Ok((id, answer)) if is_output_open => match print_aside(output, id, answer).await {
                             Err(failure) if failure.kind == Kind::OutputClosed => is_output_open = false,
                             printed => printed?,
                         },

@@ -42,14 +42,16 @@ impl PersonVerb for ShowProfile {
             (Setting::DisplayName, self.display_name, &profile.display_name),
             (Setting::About, self.about, &profile.about),
         ];
-        let mut is_changed = false;
+        // A text that is refused here must not leave the other one changed.
+        let mut ops = Vec::new();
         for (setting, new, old) in changes {
             if let Some(new) = new.filter(|new| new != old) {
-                set(session, setting, &new).await?;
-                is_changed = true;
+                let value = if new.trim().is_empty() { Value::Off } else { Value::Text(post_text(&new)?) };
+                ops.push(WriteOp::set_own(setting, value));
             }
         }
-        if is_changed {
+        for op in ops {
+            session.write(session.new_id(), op, None).await?;
             profile = session.client().profile(None).await?;
         }
         print(session.output(), &profile)?;
@@ -70,11 +72,6 @@ async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure
     }
     let posts = session.client().delete_account().await?;
     session.output().print(json!({"name": own, "posts": posts}), &format!("deleted {own}, with {posts} posts"))
-}
-
-async fn set(session: &Session, setting: Setting, text: &str) -> Result<(), Failure> {
-    let value = if text.trim().is_empty() { Value::Off } else { Value::Text(post_text(text)?) };
-    session.write(session.new_id(), WriteOp::set_own(setting, value), None).await.map(drop)
 }
 
 /// Prints a profile.

@@ -117,10 +117,14 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
         while let Some(answer) = answers.join_next().await {
             let Ok((id, answer)) = answer else { continue };
             let typed = left.remove(&id).unwrap_or_default();
-            if let Err(failure) = answer {
-                output.failure(&failure);
-                output.notice("refused", &format!("not stored: {typed}"));
-                is_stored = false;
+            match answer {
+                // If it cannot be said, nobody reads.
+                Ok(printed) => drop(output.raw(&notices(&printed))),
+                Err(failure) => {
+                    output.failure(&failure);
+                    output.notice("refused", &format!("not stored: {typed}"));
+                    is_stored = false;
+                }
             }
         }
         is_stored
