@@ -208,14 +208,17 @@ pub(super) async fn update(caller: Caller, params: Params) -> ApiResult {
     params.filled("source[privacy]").map(statuses::is_unlisted).transpose()?;
     let before = Preferences::of(me);
     let now = preferences(&params, before.clone())?;
+    // Nothing is written before all is checked. Only the cluster checks a display name, so that comes first.
+    let mut ops = Vec::new();
     for (name, setting) in [("display_name", Setting::DisplayName), ("note", Setting::About)] {
-        if let Some(text) = params.text(name) {
-            set_text(&caller.client, setting, &convert::plain(text)).await?;
-        }
+        ops.extend(params.text(name).map(|text| own_text(setting, &convert::plain(text))).transpose()?);
     }
     let text = |preferences: &Preferences| serde_json::to_string(preferences).map_err(entities::failed);
     if text(&before)? != text(&now)? {
-        set_text(&caller.client, Setting::Preferences, &text(&now)?).await?;
+        ops.push(own_text(Setting::Preferences, &text(&now)?)?);
+    }
+    for op in ops {
+        statuses::switch(&caller.client, op).await?;
     }
     caller.door.forget(&me.name);
     verify(caller).await
@@ -224,11 +227,12 @@ pub(super) async fn update(caller: Caller, params: Params) -> ApiResult {
 fn preferences(params: &Params, before: Preferences) -> ApiResult<Preferences> {
     let mut fields = before.fields;
     if params.mentions("fields_attributes") {
-        let field =
-            |at: usize, part: &str| params.filled(&format!("fields_attributes[{at}][{part}]")).map(str::to_owned);
-        let field = |at| Some((field(at, "name")?, field(at, "value").unwrap_or_default()));
-        // Some apps count from one.
-        fields = (0..=FIELDS_MAX).filter_map(field).take(FIELDS_MAX).collect();
+        let records = params.records("fields_attributes", ["name", "value"]).into_iter();
+        let filled = records.filter(|parts| *parts != ["", ""]).take(FIELDS_MAX);
+        fields = filled.map(|[name, value]| (name.to_owned(), value.to_owned())).collect();
+        if fields.iter().any(|(name, _)| name.is_empty()) {
+            return Err(ApiError::unprocessable("Validation failed: each field needs a label"));
+        }
         if fields.iter().any(|(name, value)| [name, value].iter().any(|part| part.chars().count() > FIELD_CHARS_MAX)) {
             let message = format!("Validation failed: a field has up to {FIELD_CHARS_MAX} characters");
             return Err(ApiError::unprocessable(message));
@@ -246,11 +250,15 @@ fn preferences(params: &Params, before: Preferences) -> ApiResult<Preferences> {
 
 /// Fills in a setting of one's own, or empties it.
 pub(super) async fn set_text(client: &Client, setting: Setting, text: &str) -> ApiResult<()> {
+    statuses::switch(client, own_text(setting, text)?).await.map(drop)
+}
+
+fn own_text(setting: Setting, text: &str) -> ApiResult<WriteOp> {
     let value = match text {
         "" => Value::Off,
         text => {
             Value::Text(text.parse().map_err(|error| ApiError::unprocessable(format!("Validation failed: {error}")))?)
         }
     };
-    statuses::switch(client, WriteOp::set_own(setting, value)).await.map(drop)
+    Ok(WriteOp::set_own(setting, value))
 }

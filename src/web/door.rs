@@ -75,6 +75,8 @@ pub(super) struct Door {
     names: Vec<Arc<str>>,
     pub(super) people: People,
     pub(super) budgets: Budgets,
+    /// They end with the process.
+    pub(super) tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     /// Passwords take memory and time to check, so one goes after the other.
     pub(super) passwords: Arc<Semaphore>,
@@ -117,8 +119,7 @@ async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     tracing::info!(%addr, "serves browsers and apps");
     let all = options.topology.processes().count();
     let door = Arc::new(Door::new(client, options.topology.clone(), addr));
-    // They end with the process.
-    let tasks = TaskTracker::new();
+    let tasks = door.tasks.clone();
     tasks.spawn(watch_keys(door.client(), options.file.clone(), servers, all));
     // A layer of a router comes after its routes are chosen, so this one stands between two routers.
     let app = Router::new().fallback_service(MapRequestLayer::new(in_one_form).layer(routes::all(door)));
@@ -229,6 +230,7 @@ impl Door {
         names.extend(topology.web.url.as_deref().map(Into::into));
         Self {
             client,
+            tasks: TaskTracker::new(),
             budgets: Budgets::new(topology.budgets.registrations_per_hour),
             topology,
             opened: Instant::now(),

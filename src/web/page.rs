@@ -50,11 +50,6 @@ impl Page {
         Self { max: id("max_id"), since, min, until: None, limit }
     }
 
-    /// The newest of a list.
-    pub(super) fn newest(limit: u32) -> Self {
-        Self { max: None, since: None, min: None, until: None, limit }
-    }
-
     /// What lies between two clocks.
     pub(super) fn between(since: Hlc, max: Hlc, limit: u32) -> Self {
         Self { max: Some(max), since: Some(since), min: None, until: None, limit }
@@ -198,10 +193,10 @@ mod tests {
     async fn a_page_that_is_read_upwards_waits_for_what_may_come_late() {
         let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap();
         let (fresh, old) = (Hlc::at(Wall(now)), Hlc::at(Wall(now - micros(LATE))));
-        let upwards = Page { min: Some(Hlc(1)), ..Page::newest(9) };
+        let upwards = Page { min: Some(Hlc(1)), ..Page::of(&Params::default()) };
         let again = upwards.after_late_ones(Some(fresh)).await.unwrap();
         assert!(again.holds(fresh) && !again.holds(Hlc(fresh.0 + 1)), "or it would have to wait again");
         assert!(upwards.after_late_ones(Some(old)).await.is_none());
-        assert!(Page::newest(9).after_late_ones(Some(fresh)).await.is_none());
+        assert!(Page::of(&Params::default()).after_late_ones(Some(fresh)).await.is_none());
     }
 }

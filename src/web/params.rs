@@ -1,7 +1,7 @@
 //! What a request says. Apps send the same things in the address, as a form, as JSON or in parts, so they are read into one
 //! form: names with their values. `id[]` is called `id`, and `{"source": {"language": "en"}}` is `source[language]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Multipart, Request};
@@ -109,6 +109,18 @@ impl Params {
     /// All texts of this name.
     pub(super) fn list(&self, name: &str) -> &[String] {
         self.0.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// These parts of each record of a list, as in `name[7][part]` or `name[][part]`, by their numbers. One that is missing is empty.
+    pub(super) fn records<const N: usize>(&self, name: &str, parts: [&str; N]) -> Vec<[&str; N]> {
+        let places = self.0.keys().filter_map(|key| key.strip_prefix(name)?.strip_prefix('[')?.split_once(']'));
+        let places: BTreeSet<_> = places.map(|(place, _)| (place.len(), place)).collect();
+        let records = |(_, place)| {
+            let lists = parts.map(|part| self.list(&format!("{name}[{place}][{part}]")));
+            let count = lists.iter().map(|list| list.len()).max().unwrap_or(0);
+            (0..count).map(move |at| lists.map(|list| list.get(at).map_or("", String::as_str)))
+        };
+        places.into_iter().flat_map(records).collect()
     }
 
     /// A yes or no.

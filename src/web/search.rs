@@ -29,7 +29,7 @@ pub(super) async fn all(caller: Caller, params: Params) -> ApiResult {
             people = find_people(&caller, &text, skipped, limit).await?;
         }
         if is_wanted("statuses") && !text.starts_with('@') {
-            posts = find_posts(&caller, &text, params.filled("account_id"), skipped, limit).await?;
+            posts = find_posts(&caller, &text, &params, skipped, limit).await?;
         }
         if is_wanted("hashtags") && !text.starts_with('@') {
             found_tags = find_tags(&caller, &text, skipped, limit).await?;
@@ -106,7 +106,7 @@ async fn find_people(caller: &Caller, text: &str, skipped: usize, limit: u32) ->
 async fn find_posts(
     caller: &Caller,
     text: &str,
-    author: Option<&str>,
+    params: &Params,
     skipped: usize,
     limit: u32,
 ) -> ApiResult<Vec<ShownPost>> {
@@ -114,13 +114,14 @@ async fn find_posts(
     if skipped >= to_usize(limits::ANSWER_POSTS_MAX) {
         return Ok(Vec::new());
     }
-    let list = match text.strip_prefix('#') {
+    let list = match text.strip_prefix('#').filter(|tag| !tag.contains(char::is_whitespace)) {
         Some(tag) => PostList::Hashtag(tag.to_owned()),
         None => PostList::Search(text.to_owned()),
     };
-    let count = limit.saturating_add(u32::try_from(skipped).unwrap_or(u32::MAX));
+    let (mut page, author) = (Page::of(params), params.filled("account_id"));
+    page.limit = limit.saturating_add(u32::try_from(skipped).unwrap_or(u32::MAX));
     let is_wanted = |post: &ShownPost| author.is_none_or(|id| ids::of_person(post.post_id().author) == id);
-    let (posts, _) = Page::newest(count).read(caller, &[list], is_wanted).await?;
+    let (posts, _) = page.read(caller, &[list], is_wanted).await?;
     Ok(posts.into_iter().skip(skipped).take(to_usize(limit)).collect())
 }
 

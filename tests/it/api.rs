@@ -40,9 +40,9 @@ fn check_people(ann: &App, bob: &App) {
     assert_eq!(me["source"]["language"], "");
     // Nor can those that choose the language of a post by it.
     assert_eq!(ann.get("/api/v1/preferences")["posting:default:language"], "en");
-    // Some apps send an array, others keys that begin with one.
+    // Some apps send an array, others keys of their own.
     let (fields, expected) = (json!([{"name": "tea", "value": "green"}]), json!({"name": "tea", "value": "green"}));
-    for fields in [&fields, &json!({"1": fields[0]})] {
+    for fields in [&fields, &json!({"420": fields[0]})] {
         let me = ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"fields_attributes": fields}));
         assert_eq!(me["source"]["fields"][0]["name"], expected["name"], "{me}");
         // The last one goes, too.
@@ -145,6 +145,9 @@ fn check_profile(ann: &App, carl: &App) {
     }
     let path = format!("/api/v2/search?q=do&type=statuses&account_id={}&limit=1", ann.id);
     assert_eq!(contents(&ann.get(&path)["statuses"]), ["<p>what do you do?</p>"]);
+    let [first, second] = ["a #garden party", "another #garden party"].map(|status| ann.post(status)["id"].clone());
+    let found = ann.get(&format!("/api/v2/search?q=%23garden+party&max_id={}", text(&second)));
+    assert_eq!((&found["statuses"][0]["id"], &found["statuses"][1]), (&first, &Value::Null));
 }
 
 /// The answer to a reply was lost. When the app asks again, what it answers is gone.
@@ -383,6 +386,12 @@ fn check_refusals(ann: &App) {
         let texts = json!({field: "x".repeat(length)}).to_string();
         let (_, answer) = ann.ask("PATCH", "/api/v1/accounts/update_credentials", &texts);
         assert!(text(&answer["error"]).contains(limit), "{field}: {answer}");
+    }
+    for mut wrong in [json!({"note": "x".repeat(1_001)}), json!({"fields_attributes": [{"value": "without a label"}]})]
+    {
+        wrong["display_name"] = json!("Half");
+        assert_eq!(ann.ask("PATCH", "/api/v1/accounts/update_credentials", &wrong.to_string()).0, 422);
+        assert_ne!(ann.get("/api/v1/accounts/verify_credentials")["display_name"], "Half");
     }
 }
 

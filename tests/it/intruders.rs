@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use ureq::Agent;
 use ureq::http::{Request, Response};
 
-use crate::harness::{Cluster, PATIENCE, Ups};
+use crate::harness::{Cluster, PATIENCE, Status, Ups, cli};
 
 /// How a browser marks what a page of the service sends.
 const OWN_PAGE: (&str, &str) = ("sec-fetch-site", "same-origin");
@@ -274,4 +274,28 @@ async fn nobody_gets_more_than_was_granted() {
         check_cursor(&intruder);
         check_password(&intruder, &ann);
     });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cli::run(&mut cluster.command(&["post", "-", "--ack", "all"]), &"a post\n".repeat(900)).await;
+    let login = json!({"username": "ann", "code": cluster.gaggle(&["device", "add", "--json"]).await.json()["code"]});
+    cluster.wait("converged", Status::is_converged).await;
+    let intruder = Intruder { agent: Agent::new_with_defaults(), door: cluster.doors()[0].clone() };
+    let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &login)).unwrap());
+    let mut browser = Some(TcpStream::connect(&intruder.door).unwrap());
+    let headers = format!("host: {}\r\ncookie: {ann}\r\nsec-fetch-site: same-origin", intruder.door);
+    write!(browser.as_ref().unwrap(), "DELETE /api/gaggle/account HTTP/1.1\r\n{headers}\r\n\r\n").unwrap();
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let profile = cluster.gaggle(&["profile", "ann", "--json", "--as", "bob"]).await;
+        if profile.status == Some(3) {
+            return;
+        }
+        browser.take_if(|_| profile.json()["posts"] != 900);
+        assert!(Instant::now() < deadline, "{profile:?}");
+    }
 }

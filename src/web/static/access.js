@@ -1,7 +1,7 @@
 // What lets one in: the password, and the browsers, apps and machines that have access.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { get, post, remove } from "./api.js";
+import { get, getAll, post, remove } from "./api.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { SingleKeys } from "./keys.js";
 import { leaving, logOut, me, setLeaving } from "./me.js";
@@ -146,7 +146,7 @@ const inOrder = (devices) => devices.toReversed().sort((one, other) => other.thi
 /** People of whom one wants to hear less, and the way back. */
 function Silenced({ title, list, action, text }) {
   const [accounts, setAccounts] = useState([]);
-  useEffect(() => void get(`/api/v1/${list}`).then(setAccounts, () => {}), [list]);
+  useEffect(() => void getAll(`/api/v1/${list}`).then(setAccounts, () => {}), [list]);
   if (accounts.length === 0) return null;
   const end = async ({ id }) => {
     if (await act(`/api/v1/accounts/${id}/${action}`)) setAccounts((known) => known.filter((one) => one.id !== id));
@@ -168,7 +168,7 @@ function Silenced({ title, list, action, text }) {
 /** The hashtags that one follows. */
 function Hashtags() {
   const [tags, setTags] = useState([]);
-  useEffect(() => void get("/api/v1/followed_tags").then(setTags, () => {}), []);
+  useEffect(() => void getAll("/api/v1/followed_tags").then(setTags, () => {}), []);
   if (tags.length === 0) return null;
   return html`<section class="settings">
     <h2>Hashtags that you follow</h2>
@@ -189,8 +189,9 @@ function Contact() {
 
 /** Asks once more before the end of the account. */
 function EndForm({ id, hasPassword }) {
-  const { onSubmit, isBusy, error } = useForm(async (form, until) => {
-    await remove("/api/gaggle/account", {}, Object.fromEntries(new FormData(form)), until);
+  const { onSubmit, isBusy, error } = useForm(async (form) => {
+    // Once it is sent, nothing stops it.
+    await remove("/api/gaggle/account", {}, Object.fromEntries(new FormData(form)));
     await logOut(id);
   });
   return html`<form class="form" onSubmit=${onSubmit}>
@@ -198,7 +199,7 @@ function EndForm({ id, hasPassword }) {
     <${Current} hasPassword=${hasPassword} autofocus />
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices">
-      <button type="button" class="quiet-button" autofocus=${!hasPassword} onClick=${closeDialog}>Cancel</button>
+      <button type="button" class="quiet-button" autofocus=${!hasPassword} disabled=${isBusy} onClick=${closeDialog}>Cancel</button>
       <button class="button danger" data-action="confirm" disabled=${isBusy}>Delete</button>
     </div>
   </form>`;

@@ -131,6 +131,11 @@ function nextPage(links) {
 }
 
 export const getPage = (path) => request("GET", path);
+/** All pages of a list. */
+export async function getAll(path) {
+  const { answer, next } = await getPage(path);
+  return next ? [...answer, ...(await getAll(next))] : answer;
+}
 export const get = async (path, headers) => (await request("GET", path, undefined, headers)).answer;
 export const post = async (path, body = {}, headers, until) => (await request("POST", path, body, headers, until)).answer;
 export const put = async (path, body, until) => (await request("PUT", path, body, {}, until)).answer;

@@ -53,8 +53,10 @@ export class List {
 
   /** Items that a list lacks, newest first as they came. A boost of a post that is in the list already tells nothing new. */
   #unknown(read, { ids, waiting } = this.state.value) {
-    const known = new Set([...ids, ...waiting].map(originalOf));
-    const isNew = (id) => !known.has(originalOf(id)) && known.add(originalOf(id));
+    // The notification of a boost has the id of that.
+    const shown = this.keep === keepPost ? originalOf : (id) => id;
+    const known = new Set([...ids, ...waiting].map(shown));
+    const isNew = (id) => !known.has(shown(id)) && known.add(shown(id));
     return read.toReversed().filter(isNew).toReversed();
   }
 

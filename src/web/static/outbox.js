@@ -4,7 +4,7 @@
 
 import { Refusal, post, remove } from "./api.js";
 import { findMe, me } from "./me.js";
-import { forgetPost, keepPost, notice, signalOf, written } from "./posts.js";
+import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
@@ -106,8 +106,7 @@ async function deliverPost({ key, by, text, warning, reply }, until) {
   const item = { status: text, spoiler_text: warning, in_reply_to_id: reply };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
-  const parent = signalOf(reply);
-  if (parent?.value) parent.set({ ...parent.value, replies_count: parent.value.replies_count + 1 });
+  recount(reply);
   discard(key);
   written.set(status);
 }
@@ -167,7 +166,8 @@ export async function deletePost(id) {
   const signal = signalOf(id);
   const before = signal.value;
   signal.set(null);
-  if (!(await act(`/api/v1/statuses/${id}`, "DELETE"))) signal.set(before);
+  if (await act(`/api/v1/statuses/${id}`, "DELETE")) recount(before?.in_reply_to_id);
+  else signal.set(before);
 }
 
 /** A tab that was closed, or has no connection, leaves to the others after this time what it has begun. */

@@ -6,7 +6,7 @@ import { icon } from "./icons.js";
 import { useAnswer } from "./lists.js";
 import { People, Suggestions } from "./people.js";
 import { Post } from "./post.js";
-import { keepPerson, keepPost } from "./posts.js";
+import { keepPerson, keepPost, notice } from "./posts.js";
 import { go } from "./router.js";
 
 const PAUSE = 200;
@@ -45,23 +45,32 @@ export function SearchField({ text = "", isLive = false }) {
   </form>`;
 }
 
+/** Posts that are asked for at a time. */
+const PAGE = 30;
+
 export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
   useEffect(() => {
     if (!text) return setFound(null);
     let isLate = false;
-    get(`/api/v2/search?${query({ q: text, limit: 30 })}`).then(
+    get(`/api/v2/search?${query({ q: text, limit: PAGE })}`).then(
       (answer) => {
         if (isLate) return;
         answer.accounts.forEach(keepPerson);
         answer.statuses.forEach(keepPost);
-        setFound(answer);
+        setFound({ ...answer, text, hasMore: answer.statuses.length === PAGE });
       },
       () => isLate || setFound({ accounts: [], statuses: [], hashtags: [] }),
     );
     return () => (isLate = true);
   }, [text]);
   const { accounts = [], statuses = [], hashtags = [] } = found ?? {};
+  const more = async () => {
+    const older = await get(`/api/v2/search?${query({ q: found.text, type: "statuses", limit: PAGE, max_id: statuses.at(-1).id })}`);
+    older.statuses.forEach(keepPost);
+    const all = { ...found, statuses: [...statuses, ...older.statuses], hasMore: older.statuses.length === PAGE };
+    setFound((now) => (now === found ? all : now));
+  };
   const isEmpty = found && accounts.length + statuses.length + hashtags.length === 0;
   return html`
     <header class="top">
@@ -98,6 +107,12 @@ export function Search({ text }) {
         <div class="feed" role="feed" aria-label="Posts found">
           ${statuses.map(({ id }) => html`<div key=${id} class="item"><${Post} id=${id} /></div>`)}
         </div>
+        ${
+          found.hasMore &&
+          html`<p class="empty">
+            <button class="quiet-button" data-action="more" onClick=${() => more().catch(({ message }) => notice.set(message))}>More posts</button>
+          </p>`
+        }
       </section>`
     }
   `;
