@@ -129,6 +129,8 @@ pub const CLIENT_REQUESTS_MAX: usize = 1_024;
 pub const PERSON_READS_MAX: usize = 256;
 /// The same of searches and others that may take long.
 pub const PERSON_LONG_READS_MAX: usize = 8;
+/// So many reads of one person wait among the short ones of others. Further ones wait with the long ones.
+pub const PERSON_SHORT_READS_MAX: usize = 16;
 /// Live feeds on one client connection. One more is refused with `Busy`.
 pub const CLIENT_FEEDS_MAX: usize = 16;
 /// Live feeds of a front door, which is one connection for all its people.

@@ -19,6 +19,15 @@ use crate::wire::peer::{PeerHello, PeerMessage};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ReadId(pub u64);
 
+/// How long a read may take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Length {
+    /// Some milliseconds.
+    Short,
+    /// It may look at all that is stored, or is one of many.
+    Long,
+}
+
 /// Numbers a primary's writes, and hands them to the store under its epoch.
 #[derive(Debug)]
 pub(crate) struct Writer {
@@ -324,6 +333,8 @@ pub enum Output {
         readers: Readers,
         /// What is asked.
         query: Query,
+        /// With which others it waits.
+        length: Length,
     },
     /// Walk the log for feeds; answered by `FeedsRead`.
     ReadFeeds {

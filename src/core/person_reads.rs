@@ -1,10 +1,13 @@
-//! Reads of people that have no answer yet. They take turns, and nobody may fill the queue alone.
+//! Reads of people that have no answer yet. They take turns, and nobody may fill the queue alone: a read counts until it is
+//! done, also if its client is gone.
 
 use std::collections::BTreeMap;
 
+use crate::core::io::Length;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, UserId};
 use crate::limits;
+use crate::service::query::{Query, Question};
 
 /// Who reads, and whether that may take long.
 type Reader = (UserId, bool);
@@ -18,7 +21,12 @@ pub(crate) struct PersonReads {
 
 impl PersonReads {
     /// Another one waits, or there are too many of this person.
-    pub(crate) fn add(&mut self, request: (ClientId, u64), reader: Reader) -> Result<(), Refusal> {
+    pub(crate) fn add(&mut self, request: (ClientId, u64), query: &Query) -> Result<Length, Refusal> {
+        // Probes are answered at once.
+        if query.question == Question::WhoAmI {
+            return Ok(Length::Short);
+        }
+        let reader = (query.user, query.question.is_long());
         let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
         let count = self.counts.get(&reader).copied().unwrap_or_default();
         // Our clients use no number twice.
@@ -28,7 +36,7 @@ impl PersonReads {
         }
         self.counts.insert(reader, count + 1);
         self.requests.insert(request, reader);
-        Ok(())
+        Ok(if reader.1 || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
     }
 
     /// It was answered.
@@ -40,11 +48,5 @@ impl PersonReads {
                 self.counts.remove(&reader);
             }
         }
-    }
-
-    /// A client is gone.
-    pub(crate) fn on_client_closed(&mut self, client: ClientId) {
-        let of_client = self.requests.range((client, 0)..=(client, u64::MAX)).map(|(request, _)| *request);
-        of_client.collect::<Vec<_>>().into_iter().for_each(|request| self.remove(request));
     }
 }

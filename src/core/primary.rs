@@ -30,7 +30,7 @@ use crate::limits;
 use crate::service::admission::{AdmissionResult, NameRules, Source, WriteRequest};
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
 use crate::service::feed::FeedStep;
-use crate::service::query::{LiveList, Query, Question};
+use crate::service::query::{LiveList, Query};
 use crate::time::{Instant, Now};
 use crate::topology::AckLevel;
 use crate::wire::client::{FeedFrame, Request, RequestBody, Response, ServerFrame, Written};
@@ -217,14 +217,13 @@ impl Primary {
                 return;
             }
         };
-        // Probes are answered at once.
-        if question != Question::WhoAmI
-            && let Err(refusal) = self.reads.add((client, number), (user, question.is_long()))
-        {
-            return self.refuse(client, number, refusal, out);
-        }
+        let query = Query { user, question };
+        let length = match self.reads.add((client, number), &query) {
+            Ok(length) => length,
+            Err(refusal) => return self.refuse(client, number, refusal, out),
+        };
         let (high_watermark, readers) = (self.progress.high_watermark().clone(), self.settings.readers);
-        out.push(Output::Query { client, number, high_watermark, readers, query: Query { user, question } });
+        out.push(Output::Query { client, number, high_watermark, readers, query, length });
     }
 
     fn write(&mut self, request: AtStore, write: WriteRequest, out: &mut Outputs) {
@@ -557,9 +556,8 @@ impl Primary {
         self.feeds.has_any_of(client)
     }
 
-    /// A client is gone: it gets no answers. Its writes go on.
+    /// A client is gone: it gets no answers. Its writes and reads go on.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
-        self.reads.on_client_closed(client);
         self.waiting.on_client_closed(client);
         self.feeds.on_client_closed(client);
     }

@@ -15,10 +15,10 @@ use tokio_util::task::TaskTracker;
 use super::clock::Clock;
 use super::event::Event;
 use super::links::Links;
-use super::reader::{self, Length, ReaderThreads};
+use super::reader::{self, ReaderThreads};
 use super::siblings::Command;
 use super::writer::{WriteCommand, WriterClock};
-use crate::core::io::{CommitError, Input, Output, Outputs};
+use crate::core::io::{CommitError, Input, Length, Output, Outputs};
 use crate::core::node::Node;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, Origin, Seq, SessionToken, VersionVector};
@@ -328,8 +328,8 @@ impl Driver {
             Output::CompareDigests { with, told } => {
                 self.read(|rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) })
             }
-            Output::Query { client, number, high_watermark, readers, query } => {
-                self.ask((client, number), high_watermark, readers, query);
+            Output::Query { client, number, high_watermark, readers, query, length } => {
+                self.ask((client, number), high_watermark, readers, query, length);
             }
             Output::ReadFeeds { read, from, high_watermark, feeds } => {
                 let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
@@ -415,8 +415,14 @@ impl Driver {
     }
 
     /// Has a person's question answered. To wake another thread takes longer than most timelines, so those are tried here first.
-    fn ask(&mut self, (client, number): (ClientId, u64), shown: VersionVector, readers: Readers, query: Query) {
-        let length = if query.question.is_long() { Length::Long } else { Length::Short };
+    fn ask(
+        &mut self,
+        (client, number): (ClientId, u64),
+        shown: VersionVector,
+        readers: Readers,
+        query: Query,
+        length: Length,
+    ) {
         // By the first one clients learn whether this process lives.
         let (is_probe, is_page) = (query.question == Question::WhoAmI, query.question.is_page());
         let done =

@@ -11,7 +11,7 @@ use tokio_util::task::TaskTracker;
 use super::clock::Clock;
 use super::event::Event;
 use super::writer::RunIn;
-use crate::core::io::Input;
+use crate::core::io::{Input, Length};
 use crate::error::{ErrorCode, Refusal};
 use crate::limits;
 use crate::service::rows::Rows;
@@ -19,15 +19,6 @@ use crate::store::{Store, StoreError};
 
 /// A read in one short transaction. Its result is an input of the node.
 pub(super) type Read = Box<dyn Fn(&dyn Rows) -> Input + Send>;
-
-/// How long a read may take.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Length {
-    /// Some milliseconds.
-    Short,
-    /// It may look at all that is stored.
-    Long,
-}
 
 /// The way to both threads.
 #[derive(Debug, Clone)]

@@ -1,13 +1,14 @@
 //! What waits at a primary: in which order it goes on, and how much of it there may be.
 
 use super::*;
+use crate::core::io::Length;
 use crate::core::retention::Retention;
 use crate::core::testing::{at, committed, origin, store_state, upto};
 use crate::id::Seq;
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::commit::StoreDisk;
 use crate::service::post::PostId;
-use crate::service::query::PostList;
+use crate::service::query::{PostList, Question};
 use crate::time::Hlc;
 use crate::topology::{PostsKept, Readers};
 
@@ -146,6 +147,17 @@ fn a_request_too_many_that_would_wait_for_its_token_is_refused() {
     primary.on_client_closed(ClientId(7));
     assert_eq!(look(&mut primary, max, 3, 4), [], "a place is free");
     assert_eq!(reads(&commit(&mut primary, 4)).len(), limits::TOKEN_WAITS_MAX);
+}
+
+#[test]
+fn who_asks_much_waits_behind_others_and_gains_nothing_by_connecting_again() {
+    let (mut primary, mut out) = (alone(), Outputs::new());
+    for client in 0..=limits::PERSON_READS_MAX as u64 {
+        primary.handle_request(at(1), ask(client, 1, 0, RequestBody::Ask(Question::Totals)), &mut out);
+        primary.on_client_closed(ClientId(client));
+    }
+    let short = out.iter().filter(|output| matches!(output, Output::Query { length: Length::Short, .. }));
+    assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
 }
 
 #[test]

@@ -143,7 +143,14 @@ async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
     let ask = |rig: &mut Rig, question| {
         let query = Query { user, question };
         let (high_watermark, readers) = (VersionVector::new(), Default::default());
-        rig.driver.perform(Output::Query { client: ClientId(1), number: 1, high_watermark, readers, query });
+        rig.driver.perform(Output::Query {
+            client: ClientId(1),
+            number: 1,
+            high_watermark,
+            readers,
+            query,
+            length: Length::Short,
+        });
         rig.driver.next.len()
     };
     assert_eq!(ask(&mut rig, Question::WhoAmI), 1);

@@ -426,7 +426,7 @@ impl World {
                 let compared = log_digest::compare(rows, told);
                 Input::DigestsCompared { with: *with, compared }
             }
-            Output::Query { client, number, high_watermark, readers, query } => Input::QueryDone {
+            Output::Query { client, number, high_watermark, readers, query, .. } => Input::QueryDone {
                 client: *client,
                 number: *number,
                 epoch: commit::epoch(rows),
