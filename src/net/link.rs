@@ -102,6 +102,11 @@ impl Link {
         self.connection.set_send_window(bytes);
     }
 
+    /// Lets a process of the cluster send more at a time than anybody else may.
+    pub(crate) fn widen(&self) {
+        self.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
+    }
+
     /// Lets the other side open so many bidirectional streams.
     pub(crate) fn allow_streams(&self, count: usize) {
         self.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());

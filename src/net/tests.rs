@@ -69,6 +69,16 @@ async fn both_ends_prove_their_keys() {
 }
 
 #[tokio::test]
+async fn a_stranger_cannot_have_much_kept_that_nobody_reads() {
+    let ((a, ..), (b, addr, key)) = (node(), node());
+    let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
+    let (mut stream, bytes) = (dialed.open_uni().await.unwrap(), vec![0; 512 << 10]);
+    assert!(timeout(Duration::from_millis(500), stream.write_all(&bytes)).await.is_err());
+    taken.widen();
+    timeout(SOON, stream.write_all(&bytes)).await.unwrap().unwrap();
+}
+
+#[tokio::test]
 async fn one_client_endpoint_serves_several_people_and_anonymous_clients() {
     let (node, addr, key) = node();
     let client = ClientEndpoint::bind().unwrap();

@@ -27,12 +27,15 @@ const TIME_THRESHOLD: f32 = 2.0;
 const UNACKNOWLEDGED_MAX: u32 = 7;
 
 /// Bytes on all streams of a connection that have arrived and were not read. The default is no limit.
-const RECEIVE_WINDOW_BYTES: u32 = 8 << 20;
+pub(super) const RECEIVE_WINDOW_BYTES: u32 = 8 << 20;
+/// The same until the other side has proved that it is a process of the cluster: a window cannot be taken back.
+const STRANGER_WINDOW_BYTES: u32 = 128 << 10;
 
 /// For accepted connections. Nobody knows yet whether it is a peer or a client, so this allows what either needs. The
 /// shorter idle timeout of both sides applies, so a peer gets its own.
 pub(crate) fn accepting() -> Arc<TransportConfig> {
     let mut config = base(limits::CLIENT_IDLE_TIMEOUT);
+    config.receive_window(VarInt::from_u32(STRANGER_WINDOW_BYTES));
     config.ack_frequency_config(Some(few_acknowledgements()));
     Arc::new(config)
 }

@@ -66,8 +66,9 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     let client = shared.next_client();
     let key = link.peer_key();
     let (rank, addr) = (shared.rank_of(key.as_ref()), convert::network(link.remote_addr().ip()));
-    if rank == Rank::Person {
-        link.limit_sent(limits::PERSON_BYTES_SENT_MAX);
+    match rank {
+        Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
+        Rank::Operator => link.widen(),
     }
     let opened = Event::ClientOpened { client, key, rank, addr, frames };
     if shared.client_events.send(opened).await.is_err() {

@@ -78,6 +78,7 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
         tracing::debug!(addr = %link.remote_addr(), "refused: no process of the topology has this key");
         return link.close(CloseCode::WrongIdentity, "no process of this cluster has this key");
     };
+    link.widen();
     let hello = tokio::select! {
         () = shared.cancel.cancelled() => return,
         hello = timeout(limits::CONNECT_TIMEOUT, exchange_hello(shared, link)) => hello,

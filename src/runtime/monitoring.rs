@@ -25,6 +25,9 @@ use crate::wire::client::{ClusterStatus, HostStatus};
 use crate::wire::heartbeat::Life;
 use crate::wire::report::HostHealth;
 
+/// Bytes of the headers of a request.
+const HEADERS_MAX: usize = 16 << 10;
+
 /// The process, and the way to its driver.
 #[derive(Debug, Clone)]
 struct Watched {
@@ -39,7 +42,8 @@ pub(super) async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Se
         .route("/livez", get(async |State(watched): State<Watched>| answer(watched.status().await.map(|_| ()))))
         .route("/readyz", get(async |State(watched): State<Watched>| answer(watched.readiness().await)))
         .with_state(Watched { me, events });
-    let server = axum_server::from_tcp(listener)?.first_request_timeout(limits::STREAM_TIMEOUT);
+    let mut server = axum_server::from_tcp(listener)?.http1_only().first_request_timeout(limits::STREAM_TIMEOUT);
+    server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(limits::STREAM_TIMEOUT);
     server.serve(routes.into_make_service()).await
 }
 
