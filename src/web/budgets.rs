@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::Extension;
+use axum::body::Bytes;
 use axum::extract::ConnectInfo;
 use axum::http::{Extensions, HeaderMap};
 use axum::middleware::AddExtension;
@@ -31,6 +32,11 @@ const CONNECTIONS_MAX: usize = 32_768;
 const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
 /// Requests of one person or address that have no answer yet. All people of a door share the calls to a server.
 const UNDER_WAY_MAX: usize = 192;
+
+/// An answer counts with each so many bytes until it is sent: 32 MiB of an address, and 256 MiB of all. Most are smaller.
+pub(super) const ANSWER_PART_BYTES: usize = 128 << 10;
+const ANSWER_PARTS_MAX: usize = 256;
+const ALL_ANSWER_PARTS_MAX: usize = 8 * ANSWER_PARTS_MAX;
 
 /// Whom a request is counted for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +69,7 @@ pub(super) struct Budgets {
     new_passwords: Mutex<Budget<PublicKey>>,
     streams: Arc<Places<Payer>>,
     under_way: Arc<Places<Payer>>,
+    answers: Arc<Places<IpAddr>>,
 }
 
 impl Budgets {
@@ -78,6 +85,7 @@ impl Budgets {
             new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
             streams: Places::new(usize::MAX, STREAMS_MAX),
             under_way: Places::new(usize::MAX, UNDER_WAY_MAX),
+            answers: Places::new(ALL_ANSWER_PARTS_MAX, ANSWER_PARTS_MAX),
         }
     }
 
@@ -127,9 +135,28 @@ impl Budgets {
         self.take(&self.new_passwords, token)
     }
 
+    /// The same bytes, which count for this address until the last of them is sent.
+    pub(super) fn answer(&self, addr: IpAddr, bytes: Bytes) -> ApiResult<Bytes> {
+        let parts = (0..bytes.len() / ANSWER_PART_BYTES).map(|_| self.answers.take(addr));
+        let _places = parts.collect::<Option<_>>().ok_or_else(|| ApiError::too_many(10))?;
+        Ok(Bytes::from_owner(Counted { bytes, _places }))
+    }
+
     /// A live stream, for as long as this is held.
     pub(super) fn stream(&self, payer: Payer) -> ApiResult<Place<Payer>> {
         self.streams.take(payer).ok_or_else(|| ApiError::too_many(60))
+    }
+}
+
+/// An answer, and its places.
+struct Counted {
+    bytes: Bytes,
+    _places: Vec<Place<IpAddr>>,
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
     }
 }
 
@@ -187,6 +214,16 @@ mod tests {
         assert!(taken >= 1_000, "{taken}");
         assert!(budgets.request(Payer::Address(addr(2))).is_ok());
         assert!(budgets.request(Payer::person(UserId([1; 16]))).is_ok());
+    }
+
+    #[test]
+    fn large_answers_count_until_they_are_sent() {
+        let (budgets, large) = (Budgets::new(300), Bytes::from(vec![0; 10 << 20]));
+        let answer = |last| budgets.answer(IpAddr::from([10, 0, 0, last]), large.clone());
+        let mut unread: Vec<_> = (0..10).map_while(|_| answer(1).ok()).collect();
+        assert_eq!((unread.len(), answer(2).is_ok()), (3, true));
+        unread.pop();
+        assert!(answer(1).is_ok());
     }
 
     #[test]

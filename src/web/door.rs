@@ -14,6 +14,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum_server::Server;
 use axum_server::tls_rustls::RustlsConfig;
 use rustls::ServerConfig;
+use socket2::SockRef;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
@@ -41,6 +42,8 @@ const KEYS_PAUSE_LATER: Duration = Duration::from_secs(5);
 const FIRST_REQUEST: Duration = Duration::from_secs(10);
 /// How long a connection may be idle. Browsers end theirs after five minutes, unless they vanish.
 const IDLE_MAX: Duration = Duration::from_secs(360);
+/// How long the other side may take nothing of what is sent to it.
+const UNREAD_MAX: Duration = Duration::from_secs(60);
 /// Between two looks at the files of the certificate.
 const RENEW_PAUSE: Duration = Duration::from_secs(10);
 /// How long a person counts as let in by a token. A request in the person's name always asks the cluster; this only answers who
@@ -114,6 +117,8 @@ async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     let tls = certificate(options).await?;
     let listener = TcpListener::bind(addr)?;
     listener.set_nonblocking(true)?;
+    // Connections inherit it.
+    SockRef::from(&listener).set_tcp_user_timeout(Some(UNREAD_MAX))?;
     let (client, servers) = connect(options).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "serves browsers and apps");

@@ -1,6 +1,7 @@
 //! What apps are shown: the entities of Mastodon's API, each with all its keys. What we do not have is `null`, `[]` or `false`.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -127,7 +128,7 @@ pub(super) fn account(profile: &Profile, base: &str) -> Value {
 
 fn fields(preferences: &Preferences, base: &str) -> Vec<Value> {
     let field = |(name, value): &(String, String)| {
-        let value = inline(value, base, &Found::new());
+        let value = inline(value, base, &Found::new(), &mut (0..limits::POST_TOPICS_MAX));
         json!({"name": name, "value": value, "verified_at": null})
     };
     preferences.fields.iter().map(field).collect()
@@ -296,7 +297,7 @@ pub(super) fn original<'a>(post: &'a ShownPost, people: &'a Found, base: &str) -
     let id = ids::of_clock(details.made);
     let url = format!("{base}/@{}/{id}", handle(&post.author));
     let mut tags: Vec<Tag> = Vec::new();
-    for name in tags::of_text(&post.text) {
+    for name in tags::of_text(&post.text).into_iter().take(limits::POST_TOPICS_MAX) {
         if tags.iter().all(|tag| tag.name != name) {
             tags.push(Tag { url: format!("{base}/tags/{name}"), name });
         }
@@ -410,14 +411,17 @@ pub(super) fn html(text: &str, base: &str, people: &Found) -> String {
     if text.is_empty() {
         return String::new();
     }
-    let paragraph = |text: &str| format!("<p>{}</p>", inline(text.trim_matches('\n'), base, people));
+    // Further names lead to no list that has this post, and each would take a hundred bytes.
+    let mut names = 0..limits::POST_TOPICS_MAX;
+    let paragraph = |text: &str| format!("<p>{}</p>", inline(text.trim_matches('\n'), base, people, &mut names));
     text.split("\n\n").filter(|text| !text.trim().is_empty()).map(paragraph).collect()
 }
 
-fn inline(text: &str, base: &str, people: &Found) -> String {
+fn inline(text: &str, base: &str, people: &Found, names: &mut Range<usize>) -> String {
     let mut html = String::with_capacity(text.len() * 2);
     for part in parts(text) {
         match part {
+            Part::Mention(name) | Part::Hashtag(name) if names.next().is_none() => html.push_str(&escape(name)),
             Part::Plain(text) => html.push_str(&escape(text).replace('\n', "<br />")),
             Part::Mention(mention) => match people.get(&mention[1..].to_lowercase()) {
                 Some(Some(person)) => {
@@ -473,6 +477,14 @@ mod tests {
             "<p>&lt;b&gt;&amp;<br /><a href=\"http://g/tags/tag\" class=\"mention hashtag\" rel=\"tag\">#<span>Tag</span></a> \
              @nobody</p><p><a href=\"http://x.example/?a=\" target=\"_blank\" rel=\"nofollow noopener \
              noreferrer\">http://x.example/?a=</a>&quot;b&quot; it&#39;s</p>"
+        );
+    }
+
+    #[test]
+    fn a_text_has_no_more_hashtags_than_a_post_may_have() {
+        assert_eq!(
+            html(&"#a\n\n".repeat(200), "http://g", &Found::new()).matches("<a ").count(),
+            limits::POST_TOPICS_MAX
         );
     }
 

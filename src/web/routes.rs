@@ -1,30 +1,36 @@
 //! Which address is answered by what.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
-use axum::extract::Request;
+use axum::body::{Body, HttpBody, to_bytes};
+use axum::extract::{Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, Version, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
 use futures_util::StreamExt;
+use tokio::time::{Instant, timeout_at};
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{DefaultPredicate, NotForContentType, Predicate};
 
+use crate::convert::to_usize;
+use crate::web::budgets::{ANSWER_PART_BYTES, address};
 use crate::web::door::Door;
-use crate::web::error::{self, ApiError, FILES};
+use crate::web::error::{self, ApiError, ApiResult, FILES};
 use crate::web::{
-    access, accounts, avatars, caller, files, grouped, instance, mesh, notifications, oauth, search, statuses, streams,
-    tags, timelines,
+    access, accounts, avatars, caller, entities, files, grouped, instance, mesh, notifications, oauth, search,
+    statuses, streams, tags, timelines,
 };
 
 /// Bytes of a request's body: a post, and some room.
 const BODY_MAX: usize = 64 << 10;
 /// Bytes of a longer body that are read and dropped: a picture.
 const DROPPED_MAX: usize = 16 << 20;
+/// How long a body may take to arrive.
+const BODY_WAIT: Duration = Duration::from_secs(120);
 
 /// What a policy of notifications would hold back.
 const POLICY: &str = "policies for notifications";
@@ -39,6 +45,7 @@ pub(super) fn all(door: Arc<Door>) -> Router {
         .merge(showing())
         .fallback(files::page)
         .layer(middleware::from_fn(read_whole))
+        .layer(middleware::from_fn_with_state(Arc::clone(&door), count_large))
         .layer(middleware::from_fn(error::in_json))
         .layer(middleware::from_fn(with_headers))
         .layer(CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()))
@@ -199,10 +206,15 @@ async fn read_whole(request: Request, next: Next) -> Response {
     }
     let (parts, body) = request.into_parts();
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
-    while let Some(chunk) = chunks.next().await {
-        let chunk = match chunk {
-            Ok(chunk) => chunk,
-            Err(error) => return ApiError::unreadable(error).into_response(),
+    let deadline = Instant::now() + BODY_WAIT;
+    loop {
+        let chunk = match timeout_at(deadline, chunks.next()).await {
+            Ok(Some(Ok(chunk))) => chunk,
+            Ok(None) => break,
+            Ok(Some(Err(error))) => return ApiError::unreadable(error).into_response(),
+            Err(_) => {
+                return ApiError::new(StatusCode::REQUEST_TIMEOUT, "the request has not ended in time").into_response();
+            }
         };
         length += chunk.len();
         if length <= BODY_MAX {
@@ -219,6 +231,19 @@ async fn read_whole(request: Request, next: Next) -> Response {
         return ApiError::lacking(FILES).into_response();
     }
     ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_MAX} bytes")).into_response()
+}
+
+/// Nobody may have a door keep many large answers, by not reading them.
+async fn count_large(State(door): State<Arc<Door>>, request: Request, next: Next) -> ApiResult {
+    let addr = address(request.extensions(), request.headers(), &door.topology.web);
+    let response = next.run(request).await;
+    // A stream has no length.
+    if response.body().size_hint().exact().is_none_or(|bytes| to_usize(bytes) < ANSWER_PART_BYTES) {
+        return Ok(response);
+    }
+    let (parts, body) = response.into_parts();
+    let bytes = to_bytes(body, usize::MAX).await.map_err(entities::failed)?;
+    Ok(Response::from_parts(parts, door.budgets.answer(addr, bytes)?.into()))
 }
 
 /// Any page may ask with a token (CORS); what a browser shows of ours runs no foreign code.

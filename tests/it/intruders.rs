@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use gaggle::convert;
 use gaggle::id::{Origin, Seq, VersionVector};
+use gaggle::limits::ADDRESS_CLIENTS_MAX;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use ureq::Agent;
@@ -136,18 +138,19 @@ fn check_pages_elsewhere(intruder: &Intruder) {
     }
 }
 
+/// A WebSocket of a stranger; none if the door answers otherwise.
+fn open_socket(door: &str) -> std::io::Result<Option<TcpStream>> {
+    let mut socket = TcpStream::connect(door)?;
+    let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAA";
+    socket.write_all(format!("GET /api/v1/streaming HTTP/1.1\r\nhost: {door}\r\n{upgrade}\r\n\r\n").as_bytes())?;
+    let mut status = [0; 12];
+    socket.read_exact(&mut status)?;
+    Ok((&status == b"HTTP/1.1 101").then_some(socket))
+}
+
 /// What a stranger sends on a WebSocket does not pile up in the door.
 fn check_socket(intruder: &Intruder) {
-    let open = || {
-        let mut socket = TcpStream::connect(&intruder.door).unwrap();
-        let upgrade =
-            "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAA";
-        write!(socket, "GET /api/v1/streaming HTTP/1.1\r\nhost: {}\r\n{upgrade}\r\n\r\n", intruder.door).unwrap();
-        let mut status = [0; 12];
-        socket.read_exact(&mut status).unwrap();
-        assert_eq!(&status, b"HTTP/1.1 101");
-        socket
-    };
+    let open = || open_socket(&intruder.door).unwrap().unwrap();
     let mut socket = open();
     socket.set_write_timeout(Some(Duration::from_secs(1))).unwrap();
     let pings = [&b"\x89\xfd\0\0\0\0"[..], &[0; 125]].concat().repeat(8_000);
@@ -298,4 +301,23 @@ async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
         browser.take_if(|_| profile.json()["posts"] != 900);
         assert!(Instant::now() < deadline, "{profile:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_websocket_is_one_of_the_connections_of_its_address() {
+    let files = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }).unwrap();
+    let cluster = Cluster::start(Ups::One).await;
+    let door = &cluster.doors()[0];
+    let mut sockets = Vec::new();
+    let deadline = Instant::now() + PATIENCE;
+    // Some are refused before that, because they come too fast.
+    while sockets.len() <= ADDRESS_CLIENTS_MAX && Instant::now() < deadline {
+        match open_socket(door) {
+            Ok(socket) => sockets.extend(socket),
+            Err(_) if sockets.len() > ADDRESS_CLIENTS_MAX / 2 => return,
+            Err(_) => {}
+        }
+    }
+    panic!("{} are open", sockets.len());
 }
