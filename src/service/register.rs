@@ -132,8 +132,8 @@ impl Kind for Register {
             let message = format!("the name {name} is kept for those who run this cluster: choose another name");
             return Err(Refusal::new(ErrorCode::NameTaken, message));
         }
-        // Before the invite: whoever has the name needs none on another device.
-        if names::owner(asker.rows, &folded).is_some() {
+        // Before the invite: whoever has the name needs none on another device. In an export, two may have taken it.
+        if asker.rules.source != Source::Import && names::owner(asker.rows, &folded).is_some() {
             let proof = match asker.rules.source {
                 Source::Door => "its password or a code from another device",
                 Source::Person | Source::Import => {

@@ -184,3 +184,21 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
     assert_eq!((imported.status, &*imported.out), (Some(2), "3 lines are in the cluster\n"), "{imported:?}");
     assert!(imported.err.contains("line 3 is left out"), "{imported:?}");
 }
+
+/// As after a split, in which two people took one name.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_name_may_stand_twice_in_a_file_but_is_not_taken_from_who_has_it() {
+    let (cluster, other) = (Cluster::start(Ups::One).await, Cluster::start(Ups::One).await);
+    for name in ["zoe", "twin"] {
+        cluster.gaggle(&["login", name, "--json"]).await.json();
+    }
+    cluster.wait("healthy", |status| status.is_healthy() && status.is_converged()).await;
+    let all = cluster.gaggle(&["export"]).await.out.replace("twin", "zoe");
+    std::fs::write(other.path("all.jsonl"), &all).unwrap();
+    std::fs::write(other.path("second.jsonl"), all.lines().last().unwrap()).unwrap();
+    for _ in 0..2 {
+        assert_eq!(other.gaggle(&["import", "all.jsonl", "--json"]).await.json()["imported"], 2);
+    }
+    let refused = other.gaggle(&["import", "second.jsonl"]).await;
+    assert!(refused.status == Some(5) && refused.err.contains("somebody else has the name zoe"), "{refused:?}");
+}

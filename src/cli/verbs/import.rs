@@ -3,7 +3,7 @@
 //! Many are under way at once. A failover may change their order, so a line that was refused is asked for once more when all
 //! before it are done.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::File;
 use std::path::PathBuf;
 
@@ -18,7 +18,9 @@ use crate::cli::input;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Import as Outcome, Session};
 use crate::cli::verbs::post::WAITING_MAX;
+use crate::client::{Answer, Question, WriteOp};
 use crate::error::ErrorCode;
+use crate::id::UserId;
 
 /// For operators: bring the lines of an export into this cluster; those that are there stay as they are
 #[derive(Debug, Args)]
@@ -49,7 +51,7 @@ impl Verb for Import {
 
 async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input::Line>) -> Result<(), Failure> {
     let (mut waiting, mut done, mut idle) = (VecDeque::new(), 0_u64, 0_u64);
-    let (mut is_input_open, mut end) = (true, Ok(()));
+    let (mut is_input_open, mut end, mut names) = (true, Ok(()), BTreeSet::new());
     while is_input_open || !waiting.is_empty() {
         tokio::select! {
             biased;
@@ -59,9 +61,9 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
                 match finish(session, sent, answer).await {
                     Ok(Outcome::Done) => done += 1,
                     Ok(Outcome::Idle) => idle += 1,
-                    // Anybody can make such a line, and it concerns nobody else.
-                    Err(failure) if failure.kind == Kind::Refused(ErrorCode::IdReused) => {
-                        let message = format!("line {number} is left out: its author has used its id for something else");
+                    // A member can make such lines, with ids that count as one here. They must not keep all others out.
+                    Err(failure) if matches!(failure.kind, Kind::Refused(ErrorCode::IdReused | ErrorCode::BadRequest)) => {
+                        let message = format!("line {number} is left out: {}", failure.message);
                         session.output().notice("left-out", &message);
                         end = Err(Failure::status(failure.kind));
                     }
@@ -69,7 +71,12 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
                 }
             }
             line = lines.recv(), if is_input_open && waiting.len() < WAITING_MAX => match line {
-                Some(line) => waiting.push_back(read(session, line)?),
+                Some(line) => {
+                    let number = line.number;
+                    let request = read(line).map_err(|failure| failure.at_line(number))?;
+                    check_name(session, &request, &mut names).await.map_err(|failure| failure.at_line(number))?;
+                    waiting.push_back(send(session, number, request));
+                }
                 None => is_input_open = false,
             },
         }
@@ -81,16 +88,28 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
     end
 }
 
-fn read(session: &Session, line: input::Line) -> Result<Sent, Failure> {
-    let request = line.text.and_then(|text| {
-        let hint = match line.number {
-            1 => "is this a file of `gaggle export`? docs/copies.md says what can be brought along from Mastodon",
-            _ => "correct the line, and import the file again",
-        };
-        let wrong = |reason| Failure::usage(reason).hint(hint);
-        Line::parse(&text).and_then(Line::request).map_err(wrong)
-    });
-    Ok(send(session, line.number, request.map_err(|failure| failure.at_line(line.number))?))
+fn read(line: input::Line) -> Result<Request, Failure> {
+    let hint = match line.number {
+        1 => "is this a file of `gaggle export`? docs/copies.md says what can be brought along from Mastodon",
+        _ => "correct the line, and import the file again",
+    };
+    Line::parse(&line.text?).and_then(Line::request).map_err(|reason| Failure::usage(reason).hint(hint))
+}
+
+/// Refuses a name that somebody else has in this cluster. If the file has it twice, the second gets a suffix here, as there.
+async fn check_name(session: &Session, request: &Request, names: &mut BTreeSet<String>) -> Result<(), Failure> {
+    let WriteOp::Register(login) = &request.op else { return Ok(()) };
+    if !names.insert(login.name.folded()) {
+        return Ok(());
+    }
+    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
+    let owners = session.client().ask(Question::Relations(vec![login.name.to_string()]), take).await?;
+    if owners.iter().all(|owner| request.key.is_some_and(|key| UserId::of(&key) == owner.user)) {
+        return Ok(());
+    }
+    let message = format!("somebody else has the name {} here", login.name);
+    Err(Failure::new(Kind::Refused(ErrorCode::NameTaken), message)
+        .hint("change it in that line, and import the file again"))
 }
 
 fn send(session: &Session, number: u64, request: Request) -> Sent {
