@@ -96,6 +96,10 @@ impl Server {
         }
         let silent = self.current.and_then(|id| cx.connections.get(id)).filter(|conn| !conn.is_trusted());
         let process = cx.cluster.choose(self.last_host(), silent.map(|conn| conn.process()))?;
+        if self.candidates.len() >= CANDIDATES_MAX {
+            // Whoever has greeted is out of the race: another process serves in its place by now, or it would have won.
+            self.candidates.retain(|id| cx.host(*id).is_none());
+        }
         match cx.connections.to(process) {
             Some(id) if cx.is_good_server(id) => return self.switch_to(cx, id),
             None if self.candidates.len() >= CANDIDATES_MAX => {}

@@ -460,6 +460,30 @@ fn a_write_that_was_sent_and_not_answered_is_unknown_and_one_that_was_not_is_not
     assert_eq!(answers, [answer(1, unknown), answer(2, none)]);
 }
 
+/// As when all processes start together, and each is deposed by the next.
+#[test]
+fn servers_that_were_replaced_before_they_answered_do_not_keep_the_session_from_the_next() {
+    let names = ["A", "B", "C", "D"];
+    let mut rig = Rig::served(|_| {});
+    let servers = names.into_iter().chain(["M1", "W5"]).map(|name| (id(name), addr(1))).collect();
+    rig.input(Input::Servers { servers });
+    rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("reset") });
+    let mut out = Vec::new();
+    for (name, epoch) in names.into_iter().zip(2..) {
+        let assignment = Assignment { director: Some(id("M1")), hosts: vec![assigned_host("h3", name, epoch)] };
+        out.extend(rig.frame(1, ServerFrame::Assigned(assignment)));
+    }
+    for (name, conn) in names[..3].iter().zip(3..) {
+        rig.input(Input::Connected { conn: ConnId(conn) });
+        out.extend(
+            rig.frame(conn, ServerFrame::Hello { versions: Versions::OURS, process: id(name), host: host("h3") }),
+        );
+    }
+    let dialed =
+        out.iter().filter_map(|output| if let Output::Dial { process, .. } = output { Some(*process) } else { None });
+    assert_eq!(dialed.collect::<Vec<_>>(), names.map(id));
+}
+
 #[test]
 fn a_host_that_is_slow_to_answer_is_not_said_to_be_down() {
     let mut rig = Rig::served(|_| {});
