@@ -264,11 +264,10 @@ impl<'a> Reader<'a> {
 
     pub(super) fn line(&mut self, found: &Found) -> Option<ShownPost> {
         // First what costs nothing: somebody who is muted may have thousands of posts.
-        let is_post = found.kind == KindId::Post;
         let is_left_out = match self.filter {
             Filter::Nothing | Filter::Removed => false,
-            Filter::Boosts => !is_post,
-            Filter::Hidden | Filter::Home => is_post && self.audience.hides(found.author),
+            Filter::Boosts => found.kind != KindId::Post,
+            Filter::Hidden | Filter::Home => self.audience.hides(found.author),
         };
         if is_left_out {
             return None;

@@ -20,9 +20,11 @@ use crate::time::Hlc;
 pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> QueryResult {
     post::check_shown(view.rows, post)?;
     let ids = with_ancestors(view, post);
-    let above: BTreeSet<Found> = ids.iter().filter_map(|id| Found::post(view, id)).collect();
+    let (audience, hidden) = (Audience::new(view, user), Hidden::new(view.rows));
+    let shown = ids.iter().filter(|id| *id == post || !audience.hides(id.author));
+    let above: BTreeSet<Found> = shown.filter_map(|id| Found::post(view, id)).collect();
     // All of them: a post may stand below one that the reader has hidden.
-    let (mut unread, audience, hidden) = (VecDeque::from(ids), Audience::new(view, user), Hidden::new(view.rows));
+    let mut unread = VecDeque::from(ids);
     let (mut turns, mut below, mut looked) = (BTreeMap::<UserId, usize>::new(), BTreeSet::new(), 0);
     while let Some(id) = unread.pop_front().filter(|_| looked < limits::ANSWER_EFFECTS_MAX) {
         for reply in replies(view, id) {
@@ -46,7 +48,7 @@ pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> Q
         }
     }
     let in_turn = above.into_iter().chain(below.into_iter().map(|(_, reply)| reply));
-    Ok(timeline::first_that_fit(view, &mut Reader::new(view, user, Filter::Hidden), in_turn, limit))
+    Ok(timeline::first_that_fit(view, &mut Reader::new(view, user, Filter::Nothing), in_turn, limit))
 }
 
 /// The answers to a post, newest first. Of very many, the newest and the oldest: a flood of them hides neither those before nor those after it.

@@ -55,6 +55,11 @@ impl Page {
         Self { max: Some(max), since: Some(since), min: None, until: None, limit }
     }
 
+    /// The same for a list that can only be read from its newest end.
+    pub(super) fn downwards(self) -> Self {
+        Self { since: self.since.or(self.min), min: None, ..self }
+    }
+
     /// The part of a list that is older than this.
     pub(super) fn before(&self) -> Option<Hlc> {
         self.max

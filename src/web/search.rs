@@ -118,7 +118,7 @@ async fn find_posts(
         Some(tag) => PostList::Hashtag(tag.to_owned()),
         None => PostList::Search(text.to_owned()),
     };
-    let (mut page, author) = (Page::of(params), params.filled("account_id"));
+    let (mut page, author) = (Page::of(params).downwards(), params.filled("account_id"));
     page.limit = limit.saturating_add(u32::try_from(skipped).unwrap_or(u32::MAX));
     let is_wanted = |post: &ShownPost| author.is_none_or(|id| ids::of_person(post.post_id().author) == id);
     let (posts, _) = page.read(caller, &[list], is_wanted).await?;

@@ -255,8 +255,10 @@ pub(super) async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult
     // An answer is later than what it answers.
     let mut below = vec![post.post_id()];
     let mut descendants = Vec::new();
+    // All of a thread is below its first post, also what answers one that operators have hidden.
+    let is_first = post.details.reply_to.is_none();
     for post in &posts {
-        if post.details.reply_to.as_ref().is_some_and(|to| below.contains(to)) {
+        if post.details.reply_to.as_ref().is_some_and(|to| is_first || below.contains(to)) {
             below.push(post.post_id());
             descendants.push(post.clone());
         }

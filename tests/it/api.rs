@@ -148,6 +148,8 @@ fn check_profile(ann: &App, carl: &App) {
     let [first, second] = ["a #garden party", "another #garden party"].map(|status| ann.post(status)["id"].clone());
     let found = ann.get(&format!("/api/v2/search?q=%23garden+party&max_id={}", text(&second)));
     assert_eq!((&found["statuses"][0]["id"], &found["statuses"][1]), (&first, &Value::Null));
+    let found = ann.get(&format!("/api/v2/search?q=party&account_id={}&min_id={}", carl.id, text(&first)));
+    assert_eq!(found["statuses"], json!([]));
 }
 
 /// The answer to a reply was lost. When the app asks again, what it answers is gone.

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
+use crate::harness::app::text;
 use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 
 /// A cluster where a new name needs an invite, and a reader a name.
@@ -211,4 +212,23 @@ async fn apps_register_with_an_invite_and_learn_of_a_suspension() {
     let error = refusal["error"].as_str().unwrap();
     assert_eq!((status, error.contains("suspended")), (403, true), "{refusal}");
     assert!(error.contains("help@social.example"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn apps_show_the_answers_to_a_post_that_was_removed() {
+    let cluster = Cluster::start(Ups::One).await;
+    let login = ["login", "ann", "--json"];
+    for command in
+        [&login[..], &["post", "first"], &["reply", "last", "rude", "--id", "rude"], &["reply", "last", "kind"]]
+    {
+        assert_eq!(cluster.gaggle(command).await.status, Some(0), "{command:?}");
+    }
+    cluster.wait("converged", Status::is_converged).await;
+    cluster.gaggle(&["remove", "rude", "--json"]).await.json();
+    let context = tokio::task::block_in_place(|| {
+        let bob = App::register(cluster.doors().to_vec(), "bob");
+        let first = text(&bob.get("/api/v1/timelines/public")[1]["id"]);
+        bob.get(&format!("/api/v1/statuses/{first}/context"))
+    });
+    assert_eq!(context["descendants"][0]["content"], "<p>kind</p>", "{context}");
 }

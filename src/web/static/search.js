@@ -70,6 +70,8 @@ export function Search({ text }) {
     older.statuses.forEach(keepPost);
     const all = { ...found, statuses: [...statuses, ...older.statuses], hasMore: older.statuses.length === PAGE };
     setFound((now) => (now === found ? all : now));
+    // The button may go away.
+    document.querySelector("main .item:last-child article")?.focus({ preventScroll: true });
   };
   const isEmpty = found && accounts.length + statuses.length + hashtags.length === 0;
   return html`

@@ -26,7 +26,10 @@ function depths(main, below) {
 /** Answers in the order in which they are read: each followed by its own. */
 function ordered(main, below) {
   const inOrder = (parent) => below.filter((one) => one.parent === parent).flatMap((one) => [one, ...inOrder(one.id)]);
-  return inOrder(main);
+  // What some have answered may be hidden.
+  const known = new Set([main, ...below.map(({ id }) => id)]);
+  const hidden = new Set(below.map(({ parent }) => parent).filter((id) => !known.has(id)));
+  return [main, ...hidden].flatMap(inOrder);
 }
 
 /** Where one answers, as long as there is something to answer, or an answer was begun. */
