@@ -189,9 +189,8 @@ function Contact() {
 
 /** Asks once more before the end of the account. */
 function EndForm({ id, hasPassword }) {
-  const { onSubmit, isBusy, error } = useForm(async (form) => {
-    // Once it is sent, nothing stops it.
-    await remove("/api/gaggle/account", {}, Object.fromEntries(new FormData(form)));
+  const { onSubmit, isBusy, error } = useForm(async (form, until) => {
+    await remove("/api/gaggle/account", {}, Object.fromEntries(new FormData(form)), until);
     await logOut(id);
   });
   return html`<form class="form" onSubmit=${onSubmit}>
@@ -199,7 +198,7 @@ function EndForm({ id, hasPassword }) {
     <${Current} hasPassword=${hasPassword} autofocus />
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices">
-      <button type="button" class="quiet-button" autofocus=${!hasPassword} disabled=${isBusy} onClick=${closeDialog}>Cancel</button>
+      <button type="button" class="quiet-button" autofocus=${!hasPassword} onClick=${closeDialog}>Cancel</button>
       <button class="button danger" data-action="confirm" disabled=${isBusy}>Delete</button>
     </div>
   </form>`;
