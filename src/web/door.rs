@@ -142,6 +142,9 @@ async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
 fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<SocketAddr, Connections<A>> {
     let mut server = server.map(|inner| Connections::new(inner, web)).first_request_timeout(FIRST_REQUEST);
     server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(IDLE_MAX);
+    // One connection of HTTP/2 would have hundreds of requests under way. To turn it off would turn WebSockets off, too. So it gets
+    // no request through, and ends as any that has none.
+    server.http_builder().http2().max_concurrent_streams(0);
     server
 }
 

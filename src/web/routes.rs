@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, Method, StatusCode, Version, header};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
@@ -200,10 +200,6 @@ fn lacking() -> Router<Arc<Door>> {
 
 /// Reads a request to its end before it is answered: apps take an answer that comes earlier for a broken connection.
 async fn read_whole(request: Request, next: Next) -> Response {
-    // One connection would have hundreds of requests under way, whose bodies may never end.
-    if request.version() == Version::HTTP_2 {
-        return ApiError::new(StatusCode::HTTP_VERSION_NOT_SUPPORTED, "this service speaks HTTP/1.1").into_response();
-    }
     let (parts, body) = request.into_parts();
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;

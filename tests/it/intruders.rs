@@ -197,9 +197,9 @@ fn check_versions(intruder: &Intruder) {
     // What each connection begins with, and a POST of / whose body never comes (RFC 9113 and 7541).
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
     stream.write_all(b"\0\0\x06\x01\x04\0\0\0\x01\x83\x84\x86\x41\x01x").unwrap();
-    // An answer: a frame of type 1 on this stream.
+    // It is refused before it is a request: a frame of type 3 on this stream.
     let mut answer = Vec::new();
-    while !answer.windows(6).any(|frame| frame[0] == 1 && frame[2..] == [0, 0, 0, 1]) {
+    while !answer.windows(6).any(|frame| frame[0] == 3 && frame[2..] == [0, 0, 0, 1]) {
         let mut bytes = [0; 64];
         let length = stream.read(&mut bytes).unwrap();
         assert!(length > 0, "{answer:?}");
