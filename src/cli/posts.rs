@@ -10,19 +10,18 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use crate::cli::failure::Failure;
+use crate::cli::profile;
 use crate::cli::short_id::{harmless, is_made_up, short_id};
 use crate::client::{PostId, ShownPost};
 use crate::id::RequestId;
 use crate::time::Hlc;
 
-/// Posts that are kept at least.
+/// Lines of a file that are kept at least.
 const KEPT: usize = 1_000;
-/// From this size on, older posts leave the file. A line has up to 300 bytes.
+/// From this size on, older lines leave the file. A line has up to 300 bytes.
 const FILE_BYTES_MAX: u64 = 512 << 10;
 /// How much of a text is kept, for the completion of ids.
 const TEXT_CHARS: usize = 40;
-/// Requests about a post that are remembered.
-const LAST_KEPT: usize = 100;
 /// Posts of each list in which a post is looked for that the profile was not shown.
 pub(crate) const ASKED_MAX: u32 = 2_000;
 /// Fewer characters do not name a post, unless they are its whole id.
@@ -76,12 +75,18 @@ pub(crate) fn keep(path: &Path, posts: &[ShownPost]) {
     if posts.is_empty() {
         return;
     }
-    if fs::metadata(path).is_ok_and(|file| file.len() > FILE_BYTES_MAX) {
-        let kept = kept(path);
-        let _ =
-            fs::write(path, kept[kept.len().saturating_sub(KEPT)..].iter().map(KnownPost::line).collect::<String>());
-    }
+    shorten(path);
     append(path, &posts.iter().map(|post| KnownPost::from(post).line()).collect::<String>());
+}
+
+/// Leaves only the last lines in a file that has grown long. Other commands read it meanwhile.
+fn shorten(path: &Path) {
+    if fs::metadata(path).is_ok_and(|file| file.len() > FILE_BYTES_MAX)
+        && let Ok(text) = fs::read_to_string(path)
+    {
+        let lines: Vec<&str> = text.split_inclusive('\n').collect();
+        let _ = profile::replace(path, &lines[lines.len().saturating_sub(KEPT)..].concat());
+    }
 }
 
 /// Adds to a file that only its owner may read. If that fails, the next command offers less, and nothing else.
@@ -136,10 +141,8 @@ pub(crate) fn naming(request: &RequestId, word: &str) -> String {
 
 /// Remembers which post was meant by a [`naming`], so that a retry means the same one: `last` may be another by then, or the post deleted.
 pub(crate) fn note_meant(path: &Path, request: &str, post: &PostId) {
-    let text = fs::read_to_string(path).unwrap_or_default();
-    let lines: Vec<&str> = text.lines().collect();
-    let kept = lines[lines.len().saturating_sub(LAST_KEPT)..].iter().map(|line| format!("{line}\n"));
-    let _ = fs::write(path, kept.chain([format!("{request} {} {}\n", post.author, post.request)]).collect::<String>());
+    shorten(path);
+    append(path, &format!("{request} {} {}\n", post.author, post.request));
 }
 
 /// Notes a post that was just made.
@@ -245,13 +248,17 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let (path, id) = (home.path().join("last"), |id: &str| naming(&id.parse().unwrap(), "last"));
         assert_eq!(meant(&path, &id("a")), None);
-        for number in 0..=LAST_KEPT {
-            note_meant(&path, &id(&format!("a{number}")), &post(1, &format!("p{number}")).id);
+        // Commands may run at the same time.
+        std::thread::scope(|threads| {
+            for number in 0..200 {
+                let path = &path;
+                threads.spawn(move || note_meant(path, &id(&format!("a{number}")), &post(1, &format!("p{number}")).id));
+            }
+        });
+        for number in 0..200 {
+            assert_eq!(meant(&path, &id(&format!("a{number}"))), Some(post(1, &format!("p{number}")).id));
         }
-        assert_eq!(meant(&path, &id("a1")), Some(post(1, "p1").id));
         assert_eq!(meant(&path, &id("a")), None, "another id that begins so");
-        note_meant(&path, &id("b"), &post(1, "p").id);
-        assert_eq!(meant(&path, &id("a0")), None, "too long ago");
     }
 
     #[test]

@@ -82,7 +82,7 @@ fn trouble(path: &Path, error: &dyn std::fmt::Display) -> Failure {
 }
 
 /// Replaces a file as a whole, readable by its owner only.
-fn replace(path: &Path, text: &str) -> Result<(), Failure> {
+pub(super) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
     let temporary = path.with_extension(format!("{}.new", std::process::id()));
     let write = || -> std::io::Result<()> {
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;

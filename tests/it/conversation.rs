@@ -221,6 +221,7 @@ async fn what_a_script_repeats_or_mistypes_does_no_harm() {
     let long = "x".repeat(1_001);
     for refused in [
         &["post", "--jsno"][..],
+        &["post", "-j"],
         &["edit", "last", "--dry-run"],
         &["profile", "--display-name", "Ann", "--about", &long],
     ] {
