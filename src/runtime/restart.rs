@@ -284,6 +284,12 @@ impl LocalNode {
         Ok(nodes)
     }
 
+    /// The file of the program that it runs, if that can be seen.
+    pub fn program(&self) -> Option<PathBuf> {
+        let pid = running(&self.pid_path).ok()??.process().pid;
+        std::fs::read_link(format!("/proc/{pid}/exe")).ok()
+    }
+
     /// Has it start again in its place. Returns when it runs again, has ended, or refuses.
     pub async fn restart(&self) -> io::Result<()> {
         let refusal = refusal_path(&self.pid_path);

@@ -90,6 +90,8 @@ async fn a_host_that_waits_for_its_data_makes_no_backup() {
     std::fs::rename(cluster.path("data/lenss3"), cluster.path("lost")).unwrap();
     cluster.start_host(HOST);
     cluster.wait("alone", |status| status.host(HOST).up && !status.host("lenss4").up).await;
-    let made = cluster.gaggle(&["backup", "create", "file", "--host", HOST]).await;
-    assert!(made.status == Some(1) && made.err.contains("lacks what other hosts"), "{made:?}");
+    for copy in [&["backup", "create", "file", "--host", HOST][..], &["export"]] {
+        let made = cluster.gaggle(copy).await;
+        assert!(made.status == Some(1) && made.err.contains("lacks what other hosts"), "{made:?}");
+    }
 }

@@ -87,6 +87,16 @@ fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_mirror_ends_at_an_error_that_will_not_pass() {
+    let Some(postgres) = Postgres::start().await else {
+        return eprintln!("SKIPPED: this machine has no PostgreSQL");
+    };
+    postgres.client().await.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
+    let ended = Cluster::start(Ups::One).await.gaggle(&["mirror", &postgres.address()]).await;
+    assert!(ended.status == Some(1) && ended.err.contains("the database: "), "{ended:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_has_everything_once_whoever_is_killed() {
     let Some(mut postgres) = Postgres::start().await else {
         return eprintln!("SKIPPED: this machine has no PostgreSQL");

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use tokio::time::{Instant, sleep};
 
 use crate::harness::load::Posting;
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups};
+use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, cli};
 
 /// When each process of a host was last started.
 fn starts(cluster: &Cluster, host: &str) -> BTreeMap<String, (i64, i64)> {
@@ -87,8 +87,15 @@ async fn one_command_restarts_all_processes_of_a_machine_and_nobody_sees_an_erro
     let posting = Posting::start(vec![Person::login(&cluster, "ann").await]);
     posting.wait_for_posts(5).await;
     let before = HOSTS.map(|host| starts(&cluster, host));
-    let ended = cluster.gaggle(&["restart"]).await;
+    // As after a link was turned to a new version.
+    let newer = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    std::fs::hard_link(env!("CARGO_BIN_EXE_gaggle"), newer.path().join("gaggle")).unwrap();
+    let mut restart = tokio::process::Command::new(newer.path().join("gaggle"));
+    let ended =
+        cli::run(restart.arg("restart").arg("--topology").arg(cluster.topology()).env("GAGGLE_HOME", newer.path()), "")
+            .await;
     assert_eq!((ended.status, ended.out.lines().count()), (Some(0), 10), "{ended:?}");
+    assert!(ended.err.contains("not this program"), "{ended:?}");
     for (host, before) in HOSTS.iter().zip(before) {
         assert!(starts(&cluster, host).iter().all(|(id, start)| before[id] != *start), "{host}");
     }

@@ -15,7 +15,7 @@ use crate::cli::output::{bytes_text, rfc3339, seconds_text};
 use crate::cli::runner::{Verb, on_one_thread};
 use crate::cli::session::{Credentials, Session};
 use crate::cli::tasks::interrupted;
-use crate::client::HostStatus;
+use crate::client::{ClusterStatus, HostStatus};
 use crate::id::HostId;
 use crate::limits;
 use crate::runtime::{
@@ -118,6 +118,11 @@ async fn check_has_its_data(context: &Context, host: HostId) -> Result<(), Failu
         Ok::<_, Failure>(session.client().status().await?)
     };
     let Ok(Ok(status)) = timeout(STATUS_WAIT, ask).await else { return Ok(()) };
+    check_is_whole(&status, host)
+}
+
+/// Refuses a host of which a copy would lack much.
+pub(super) fn check_is_whole(status: &ClusterStatus, host: HostId) -> Result<(), Failure> {
     let is_any_down = status.hosts.iter().any(|other| !other.up && other.name != host);
     let lacks = |own: &HostStatus| own.lacks_most() || own.lag > limits::LAG_ALARM || (own.entries == 0 && is_any_down);
     if status.hosts.iter().any(|own| own.name == host && own.up && lacks(own)) {

@@ -10,6 +10,7 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::Output;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
+use crate::cli::verbs::backup::check_is_whole;
 use crate::client::{ExportCursor, Exported};
 use crate::convert;
 
@@ -58,7 +59,9 @@ async fn export(session: &Session, mut cursor: ExportCursor, until: Until) -> Re
         cursor = reached;
         if !more {
             if until == Until::Now {
-                return Ok(());
+                // Its host may have lost its disk a moment ago.
+                let Some((host, _)) = session.served_by() else { return Ok(()) };
+                return check_is_whole(&session.client().status().await?, host);
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }

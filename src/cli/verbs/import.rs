@@ -107,9 +107,9 @@ async fn check_name(session: &Session, request: &Request, names: &mut BTreeSet<S
     if owners.iter().all(|owner| request.key.is_some_and(|key| UserId::of(&key) == owner.user)) {
         return Ok(());
     }
-    let message = format!("somebody else has the name {} here", login.name);
-    Err(Failure::new(Kind::Refused(ErrorCode::NameTaken), message)
-        .hint("change it in that line, and import the file again"))
+    let message =
+        format!("somebody else has the name {} here: change it in that line, and import the file again", login.name);
+    Err(Failure::new(Kind::Refused(ErrorCode::NameTaken), message))
 }
 
 fn send(session: &Session, number: u64, request: Request) -> Sent {

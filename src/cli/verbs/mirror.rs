@@ -77,6 +77,12 @@ enum Trouble {
 
 impl From<tokio_postgres::Error> for Trouble {
     fn from(error: tokio_postgres::Error) -> Self {
+        // The classes of SQLSTATE for data that does not fit, broken constraints, and missing rights or columns.
+        if error.code().is_some_and(|state| ["22", "23", "42"].iter().any(|class| state.code().starts_with(class))) {
+            let hint =
+                "the user must be allowed to make and change the gaggle_ tables, in a database with the encoding UTF8";
+            return Self::End(Failure::failed(described(&error)).hint(hint));
+        }
         Self::Database(error)
     }
 }

@@ -28,7 +28,7 @@ async fn restart(context: &Context) -> Result<(), Failure> {
         return Err(Failure::failed(format!("no process of {} runs on this machine", file.cluster()))
             .hint(format!("start them: {}", file.start_command(&file.hosts_here()))));
     }
-    for node in nodes {
+    for node in &nodes {
         let restarted = timeout(context.options.timeout, node.restart()).await;
         let why = match restarted {
             Ok(Ok(())) => None,
@@ -40,6 +40,12 @@ async fn restart(context: &Context) -> Result<(), Failure> {
             return Err(Failure::failed(format!("{} was not restarted: {why}", node.id)).hint(hint));
         }
         context.output.print(json!({"restarted": node.id.to_string()}), &format!("{} restarted", node.id))?;
+    }
+    // Each starts the file that it came from: it does not follow a link that leads elsewhere by now.
+    let own = std::env::current_exe().ok();
+    if let Some(other) = nodes.iter().filter_map(LocalNode::program).find(|program| Some(program) != own.as_ref()) {
+        let message = format!("they run {}, not this program: to upgrade, put the new one there", other.display());
+        context.output.notice("other-program", &message);
     }
     Ok(())
 }
