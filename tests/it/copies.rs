@@ -91,9 +91,23 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     let Some(postgres) = Postgres::start().await else {
         return eprintln!("SKIPPED: this machine has no PostgreSQL");
     };
-    postgres.client().await.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
-    let ended = Cluster::start(Ups::One).await.gaggle(&["mirror", &postgres.address()]).await;
+    let (cluster, database) = (Cluster::start(Ups::One).await, postgres.client().await);
+    database.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
+    let ended = cluster.gaggle(&["mirror", &postgres.address()]).await;
+    database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
     assert!(ended.status == Some(1) && ended.err.contains("the database: "), "{ended:?}");
+
+    // Tables that were dropped are no such error, also while it runs.
+    let _running = mirror(&cluster, &postgres);
+    let deadline = Instant::now() + PATIENCE;
+    for name in ["ann", "bob"] {
+        cluster.gaggle(&["login", name, "--json"]).await.json();
+        while database.query_one("SELECT FROM gaggle_people WHERE name = $1", &[&name]).await.is_err() {
+            assert!(Instant::now() < deadline, "{name} is not mirrored");
+            sleep(LOOK).await;
+        }
+        database.batch_execute("DROP TABLE gaggle_cursor, gaggle_people").await.unwrap();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::Args;
 use rustls::{ClientConfig, RootCertStore};
 use tokio_postgres::config::{Host, SslMode};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client, Config, Transaction};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
@@ -77,8 +78,12 @@ enum Trouble {
 
 impl From<tokio_postgres::Error> for Trouble {
     fn from(error: tokio_postgres::Error) -> Self {
-        // The classes of SQLSTATE for data that does not fit, broken constraints, and missing rights or columns.
-        if error.code().is_some_and(|state| ["22", "23", "42"].iter().any(|class| state.code().starts_with(class))) {
+        // The classes of SQLSTATE for data that does not fit, broken constraints, and missing rights or columns. Tables are made anew.
+        let is_lasting = |state: &SqlState| {
+            *state != SqlState::UNDEFINED_TABLE
+                && ["22", "23", "42"].iter().any(|class| state.code().starts_with(class))
+        };
+        if error.code().is_some_and(is_lasting) {
             let hint =
                 "the user must be allowed to make and change the gaggle_ tables, in a database with the encoding UTF8";
             return Self::End(Failure::failed(described(&error)).hint(hint));
