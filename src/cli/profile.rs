@@ -172,14 +172,7 @@ impl Profiles {
 
     /// The profile of this name, if it exists.
     pub(crate) fn find(&self, name: &UserName) -> Result<Option<Profile>, Failure> {
-        let folder = self.folder(name);
-        let path = folder.join("profile.toml");
-        let Some(text) = read(&path)? else { return Ok(None) };
-        let file = toml::from_str(&text).map_err(|error| {
-            Failure::usage(format!("{}: {}", path.display(), error.message()))
-                .hint(format!("log in again, which keeps the key: gaggle login {name} --topology FILE"))
-        })?;
-        Ok(Some(Profile { folder, file }))
+        Profile::load(self.folder(name), name)
     }
 
     /// Begins a profile of this name: its folder is there afterwards, `profile.toml` only after [`Profile::save`].
@@ -192,6 +185,16 @@ impl Profiles {
 }
 
 impl Profile {
+    fn load(folder: PathBuf, name: &UserName) -> Result<Option<Self>, Failure> {
+        let path = folder.join("profile.toml");
+        let Some(text) = read(&path)? else { return Ok(None) };
+        let file = toml::from_str(&text).map_err(|error| {
+            Failure::usage(format!("{}: {}", path.display(), error.message()))
+                .hint(format!("log in again, which keeps the key: gaggle login {name} --topology FILE"))
+        })?;
+        Ok(Some(Self { folder, file }))
+    }
+
     /// Where the private key is.
     pub(crate) fn key_path(&self) -> PathBuf {
         self.folder.join("key")
@@ -219,20 +222,21 @@ impl Profile {
 
     /// Writes `profile.toml`.
     pub(crate) fn save(&self) -> Result<(), Failure> {
-        let path = self.folder.join("profile.toml");
-        let text = toml::to_string_pretty(&self.file).map_err(|error| trouble(&path, &error))?;
         let _lock = self.lock()?;
-        replace(&path, &text)
+        self.write()
     }
 
     /// Changes the director alone: the rest of the file may be newer than this profile.
     pub(crate) fn save_director(&self, director: ProcessId) -> Result<(), Failure> {
-        let path = self.folder.join("profile.toml");
         let _lock = self.lock()?;
-        let Some(text) = read(&path)? else { return Ok(()) };
-        let file = toml::from_str(&text).map_err(|error| trouble(&path, &error))?;
-        let file = ProfileFile { director: Some(director), ..file };
-        replace(&path, &toml::to_string_pretty(&file).map_err(|error| trouble(&path, &error))?)
+        let Some(mut newest) = Self::load(self.folder.clone(), &self.file.name)? else { return Ok(()) };
+        newest.file.director = Some(director);
+        newest.write()
+    }
+
+    fn write(&self) -> Result<(), Failure> {
+        let path = self.folder.join("profile.toml");
+        replace(&path, &toml::to_string_pretty(&self.file).map_err(|error| trouble(&path, &error))?)
     }
 
     /// Whether its folder is there.
