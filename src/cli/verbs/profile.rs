@@ -50,8 +50,10 @@ impl PersonVerb for ShowProfile {
                 ops.push(WriteOp::set_own(setting, value));
             }
         }
-        for op in ops {
-            session.write(session.new_id(), op, None).await?;
+        if !ops.is_empty() {
+            for op in ops {
+                session.write(session.new_id(), op, None).await?;
+            }
             profile = session.client().profile(None).await?;
         }
         print(session.output(), &profile)?;
