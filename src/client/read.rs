@@ -12,7 +12,9 @@ use crate::limits;
 use crate::service::device::Device;
 use crate::service::entry::Timestamp;
 use crate::service::export::{ExportCursor, Exported};
-use crate::service::query::{Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, ShownPost};
+use crate::service::query::{
+    Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, Relation, ShownPost,
+};
 use crate::service::set::Setting;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{ClusterStatus, RequestBody, Response};
@@ -247,6 +249,12 @@ impl Client {
     /// The people of an answer.
     pub(crate) async fn profiles(&self, question: Question) -> Result<Vec<Profile>, ClientError> {
         self.ask(question, |answer| if let Answer::People { people, .. } = answer { Some(people) } else { None }).await
+    }
+
+    /// What is between oneself and these people. Names that nobody has are left out.
+    pub(crate) async fn relations(&self, names: Vec<String>) -> Result<Vec<Relation>, ClientError> {
+        let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
+        self.ask(Question::Relations(names), take).await
     }
 
     /// The hashtags whose posts are in one's timeline, without `#`.

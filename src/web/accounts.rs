@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::http::Uri;
 use serde_json::Value as Json;
 
-use crate::client::{Answer, Client, PostList, Profile, Question, Related, Setting, Value, WriteOp};
+use crate::client::{Client, PostList, Profile, Question, Related, Setting, Value, WriteOp};
 use crate::convert;
 use crate::id::Hashtag;
 use crate::limits;
@@ -134,8 +134,7 @@ pub(super) async fn relationships(caller: Caller, params: Params) -> ApiResult {
 }
 
 async fn relations(client: &Client, names: Vec<String>) -> ApiResult<Vec<Json>> {
-    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
-    Ok(client.ask(Question::Relations(names), take).await?.iter().map(entities::relationship).collect())
+    Ok(client.relations(names).await?.iter().map(entities::relationship).collect())
 }
 
 /// `GET /api/v1/accounts/:id/featured_tags` and its like: what people have elsewhere.

@@ -18,7 +18,7 @@ use crate::cli::input;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Import as Outcome, Session};
 use crate::cli::verbs::post::WAITING_MAX;
-use crate::client::{Answer, Question, WriteOp};
+use crate::client::WriteOp;
 use crate::error::ErrorCode;
 use crate::id::UserId;
 
@@ -102,8 +102,7 @@ async fn check_name(session: &Session, request: &Request, names: &mut BTreeSet<S
     if !names.insert(login.name.folded()) {
         return Ok(());
     }
-    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
-    let owners = session.client().ask(Question::Relations(vec![login.name.to_string()]), take).await?;
+    let owners = session.client().relations(vec![login.name.to_string()]).await?;
     if owners.iter().all(|owner| request.key.is_some_and(|key| UserId::of(&key) == owner.user)) {
         return Ok(());
     }

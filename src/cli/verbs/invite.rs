@@ -11,7 +11,7 @@ use crate::cli::output::rfc3339;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::verbs::device::{login_link, new_code};
-use crate::client::{AckLevel, Answer, Question, WriteOp, read_code};
+use crate::client::{AckLevel, WriteOp, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
@@ -70,8 +70,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
 
 /// Who has this name. People who are suspended have no profile.
 async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
-    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
-    let found = session.client().ask(Question::Relations(vec![name.to_owned()]), take).await?;
+    let found = session.client().relations(vec![name.to_owned()]).await?;
     let unknown = || Failure::new(Kind::Refused(ErrorCode::UnknownUser), format!("nobody is called {name}"));
     found.first().map(|relation| relation.user).ok_or_else(unknown)
 }

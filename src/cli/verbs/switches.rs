@@ -177,8 +177,7 @@ impl PersonVerb for Block {
 
 /// The block may have been a repeat of one that was taken back since.
 async fn leave_if_blocked(session: &Session, name: String, leave: WriteOp) -> Result<(), ClientError> {
-    let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
-    if session.client().ask(Question::Relations(vec![name]), take).await?.iter().any(|relation| relation.blocked) {
+    if session.client().relations(vec![name]).await?.iter().any(|relation| relation.blocked) {
         session.client().write(leave).await?;
     }
     Ok(())
