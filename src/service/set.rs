@@ -226,6 +226,22 @@ pub(super) fn check_welcome(asker: Asker<'_>, post: &PostId) -> Result<(), Refus
     }
 }
 
+/// Refuses somebody whose posts would not come: there is a block between the two, or the account is suspended.
+fn check_joinable(Asker { rows, user, held, rules, .. }: Asker<'_>, person: UserId) -> Result<(), Refusal> {
+    let has_blocked = |one, other| View::new(rows, held).is_on(one, Setting::Block, &Subject::Person(other));
+    let name = || names::display_or_id(rows, person);
+    let (code, message) = if has_blocked(person, user) {
+        (ErrorCode::Blocked, format!("{} does not want you to read along", name()))
+    } else if has_blocked(user, person) {
+        (ErrorCode::Blocked, format!("you have blocked {}: take that back first", name()))
+    } else if rules.source != Source::Import && operators::have_suspended(rows, person) {
+        (ErrorCode::UnknownUser, format!("the account {} is deleted or suspended", name()))
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(code, message))
+}
+
 impl Kind for Set {
     type Request = Set<String>;
 
@@ -279,6 +295,9 @@ impl Kind for Set {
             return Err(Refusal::new(ErrorCode::NotAuthor, message));
         }
         check_value(asker, &set)?;
+        if let (Setting::Join, Subject::Person(person), Value::On) = (set.setting, &set.subject, &set.value) {
+            check_joinable(asker, *person)?;
+        }
         let (verb, done) = set.setting.rule().words;
         let held = View::new(rows, asker.held);
         let last = held.setting(user, set.setting, &set.subject).map(|(_, row)| row.set.value);
@@ -291,16 +310,6 @@ impl Kind for Set {
         match (&set.subject, &set.value, &now) {
             (Subject::Person(person), Value::On, _) if *person == user && !set.ends_account_of(user) => {
                 return refuse(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
-            }
-            (Subject::Person(person), Value::On, _)
-                if set.setting == Setting::Join && held.is_on(*person, Setting::Block, &Subject::Person(user)) =>
-            {
-                return refuse(ErrorCode::Blocked, format!("{} does not want you to read along", name()));
-            }
-            (Subject::Person(_), Value::On, _)
-                if set.setting == Setting::Join && held.is_on(user, Setting::Block, &set.subject) =>
-            {
-                return refuse(ErrorCode::Blocked, format!("you have blocked {}: take that back first", name()));
             }
             // Since when somebody is joined matters, and a boost is told again.
             (_, Value::On, Value::On) if !(may_lack && matches!(set.setting, Setting::Block | Setting::Mute)) => {

@@ -233,6 +233,7 @@ fn nothing_of_a_suspended_person_is_taken_or_shown() {
     assert_eq!(counts(&host), [0; 4]);
     assert_eq!(host.read(&Query { user: user(2), question: Question::WhoAmI }).unwrap_err().code, ErrorCode::Suspended);
     assert_eq!(refused(host.try_ask(2, "i", WriteOp::post("x".parse().unwrap()))), ErrorCode::Suspended);
+    assert_eq!(refused(host.try_ask(3, "i", WriteOp::join("bob"))), ErrorCode::UnknownUser);
     let reply = Post { reply_to: Some(hello.clone()), ..Post::new("x".parse().unwrap()) };
     assert_eq!(refused(host.try_ask(1, "i", WriteOp::Post(reply))), ErrorCode::UnknownPost);
     let (steps, _) = feed::advance(&host.rows, &from, &host.store_state().vector, &[home(1, 1), home(2, 2)]);
