@@ -1,5 +1,6 @@
 //! Tasks beside a verb, and the signals that interrupt it.
 
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 /// Runs something beside the verb.
@@ -8,20 +9,27 @@ pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 's
     tokio::spawn(task)
 }
 
+/// Whether this process was started to outlive its terminal, as by `nohup`. A listener would undo that.
+fn ignores_hangup() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    // The lowest bit is that of SIGHUP.
+    ignored.is_some_and(|signals| signals & 1 == 1)
+}
+
 /// Waits for Ctrl-C, SIGTERM, or the end of the terminal. Listens from the call on.
 pub(crate) fn interrupted() -> impl Future<Output = ()> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-    let listeners = kinds.map(signal);
+    let hangup = (!ignores_hangup()).then(|| signal(SignalKind::hangup())).transpose();
+    let listeners = (signal(SignalKind::interrupt()), signal(SignalKind::terminate()), hangup);
     async move {
-        let [Ok(mut interrupt), Ok(mut terminate), Ok(mut hangup)] = listeners else {
+        let (Ok(mut interrupt), Ok(mut terminate), Ok(hangup)) = listeners else {
             // Without handlers the signals end this process at once.
             return std::future::pending().await;
         };
         tokio::select! {
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
-            _ = hangup.recv() => {}
+            Some(()) = async { hangup?.recv().await } => {}
         }
     }
 }

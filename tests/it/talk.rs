@@ -2,10 +2,13 @@
 
 use std::process::Stdio;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::Command;
 use tokio::time::timeout;
 
+use crate::harness::cluster::signal;
 use crate::harness::{Chat, Cluster, PATIENCE, Ups, cli};
 
 fn names(list: &Value, part: &str) -> Vec<String> {
@@ -14,6 +17,23 @@ fn names(list: &Value, part: &str) -> Vec<String> {
 
 fn numbered(author: &str, numbers: std::ops::RangeInclusive<u32>) -> Vec<String> {
     numbers.map(|number| format!("{author}: {number}")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_command_under_nohup_outlives_its_terminal() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    let mut nohup = Command::new("nohup");
+    nohup.args([cli::GAGGLE, "timeline", "--follow"]).env("GAGGLE_HOME", cluster.path("home"));
+    nohup.arg("--topology").arg(cluster.topology()).stdin(Stdio::null()).stdout(Stdio::piped());
+    let mut reader = nohup.kill_on_drop(true).spawn().unwrap();
+    let mut lines = BufReader::new(reader.stdout.take().unwrap()).lines();
+    for text in ["before", "after"] {
+        cluster.gaggle(&["post", text, "--json"]).await.json();
+        let line = timeout(PATIENCE, lines.next_line()).await.unwrap().unwrap();
+        assert!(line.is_some_and(|line| line.ends_with(text)), "{text}");
+        signal(reader.id().unwrap().try_into().unwrap(), Signal::HUP);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
