@@ -3,30 +3,37 @@
 //! Everything comes from the status that the process itself gives, so that it has no counters of its own and says nothing that
 //! `gaggle status` does not. `docs/monitoring.md` lists the metrics.
 
-use std::net::TcpListener;
+use std::future::ready;
+use std::net::{SocketAddr, TcpListener};
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
+use axum::{Extension, Router};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
+use tower::{Layer, service_fn};
 
 use super::event::Event;
 use crate::id::ProcessId;
-use crate::limits;
+use crate::net::Places;
 use crate::wire::client::{ClusterStatus, HostStatus};
 use crate::wire::heartbeat::Life;
 use crate::wire::report::HostHealth;
+use crate::{convert, limits};
 
 /// Bytes of the headers of a request.
 const HEADERS_MAX: usize = 16 << 10;
+/// Connections in all, and of one address: the process needs its open files for other things.
+const CONNECTIONS_MAX: usize = 128;
+const ADDRESS_CONNECTIONS_MAX: usize = 16;
 
 /// The process, and the way to its driver.
 #[derive(Debug, Clone)]
@@ -44,7 +51,12 @@ pub(super) async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Se
         .with_state(Watched { me, events });
     let mut server = axum_server::from_tcp(listener)?.http1_only().first_request_timeout(limits::STREAM_TIMEOUT);
     server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(limits::STREAM_TIMEOUT);
-    server.serve(routes.into_make_service()).await
+    let places = Places::new(CONNECTIONS_MAX, ADDRESS_CONNECTIONS_MAX);
+    let admit = |from: SocketAddr| {
+        let place = places.take(convert::network(from.ip())).ok_or("too many connections");
+        ready(place.map(|place| Extension(Arc::new(place)).layer(routes.clone())))
+    };
+    server.serve(service_fn(admit)).await
 }
 
 fn answer(result: Result<(), String>) -> (StatusCode, String) {
@@ -146,6 +158,9 @@ fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
 mod tests {
     use std::collections::BTreeSet;
 
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
     use super::*;
     use crate::core::node::Node;
     use crate::core::testing::{at, config, id, two_hosts};
@@ -171,6 +186,27 @@ mod tests {
         assert_eq!(names(page), names(&text));
         assert!(names(board).is_subset(&names(&text)), "{:?}", names(board));
         assert!(serde_json::from_str::<serde_json::Value>(board).is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_connection_too_many_is_closed_unanswered() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        listener.set_nonblocking(true).unwrap();
+        let addr = listener.local_addr().unwrap();
+        let count = async {
+            let mut answered = Vec::new();
+            while answered.len() <= CONNECTIONS_MAX {
+                let mut stream = TcpStream::connect(addr).await.unwrap();
+                stream.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
+                let Ok(_) = stream.read_u8().await else { break };
+                answered.push(stream);
+            }
+            answered.len()
+        };
+        tokio::select! {
+            ended = serve(listener, id("W1"), mpsc::channel(1).0) => panic!("{ended:?}"),
+            count = count => assert_eq!(count, ADDRESS_CONNECTIONS_MAX),
+        }
     }
 
     #[test]
