@@ -245,7 +245,9 @@ impl ProcessRow {
 /// Whether a file that nobody has named may say where one's posts go.
 fn is_trusted(path: &Path) -> bool {
     let me = geteuid();
-    me.is_root() || path.metadata().is_ok_and(|found| found.uid() == 0 || found.uid() == me.as_raw())
+    // As git does: root trusts whoever has typed `sudo`, and nobody else.
+    let sudo = std::env::var("SUDO_UID").ok().and_then(|uid| uid.parse().ok()).filter(|_| me.is_root());
+    path.metadata().is_ok_and(|found| [0, sudo.unwrap_or(me.as_raw())].contains(&found.uid()))
 }
 
 impl Context {
