@@ -197,6 +197,7 @@ function EndForm({ id, hasPassword }) {
     <${Whose} />
     <${Current} hasPassword=${hasPassword} autofocus />
     ${error && html`<p role="alert">${error}</p>`}
+    ${isBusy && html`<p class="hint" role="status">This may have arrived already. Then Cancel does not take it back.</p>`}
     <div class="choices">
       <button type="button" class="quiet-button" autofocus=${!hasPassword} onClick=${closeDialog}>Cancel</button>
       <button class="button danger" data-action="confirm" disabled=${isBusy}>Delete</button>
