@@ -147,7 +147,8 @@ proptest! {
         let (mut one, mut other) = (Tables::default(), Tables::default());
         apply_all(&mut one, &set);
         apply_all(&mut other, &shuffled);
-        prop_assert_eq!(&one, &other);
+        // Not the bytes of Meta: a digest that has come back to zero has a row there, and one that always was has none.
+        prop_assert_eq!((one.merged(), Meta::load(&one)), (other.merged(), Meta::load(&other)));
         prop_assert_eq!(commit::store_state(&one).digest, digest_of(&other));
         prop_assert_eq!(commit::store_state(&one).trim, reach(&set));
         check_trimmed(&one, reach(&set));
