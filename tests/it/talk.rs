@@ -26,7 +26,7 @@ async fn a_command_under_nohup_outlives_its_terminal() {
     let mut nohup = Command::new("nohup");
     nohup.args([cli::GAGGLE, "timeline", "--follow"]).env("GAGGLE_HOME", cluster.path("home"));
     nohup.arg("--topology").arg(cluster.topology()).stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut reader = nohup.kill_on_drop(true).spawn().unwrap();
+    let mut reader = nohup.stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
     let mut lines = BufReader::new(reader.stdout.take().unwrap()).lines();
     for text in ["before", "after"] {
         cluster.gaggle(&["post", text, "--json"]).await.json();
