@@ -7,7 +7,7 @@ import { get, put } from "./api.js";
 import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
-import { me } from "./me.js";
+import { draftKey, me } from "./me.js";
 import { discard, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
@@ -23,7 +23,7 @@ const drafts = new Map();
 
 /** The draft for a purpose, which two open editors may share. */
 function draftOf(purpose) {
-  const key = `draft ${me.value.id} ${purpose}`;
+  const key = draftKey(me.value.id, purpose);
   if (!drafts.has(key)) {
     const stored = () => localStorage.getItem(key) ?? "";
     const draft = new Signal(stored());

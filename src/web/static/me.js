@@ -78,6 +78,9 @@ export async function signUp(name, password, invite) {
   await findMe();
 }
 
+/** Where the browser keeps what somebody has begun to write, until they log out. */
+export const draftKey = (id, purpose) => `draft ${id} ${purpose}`;
+
 let isLoggingOut = false;
 
 /** Logs this person out, whoever else has logged in meanwhile. `next` is where the browser goes then. */
@@ -88,6 +91,7 @@ export async function logOut(id, next = "/") {
   await post("/logout", {}, { "X-Account": id }).catch(() => {});
   setLeaving(null);
   hangUp();
+  for (const key of Object.keys(localStorage)) if (key.startsWith(draftKey(id, ""))) localStorage.removeItem(key);
   localStorage.removeItem(KEPT);
   // Nothing that was read stays in the window, also if somebody goes back to it.
   addEventListener("pageshow", () => location.reload());

@@ -79,14 +79,27 @@ fn check_profile(ann: &Page, door: &str) {
     ann.wait_until("document.querySelector('dialog textarea')?.value === 'I watch birds'");
 }
 
+/// The next one at this browser may look where it keeps things.
+fn check_logout(ann: &Page, door: &str) {
+    ann.open(door);
+    ann.write(".compose-here textarea", "my draft");
+    ann.ask(
+        "const id = JSON.parse(localStorage.getItem('me')).id;
+        import(document.querySelector(\"[href$='/me.js']\").href).then(({ logOut }) => logOut(id))",
+    );
+    ann.wait_until("!localStorage.getItem('me') && !document.querySelector('.compose-here')");
+    assert_eq!(ann.ask("return JSON.stringify(localStorage).includes('my draft')"), false);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn editors_and_tabs_share_what_is_written() {
     in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+        let ann = Page::register(driver, door, "ann", "a long secret word");
         check_tabs(&ann);
         check_warning(&ann);
         check_answer(&ann, door);
         check_profile(&ann, door);
+        check_logout(&ann, door);
     })
     .await;
 }
