@@ -315,7 +315,9 @@ impl Primary {
         if !self.trimming.is_due(now.mono) {
             return;
         }
-        let is_behind = agreement == Agreement::All && !self.progress.is_held_by_all(&self.trimmed);
+        // Full hosts take no entries of each other, and would wait for ever.
+        let is_behind =
+            agreement == Agreement::All && self.is_writable() && !self.progress.is_held_by_all(&self.trimmed);
         let keep = self.trimming.on_timeout(now, if is_behind { Agreement::NotYet } else { agreement }, steady);
         if let Some(keep) = keep.filter(|_| self.can_make_room()) {
             self.writer.persist(Write::Trim(keep), out);

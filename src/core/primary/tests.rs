@@ -19,8 +19,12 @@ fn alone() -> Primary {
 
 /// The primary of a host that knows of these others.
 fn alone_but_for(others: &[HostId], store_state: StoreState) -> Primary {
+    Primary::new(at(0), settings(others), store_state)
+}
+
+fn settings(others: &[HostId]) -> PrimarySettings {
     let host = origin().host;
-    let settings = PrimarySettings {
+    PrimarySettings {
         host,
         hosts: [&[host], others].concat(),
         level: AckLevel::Host,
@@ -29,8 +33,7 @@ fn alone_but_for(others: &[HostId], store_state: StoreState) -> Primary {
         bytes_per_day: 1 << 40,
         names: Default::default(),
         readers: Readers::Everybody,
-    };
-    Primary::new(at(0), settings, store_state)
+    }
 }
 
 fn ask(client: u64, number: u64, seen: u64, body: RequestBody) -> ClientRequest {
@@ -342,6 +345,23 @@ fn the_last_room_on_a_disk_is_for_what_makes_room() {
     assert_eq!(has(0, delete()), (true, false));
     assert_eq!(has(limits::DISK_RESERVE * 2 - 1, post()), (false, false), "it must not go to and fro");
     assert_eq!(has(limits::DISK_RESERVE * 2, post()), (true, true));
+}
+
+/// Full hosts take no entries of each other. Each waited for the others to hold its last trim, so none made room any more.
+#[test]
+fn only_a_host_with_room_waits_for_the_others_between_its_trims() {
+    let trims_again = |free: u64| {
+        let posts = PostsKept { max_count: Some(1), ..PostsKept::default() };
+        let settings = PrimarySettings { posts, ..settings(&["z".parse().unwrap()]) };
+        let mut primary = Primary::new(at(0), settings, store_state(1, Some(origin())));
+        let disk = StoreDisk { free, ..StoreDisk::default() };
+        let trimmed = StoreState { disk, trim: Hlc(1), ..primary.store_state().clone() };
+        primary.on_committed(at(1), committed(Vec::new(), trimmed), &mut Outputs::new());
+        let mut out = Outputs::new();
+        primary.trim_posts(at(3_600_000), Agreement::All, Duration::ZERO, &mut out);
+        matches!(out[..], [Output::Persist { write: Write::Trim(_), .. }])
+    };
+    assert_eq!([limits::DISK_RESERVE * 2, limits::DISK_RESERVE / 4].map(trims_again), [false, true]);
 }
 
 #[test]
