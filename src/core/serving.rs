@@ -436,6 +436,10 @@ impl Serving {
     pub(crate) fn watch_disk(&mut self, now: Instant, monitor: &Monitor, members: &Membership, out: &mut Outputs) {
         let refusal = self.no_longer();
         let Some(leadership) = self.leadership_mut() else { return };
+        if monitor.has_hung(now) {
+            // It may not be the disk: a deposed primary takes the lock once more, and may be stopped with it.
+            blockers::kill_lock_holders(members, None, out);
+        }
         let disk = match monitor.has_hung(now) {
             false if leadership.primary.is_writable() => Disk::Works,
             false => Disk::IsFull,

@@ -309,6 +309,23 @@ fn a_host_whose_disk_was_full_catches_up_first() {
     assert_eq!(rig.fitness(), Fitness::Ready);
 }
 
+/// A deposed primary takes the lock once more, to learn that it is deposed, and may be stopped just then.
+#[test]
+fn a_stopped_sibling_is_killed_when_a_commit_hangs() {
+    let mut members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
+    members.on_life(at(0).mono, id("W2"), Life::Stopped, 2);
+    let mut rig = Rig { serving: Serving::new(&pair(), id("W1"), host("a"), 1), members };
+    rig.leads(store_state(1, Some(origin())));
+    let mut monitor = Monitor::new(at(0).mono);
+    monitor.on_persist(at(0).mono, WriteId(1));
+    let watch = |ms| {
+        let mut out = Outputs::new();
+        rig.serving.watch_disk(at(ms).mono, &monitor, &rig.members, &mut out);
+        out
+    };
+    assert_eq!([100, 10_000].map(watch), [vec![], vec![Output::Kill { process: id("W2") }]]);
+}
+
 /// Who was sent to an empty host found nobody there, and could take a name that somebody had.
 #[test]
 fn a_host_that_is_nearly_empty_takes_nobody_while_another_one_serves() {
