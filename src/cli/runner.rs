@@ -118,7 +118,10 @@ pub(crate) fn as_person_quietly(
 /// An interrupted write may have had its effect: the person needs its id to find out.
 fn interrupted_writes(session: &Session) -> Failure {
     let Some((first, count)) = session.unanswered() else { return Failure::interrupted() };
-    let message = format!("interrupted: the outcome of {count} requests is unknown, {first} first");
+    let message = match count {
+        1 => format!("interrupted: the outcome of the request {first} is unknown"),
+        _ => format!("interrupted: the outcome of {count} requests is unknown, {first} first"),
+    };
     let mut failure = Failure::new(Kind::Interrupted, message).hint(format!("ask again with --id {first}"));
     failure.id = Some(first.as_str().to_owned());
     failure

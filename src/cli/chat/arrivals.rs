@@ -69,6 +69,7 @@ impl Chat {
                 // It may be somebody's whom the person has not joined.
                 (NotificationKind::Mention | NotificationKind::Reply, Some(post)) => self.handle_post(post),
                 _ => {
+                    self.known.people.insert(notification.by.clone());
                     let time = minutes_text(notification.timestamp.hlc.wall());
                     let line = || self.output.notification_at(&time, notification);
                     vec![Effect::Print(at_place(self.prefix(), line))]

@@ -19,12 +19,20 @@ pub(crate) struct CommandHelp {
     pub(crate) about: String,
     /// What its first argument names.
     pub(crate) names: Names,
+    /// Each of its options, and what it does.
+    pub(crate) options: Vec<String>,
 }
 
 impl CommandHelp {
     /// A command without arguments.
     pub(crate) fn plain(name: &str, about: &str) -> Self {
-        Self { name: name.into(), arguments: String::new(), about: about.into(), names: Names::Other }
+        Self {
+            name: name.into(),
+            arguments: String::new(),
+            about: about.into(),
+            names: Names::Other,
+            options: Vec::new(),
+        }
     }
 
     /// The line of HELP, where people write this before a command.
@@ -136,6 +144,7 @@ mod tests {
     #[test]
     fn tab_offers_what_fits_the_place() {
         let command = |name: &str, names| CommandHelp {
+            options: Vec::new(),
             name: name.into(),
             arguments: String::new(),
             about: String::new(),

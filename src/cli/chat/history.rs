@@ -46,6 +46,11 @@ impl History {
         is_new
     }
 
+    /// The new text, if it was left for an old one.
+    pub(super) fn take_draft(&mut self) -> Option<String> {
+        Some(std::mem::take(&mut self.draft)).filter(|draft| !draft.trim().is_empty())
+    }
+
     /// The text before or after the one that is shown; `shown` is kept if it is the new one.
     pub(super) fn step(&mut self, way: Way, shown: &str) -> Option<String> {
         let at = match way {

@@ -251,7 +251,11 @@ impl Chat {
         }
         self.completion = None;
         match key.code {
-            KeyCode::Enter if is_plain => return self.submit(now),
+            // What is typed before the prompt is there has Ctrl-J for Enter.
+            _ if (key.code == KeyCode::Enter && is_plain) || (is_control('j') && self.place == Place::Prompt) => {
+                let typed = self.input.take();
+                return self.submit(&typed, now);
+            }
             KeyCode::Enter => self.input.insert("\n"),
             KeyCode::Up => self.step(Way::Up),
             KeyCode::Down => self.step(Way::Down),
@@ -267,30 +271,19 @@ impl Chat {
         Vec::new()
     }
 
-    /// Takes what was pasted. Several lines may be one post, or one each.
-    pub(crate) fn handle_paste(&mut self, text: &str, now: Wall) -> Vec<Effect> {
+    /// Takes what was pasted. Several lines may belong together, or each be a post or a command: unless they go on with what was typed,
+    /// the person is asked.
+    pub(crate) fn handle_paste(&mut self, text: &str) {
         let text = convert::plain(text);
         let text = text.trim_matches('\n');
         (self.completion, self.refusal) = (None, None);
         if let Some(earlier) = self.pasted.take() {
             self.input.insert(&format!("{earlier}\n"));
         }
-        match self.place {
-            Place::Chat if text.contains('\n') => self.pasted = Some(text.to_owned()),
-            // At the prompt all lines but the last are done, as if they had been typed.
-            Place::Prompt if text.contains('\n') => {
-                let mut effects = Vec::new();
-                for (number, line) in text.split('\n').enumerate() {
-                    if number > 0 {
-                        effects.extend(self.submit(now));
-                    }
-                    self.input.insert(line);
-                }
-                return effects;
-            }
-            Place::Chat | Place::Prompt => self.input.insert(text),
+        match text.contains('\n') && self.input.text().is_empty() {
+            true => self.pasted = Some(text.to_owned()),
+            false => self.input.insert(text),
         }
-        Vec::new()
     }
 
     /// Takes the answer to what the pasted lines are. Who has not seen the question and types on, posts nothing.
@@ -300,7 +293,11 @@ impl Chat {
             KeyCode::Enter => self.input.insert(pasted),
             KeyCode::Tab => {
                 let lines = pasted.lines().filter(|line| !line.trim().is_empty());
-                return lines.flat_map(|line| self.post(line, now)).collect();
+                let take = |line| match self.place {
+                    Place::Chat => self.post(line, now),
+                    Place::Prompt => self.submit(line, now),
+                };
+                return lines.flat_map(take).collect();
             }
             KeyCode::Esc => {}
             KeyCode::Char('c') if key.modifiers == KeyModifiers::CONTROL => {}
@@ -337,33 +334,33 @@ impl Chat {
     }
 
     fn remember(&mut self, typed: &str) -> Vec<Effect> {
-        if self.history.add(typed) { vec![Effect::Remember(typed.to_owned())] } else { Vec::new() }
+        let texts = self.history.take_draft().into_iter().chain([typed.to_owned()]);
+        texts.filter(|text| self.history.add(text)).map(Effect::Remember).collect()
     }
 
     /// Does what was typed.
-    fn submit(&mut self, now: Wall) -> Vec<Effect> {
-        if self.input.text().trim().is_empty() {
-            self.input.take();
+    fn submit(&mut self, typed: &str, now: Wall) -> Vec<Effect> {
+        if typed.trim().is_empty() {
             return Vec::new();
         }
-        let typed = self.input.take();
-        let mut effects = self.remember(&typed);
+        let mut effects = self.remember(typed);
         let command = match self.place {
             Place::Prompt => {
-                let echo = self.output.paint(Paint::Dim, &format!("gaggle> {}", escape_lines(&typed)));
+                let echo = self.output.paint(Paint::Dim, &format!("gaggle> {}", escape_lines(typed)));
                 effects.push(Effect::Print(echo));
-                Some(typed.as_str())
+                // Whoever comes from CHAT types the slash here, too.
+                Some(typed.trim_start().trim_start_matches('/'))
             }
             Place::Chat => typed.trim_start().strip_prefix('/').filter(|rest| !rest.starts_with('/')),
         };
         effects.extend(match command {
-            Some(command) => self.command(command.trim(), &typed, now),
+            Some(command) => self.command(command.trim(), typed, now),
             // Two slashes begin a post with one.
             None if typed.trim_start().starts_with('/') => self.post(&typed.trim_start()[1..], now),
-            None => self.post(&typed, now),
+            None => self.post(typed, now),
         });
         if command.is_none() {
-            effects.extend(self.missed_slash(&typed));
+            effects.extend(self.missed_slash(typed));
         }
         effects
     }
@@ -377,9 +374,9 @@ impl Chat {
             Some((Names::Person, _)) => self.known.people.iter().any(|known| known.eq_ignore_ascii_case(rest)),
             Some((Names::Post, "POST")) => self.known.has_post(rest),
             Some((Names::Post, _)) => self.known.has_post(rest.split(' ').next().unwrap_or_default()),
-            Some((Names::Other, _)) | None => ["quit", "exit", "help"].contains(&typed),
+            Some((Names::Other, _)) | None => ["quit", "exit", "help"].contains(&typed.to_ascii_lowercase().as_str()),
         };
-        let hint = format!("this is a post; the command is /{typed}, and /delete last takes the post back");
+        let hint = format!("this was posted. If you meant the command: first /delete last, then /{typed}");
         is_meant.then_some(Effect::Print(hint))
     }
 
@@ -458,7 +455,8 @@ impl Chat {
         let line = |command: &CommandHelp| command.line(self.prefix(), self.output);
         let is_meant = |command: &&CommandHelp| about.is_some_and(|name| name.trim_start_matches('/') == command.name);
         if let Some(command) = self.known.commands.iter().find(is_meant) {
-            return line(command);
+            let options = command.options.iter().map(|option| format!("\n  {}", self.output.paint(Paint::Dim, option)));
+            return std::iter::once(line(command)).chain(options).collect();
         }
         let mut lines: Vec<String> = self.known.commands.iter().map(line).collect();
         lines.push("--undo behind what you like, boost, bookmark, pin, mute or block takes it back.".into());

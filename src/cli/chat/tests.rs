@@ -72,7 +72,7 @@ fn refusal(message: &str) -> Failure {
 fn a_line_is_a_post_and_a_slash_begins_a_command() {
     let mut chat = chat(Place::Chat);
     let said = |text: &str| Effect::Remember(text.into());
-    assert_eq!(say(&mut chat, "QUIT"), [said("QUIT"), Effect::Post(id("id-1"), "QUIT".parse().unwrap())]);
+    assert_eq!(say(&mut chat, "QUIT")[..2], [said("QUIT"), Effect::Post(id("id-1"), "QUIT".parse().unwrap())]);
     assert_eq!(say(&mut chat, "//x"), [said("//x"), Effect::Post(id("id-2"), "/x".parse().unwrap())]);
     assert_eq!(say(&mut chat, "/Like last"), [said("/Like last"), Effect::Run(id("id-3"), "Like last".into())]);
     assert_eq!(say(&mut chat, "  "), []);
@@ -82,9 +82,10 @@ fn a_line_is_a_post_and_a_slash_begins_a_command() {
 #[test]
 fn a_post_that_reads_like_a_command_has_a_hint() {
     let mut chat = chat(Place::Chat);
-    let command = |name: &str, arguments: &str, names| {
-        let [name, arguments, about] = [name, arguments, "does something"].map(String::from);
-        CommandHelp { name, arguments, about, names }
+    let command = |name: &str, arguments: &str, names| CommandHelp {
+        arguments: arguments.into(),
+        names,
+        ..CommandHelp::plain(name, "does something")
     };
     chat.set_commands(vec![
         command("join", "NAME", Names::Person),
@@ -92,10 +93,10 @@ fn a_post_that_reads_like_a_command_has_a_hint() {
         command("reply", "POST TEXT", Names::Post),
     ]);
     chat.set_people(vec!["bob".into()]);
-    let hint = "this is a post; the command is /Join bob, and /delete last takes the post back";
+    let hint = "this was posted. If you meant the command: first /delete last, then /Join bob";
     assert_eq!(say(&mut chat, "Join bob").last(), Some(&Effect::Print(hint.into())));
     chat.add_posts(&[KnownPost::from(&post("hello", "bob", "hi"))]);
-    for text in ["quit", "like last", "reply hello please"] {
+    for text in ["quit", "QUIT", "like last", "reply hello please"] {
         assert!(matches!(say(&mut chat, text).last(), Some(Effect::Print(_))), "{text}");
     }
     for text in ["like that", "like last year", "join us", "/join bob", "join bob today", "hi bob"] {
@@ -183,17 +184,17 @@ fn the_prompt_has_no_feed_that_would_show_what_was_posted() {
 #[test]
 fn pasted_lines_are_one_post_or_one_each() {
     let mut chat = chat(Place::Chat);
-    assert_eq!(chat.handle_paste("one\n", NOON), []);
+    chat.handle_paste("one\n");
     assert_eq!(chat.input.take(), "one");
-    chat.handle_paste("one\r\n\ttwo\n", NOON);
+    chat.handle_paste("one\r\n\ttwo\n");
     assert!(drawn(&mut chat, 80, NOON).0[1].starts_with("2 lines were pasted"));
     press(&mut chat, KeyCode::Enter);
     assert_eq!(chat.input.take(), "one\n    two");
-    chat.handle_paste("one\n\n/two\n", NOON);
+    chat.handle_paste("one\n\n/two\n");
     let posts = ["one", "/two"].map(|text| text.parse().unwrap());
     let [one, two] = posts;
     assert_eq!(press(&mut chat, KeyCode::Tab), [Effect::Post(id("id-1"), one), Effect::Post(id("id-2"), two)]);
-    chat.handle_paste("one\ntwo", NOON);
+    chat.handle_paste("one\ntwo");
     assert_eq!(press(&mut chat, KeyCode::Esc), []);
     assert_eq!(chat.input.text(), "");
 }
@@ -201,19 +202,42 @@ fn pasted_lines_are_one_post_or_one_each() {
 #[test]
 fn who_goes_on_typing_or_pasting_after_a_paste_posts_nothing_and_loses_nothing() {
     let mut chat = chat(Place::Chat);
-    chat.handle_paste("one\ntwo", NOON);
+    chat.handle_paste("one\ntwo");
     for key in " see ".chars() {
         assert_eq!(press(&mut chat, KeyCode::Char(key)), []);
     }
-    chat.handle_paste("three\nfour", NOON);
-    chat.handle_paste("!", NOON);
-    assert_eq!(chat.input.text(), "one\ntwo see three\nfour\n!");
+    chat.handle_paste("three\nfour");
+    chat.handle_paste("!");
+    assert_eq!(chat.input.text(), "one\ntwo see three\nfour!");
+}
+
+#[test]
+fn what_is_pasted_at_the_prompt_does_nothing_by_itself() {
+    let mut chat = chat(Place::Prompt);
+    chat.handle_paste("Post office\nDelete last");
+    assert!(drawn(&mut chat, 90, NOON).0[1].contains("Tab runs each"));
+    let runs = |effects: Vec<Effect>| effects.iter().filter(|effect| matches!(effect, Effect::Run(..))).count();
+    assert_eq!(runs(press(&mut chat, KeyCode::Tab)), 2);
+    chat.handle_paste("post ");
+    chat.handle_paste("milk\nleave ann");
+    assert_eq!(chat.input.text(), "post milk\nleave ann");
+    // As Enter comes that was typed before the prompt was there.
+    assert_eq!(runs(control(&mut chat, 'j')), 1);
+}
+
+#[test]
+fn a_draft_that_was_left_for_an_older_line_is_in_the_history() {
+    let mut chat = chat(Place::Chat);
+    say(&mut chat, "old");
+    chat.handle_paste("draft");
+    press(&mut chat, KeyCode::Up);
+    assert_eq!(control(&mut chat, 'c'), [Effect::Remember("draft".into()), Effect::Remember("old".into())]);
 }
 
 #[test]
 fn a_space_before_a_command_does_not_make_it_a_post() {
     let mut chat = chat(Place::Chat);
-    chat.handle_paste(" /delete last", NOON);
+    chat.handle_paste(" /delete last");
     assert_eq!(press(&mut chat, KeyCode::Enter).pop(), Some(Effect::Run(id("id-1"), "delete last".to_owned())));
 }
 
@@ -354,13 +378,13 @@ fn a_terminal_of_few_rows_shows_those_around_the_cursor() {
 #[test]
 fn characters_are_counted_when_the_limit_comes_near() {
     let mut chat = chat(Place::Chat);
-    chat.handle_paste(&"x".repeat(899), NOON);
+    chat.handle_paste(&"x".repeat(899));
     assert!(!drawn(&mut chat, 80, NOON).0.last().unwrap().contains("characters"));
-    chat.handle_paste("x", NOON);
+    chat.handle_paste("x");
     let (rows, cursor) = drawn(&mut chat, 80, NOON);
     assert!(rows.last().unwrap().ends_with("900 of 1000 characters  W5 of lenss3"));
     assert_eq!((rows.len(), cursor.0), (9, 7), "the end of a long text is shown");
-    chat.handle_paste(&"x".repeat(101), NOON);
+    chat.handle_paste(&"x".repeat(101));
     assert_eq!(press(&mut chat, KeyCode::Enter).len(), 1, "it is not sent");
     assert_eq!(chat.input.text().len(), 1001);
 }

@@ -100,8 +100,11 @@ impl Chat {
     fn question(&self) -> Option<String> {
         if let Some(pasted) = &self.pasted {
             let count = pasted.lines().filter(|line| !line.trim().is_empty()).count();
-            let text =
-                format!("{count} lines were pasted: Enter puts them into one post, Tab posts each, Esc drops them");
+            let choice = match self.place {
+                Place::Chat => "Enter puts them into one post, Tab posts each",
+                Place::Prompt => "Enter puts them into one command, Tab runs each",
+            };
+            let text = format!("{count} lines were pasted: {choice}, Esc drops them");
             return Some(self.output.paint(Paint::Attention, &text));
         }
         self.refusal.as_ref().map(|reason| self.output.paint(Paint::Bad, reason))

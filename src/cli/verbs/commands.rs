@@ -86,11 +86,19 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     let (verb, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     let named = |entry: &&Entry| entry.command().get_name_and_visible_aliases().contains(&verb.to_lowercase().as_str());
     let Some(entry) = ALL.iter().find(named) else {
-        let hint = if prefix.is_empty() { "" } else { "; // begins a post with a slash" };
+        let hint = if prefix.is_empty() {
+            ", and the shell has more: gaggle --help"
+        } else {
+            "; // begins a post with a slash"
+        };
         return Err(Failure::usage(format!("there is no command {prefix}{}", escape(verb)))
             .hint(format!("{prefix}help lists them{hint}")));
     };
     let command = entry.command();
+    let options = format!("{prefix}help {} lists its options", entry.name);
+    if ["--help", "-h"].contains(&rest.trim()) {
+        return Err(Failure::usage("there is no --help here").hint(options));
+    }
     let arguments = split(rest);
     let mut words = vec![entry.name];
     // A write that is repeated needs the same id.
@@ -115,8 +123,11 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     } else {
         words.extend(arguments.iter().map(String::as_str));
     }
-    let usage = usage(&command);
-    let refused = |error| Failure::arguments(&error).hint(format!("write: {prefix}{} {usage}", entry.name).trim_end());
+    let hint = match arguments.iter().any(|word| word.starts_with("--")) {
+        true => format!("put several words in quotes; {options}"),
+        false => format!("write: {prefix}{} {}", entry.name, usage(&command)),
+    };
+    let refused = |error| Failure::arguments(&error).hint(hint.trim_end());
     let matches = command.try_get_matches_from(words).map_err(refused)?;
     if matches.try_get_one::<bool>("follow").ok().flatten() == Some(&true) {
         return Err(Failure::usage("--follow never ends").hint("CHAT follows your timeline"));
@@ -173,9 +184,18 @@ pub(super) fn help() -> Vec<CommandHelp> {
                 Some("post") => Names::Post,
                 Some(_) | None => Names::Other,
             },
+            options: command.get_arguments().filter_map(option).collect(),
         }
     };
     ALL.iter().map(help).collect()
+}
+
+/// An option that can be used here, and what it does.
+fn option(argument: &clap::Arg) -> Option<String> {
+    let name = argument.get_long().filter(|name| !argument.is_hide_set() && !["id", "follow"].contains(name))?;
+    let value = argument.get_value_names().filter(|_| argument.get_action().takes_values()).and_then(<[_]>::first);
+    let usage = format!("--{name} {}", value.map(ToString::to_string).unwrap_or_default());
+    Some(format!("{usage:<20} {}", argument.get_help()?))
 }
 
 /// The arguments, such as `POST TEXT`.
@@ -239,7 +259,12 @@ mod tests {
     #[test]
     fn what_is_not_understood_says_what_to_write() {
         let text = |line: &str| parsed(line).map(|_| ()).unwrap_err().to_text();
-        assert_eq!(text("dance"), "gaggle: there is no command dance; help lists them");
+        assert_eq!(
+            text("dance"),
+            "gaggle: there is no command dance; help lists them, and the shell has more: gaggle --help"
+        );
+        assert!(text("post --help").ends_with("; help post lists its options"), "and nothing is posted");
+        assert!(text("profile --about I like geese").ends_with("in quotes; help profile lists its options"));
         assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; write: reply POST TEXT");
         assert!(text("list all").ends_with("; write: list"), "{}", text("list all"));
         assert!(text("timeline --follow").contains("CHAT"));

@@ -245,7 +245,10 @@ impl Prompt<'_> {
         for event in events {
             effects.extend(match event {
                 Event::Key(key) if key.kind != KeyEventKind::Release => self.chat.handle_key(key, when::now()),
-                Event::Paste(text) => self.chat.handle_paste(&text, when::now()),
+                Event::Paste(text) => {
+                    self.chat.handle_paste(&text);
+                    continue;
+                }
                 Event::Key(_) | Event::Mouse(_) | Event::Resize(..) | Event::FocusGained | Event::FocusLost => continue,
             });
         }
@@ -317,7 +320,12 @@ impl Prompt<'_> {
             Effect::Print(text) => self.printed.push(text),
             Effect::Remember(text) => History::append(&self.history_path, &text),
             Effect::Ring => self.area.ring().map_err(|error| terminal_failure(&error))?,
-            Effect::Suspend => self.area.suspend().map_err(|error| terminal_failure(&error))?,
+            Effect::Suspend => {
+                let left = self.chat.unanswered().into_values();
+                self.printed.extend(left.map(|typed| format!("waits until you are back: {}", escape_lines(&typed))));
+                self.draw()?;
+                self.area.suspend().map_err(|error| terminal_failure(&error))?;
+            }
             Effect::Post(id, text) => {
                 let (prefix, turn) = (self.chat.prefix(), Arc::clone(&self.turn));
                 self.answers.spawn(async move {
