@@ -244,7 +244,7 @@ impl Checker<'_> {
                 return Err(self.refuse(one.span(), "cert and key belong together: name both files"));
             }
         };
-        let url = raw.url.as_ref().map(|url| url.get_ref().clone());
+        let url = raw.url.as_ref().map(|url| as_origin(url.get_ref()));
         Ok(Web { url, tls, behind_proxy: raw.behind_proxy, contact: raw.contact.clone() })
     }
 
@@ -345,6 +345,13 @@ impl Checker<'_> {
         let metrics = raw.metrics.as_ref().map(|metrics| self.metrics(metrics)).transpose()?;
         Ok(ProcessSpec { id, host, role: raw.role, addr, http, metrics })
     }
+}
+
+/// An address as browsers name it in `Origin`: in small letters, and without the usual port.
+fn as_origin(url: &str) -> String {
+    let url = url.to_ascii_lowercase();
+    let usual = if url.starts_with("https:") { ":443" } else { ":80" };
+    url.strip_suffix(usual).unwrap_or(&url).to_owned()
 }
 
 #[cfg(test)]
@@ -480,7 +487,7 @@ mod tests {
     #[test]
     fn browsers_are_served_in_the_clear_on_this_machine_only() {
         let web = |addr: &str, web: &str| format!("{SMALL}http = \"{addr}\"\n[web]\n{web}");
-        let topology = Topology::parse(&web("127.0.0.1:6080", "url = \"https://g.example\"\n"), "t.toml").unwrap();
+        let topology = Topology::parse(&web("127.0.0.1:6080", "url = \"https://G.example:443\"\n"), "t.toml").unwrap();
         assert_eq!(topology.hosts[0].processes[0].http, Some("127.0.0.1:6080".parse().unwrap()));
         assert_eq!(topology.web.url.as_deref(), Some("https://g.example"));
         assert!(refusal(&web("0.0.0.0:6080", "")).starts_with("t.toml:8: 0.0.0.0:6080 can be reached from other"));
