@@ -96,8 +96,9 @@ impl Wanted {
         if matches!(list, LiveList::Home | LiveList::Notifications) {
             caller.me()?;
         }
-        let since = match self.since.as_deref().and_then(convert::from_text) {
-            Some(since) => since,
+        let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
+            // To begin now would hide a gap.
+            Some(since) => convert::from_text(since).ok_or_else(|| ApiError::unprocessable("`since` is no cursor"))?,
             None => caller.client.now().await?,
         };
         Ok(caller.client.follow(list, since).await)
