@@ -9,10 +9,12 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
+use crate::cli::when;
 use crate::client::{Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
+use crate::web::Certificate;
 
 /// Used if nobody names another one.
 const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -23,6 +25,9 @@ const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
 const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
 /// The package's folder for keys and data, which belongs to the user of its processes.
 pub(crate) const SYSTEM_HOME: &str = "/var/lib/gaggle";
+
+/// What to do about a certificate that browsers refuse.
+pub(crate) const RENEW: &str = "copy a valid certificate and its key there";
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -157,8 +162,21 @@ impl TopologyFile {
         Keyring::private_key(&self.certs(), id)
     }
 
+    /// What is wrong with the files of this machine, which the cluster does not know of.
+    pub(crate) fn alarms(&self) -> Vec<String> {
+        let certificate = self.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
+        self.missing_keys().into_iter().chain(certificate).collect()
+    }
+
+    /// What is wrong with the certificate for browsers, if this machine has a door.
+    pub(crate) fn certificate_trouble(&self) -> Option<String> {
+        let certificate = Certificate::of(&self.topology.web, &self.base())?;
+        self.topology.processes().find(|process| process.http.is_some() && self.private_key(process.id).exists())?;
+        certificate.trouble(when::now().0 / 1_000_000)
+    }
+
     /// An alarm for each host some of whose public keys are not here: to this machine, it seems to be down.
-    pub(crate) fn missing_keys(&self) -> Vec<String> {
+    fn missing_keys(&self) -> Vec<String> {
         let known = self.known_processes().unwrap_or_default();
         let is_known = |process: &ProcessSpec| known.iter().any(|row| row.id == process.id);
         let certs = shown(&self.certs());

@@ -13,7 +13,6 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum_server::Server;
 use axum_server::tls_rustls::RustlsConfig;
-use rustls::ServerConfig;
 use socket2::SockRef;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -28,6 +27,7 @@ use crate::client::{
 use crate::id::{ProcessId, PublicKey};
 use crate::topology::{Topology, Web};
 use crate::web::budgets::{Budgets, Connections, Payer};
+use crate::web::certificate::Certificate;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::people::People;
 use crate::web::routes;
@@ -44,8 +44,6 @@ const FIRST_REQUEST: Duration = Duration::from_secs(10);
 const IDLE_MAX: Duration = Duration::from_secs(360);
 /// How long the other side may take nothing of what is sent to it.
 const UNREAD_MAX: Duration = Duration::from_secs(60);
-/// Between two looks at the files of the certificate.
-const RENEW_PAUSE: Duration = Duration::from_secs(10);
 /// How long a person counts as let in by a token. A request in the person's name always asks the cluster; this only answers who
 /// it is.
 const KNOWN: Duration = Duration::from_secs(1);
@@ -100,21 +98,24 @@ pub fn check(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     if !TcpListener::bind(addr).is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
         return Ok(());
     }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(certificate(options)).map(drop)
+    options.certificate().map_or(Ok(()), |files| files.load().map(drop))
 }
 
-/// The certificate, if there shall be one, and its files.
-async fn certificate(options: &DoorOptions) -> std::io::Result<Option<(RustlsConfig, PathBuf, PathBuf)>> {
-    let base = options.file.parent().unwrap_or(Path::new(""));
-    let Some((cert, key)) = &options.topology.web.tls else { return Ok(None) };
-    let (cert, key) = (base.join(cert), base.join(key));
-    Ok(Some((load(&cert, &key).await?, cert, key)))
+impl DoorOptions {
+    /// The folder to which the paths in the file are relative.
+    fn base(&self) -> &Path {
+        self.file.parent().unwrap_or(Path::new(""))
+    }
+
+    fn certificate(&self) -> Option<Certificate> {
+        Certificate::of(&self.topology.web, self.base())
+    }
 }
 
 async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     // Before the address is taken: who comes too early is refused, and does not wait in vain.
-    let tls = certificate(options).await?;
+    let files = options.certificate();
+    let tls = files.as_ref().map(Certificate::load).transpose()?.map(RustlsConfig::from_config);
     let listener = TcpListener::bind(addr)?;
     listener.set_nonblocking(true)?;
     // Connections inherit it.
@@ -129,11 +130,11 @@ async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     // A layer of a router comes after its routes are chosen, so this one stands between two routers.
     let app = Router::new().fallback_service(MapRequestLayer::new(in_one_form).layer(routes::all(door)));
     let service = app.into_make_service_with_connect_info::<SocketAddr>();
-    let Some((config, cert, key)) = tls else {
+    let Some((files, config)) = files.zip(tls) else {
         let server = axum_server::from_tcp(listener)?;
         return limited(server, &options.topology.web).serve(service).await;
     };
-    tasks.spawn(renew(config.clone(), cert, key));
+    tasks.spawn(files.renew(config.clone()));
     let server = axum_server::from_tcp_rustls(listener, config)?;
     limited(server, &options.topology.web).serve(service).await
 }
@@ -148,38 +149,6 @@ fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<SocketAddr, Co
     server
 }
 
-async fn load(cert: &Path, key: &Path) -> std::io::Result<RustlsConfig> {
-    let config = RustlsConfig::from_pem_file(cert, key).await.map_err(|error| {
-        let message = format!("cannot use the certificate {} with the key {}: {error}", cert.display(), key.display());
-        std::io::Error::new(error.kind(), message)
-    })?;
-    // With HTTP/2, a browser repeats what failed on the same connection, for 20 seconds after its other end has died.
-    let mut http1 = ServerConfig::clone(&config.get_inner());
-    http1.alpn_protocols = vec![b"http/1.1".to_vec()];
-    config.reload_from_config(Arc::new(http1));
-    Ok(config)
-}
-
-/// Takes a new certificate from the files when they have changed.
-async fn renew(config: RustlsConfig, cert: PathBuf, key: PathBuf) {
-    let changed = || std::fs::metadata(&cert).and_then(|file| file.modified()).ok();
-    let mut last = changed();
-    loop {
-        tokio::time::sleep(RENEW_PAUSE).await;
-        let now = changed();
-        if now != last {
-            match load(&cert, &key).await {
-                Ok(new) => {
-                    config.reload_from_config(new.get_inner());
-                    last = now;
-                }
-                // The second file may be still to come.
-                Err(error) => tracing::warn!(%error, "cannot use the new certificate: the old one stays"),
-            }
-        }
-    }
-}
-
 /// The cluster may start after its doors.
 async fn connect(options: &DoorOptions) -> (Client, Vec<ServerAddr>) {
     loop {
@@ -192,8 +161,7 @@ async fn connect(options: &DoorOptions) -> (Client, Vec<ServerAddr>) {
 }
 
 async fn try_connect(options: &DoorOptions) -> Result<(Client, Vec<ServerAddr>), ClientError> {
-    let base = options.file.parent().unwrap_or(Path::new(""));
-    let key = Keyring::private_key(&base.join(&options.topology.certs), options.id);
+    let key = Keyring::private_key(&options.base().join(&options.topology.certs), options.id);
     // Its process makes it, once it has its address.
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
     let servers = ClientOptions::from_topology(&options.file)?;

@@ -13,6 +13,7 @@ mod accounts;
 mod avatars;
 mod budgets;
 mod caller;
+mod certificate;
 mod door;
 mod entities;
 mod error;
@@ -34,4 +35,5 @@ mod tags;
 mod timelines;
 mod tokens;
 
+pub use certificate::Certificate;
 pub use door::{DoorOptions, check, run};

@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::cli::context::{Context, SYSTEM_HOME, TopologyFile};
+use crate::cli::context::{Context, RENEW, SYSTEM_HOME, TopologyFile};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::Paint;
@@ -73,6 +73,7 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
     let mut findings = check_keys(file, is_here);
     findings.push(check_buffers());
+    findings.extend(file.certificate_trouble().map(|trouble| bad("web", trouble, RENEW)));
     let mut stopped = Vec::new();
     for host in file.topology.hosts.iter().filter(|host| is_here(host.id) && has_key(host)) {
         let found = occupied(&file.topology, &file.base(), host.id);

@@ -1,0 +1,133 @@
+//! The certificate that doors show to browsers: read from its files, again when they change, and watched for its end.
+
+use std::error::Error;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum_server::tls_rustls::RustlsConfig;
+use rustls::ServerConfig;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use webpki::{EndEntityCert, KeyUsage};
+
+use crate::topology::Web;
+
+/// Between two looks at the files.
+const RENEW_PAUSE: Duration = Duration::from_secs(10);
+/// Seconds of a day.
+const DAY: u64 = 24 * 3_600;
+/// So many days before its end a certificate should have been renewed at the latest.
+const LAST_DAYS: u64 = 10;
+
+/// The files of a certificate and of its key.
+#[derive(Debug, Clone)]
+pub struct Certificate {
+    cert: PathBuf,
+    key: PathBuf,
+}
+
+impl Certificate {
+    /// That of a topology, if it names one. The paths are relative to `base`.
+    pub fn of(web: &Web, base: &Path) -> Option<Self> {
+        web.tls.as_ref().map(|(cert, key)| Self { cert: base.join(cert), key: base.join(key) })
+    }
+
+    pub(super) fn load(&self) -> io::Result<Arc<ServerConfig>> {
+        let load = || -> Result<ServerConfig, Box<dyn Error>> {
+            let chain = CertificateDer::pem_file_iter(&self.cert)?.collect::<Result<_, _>>()?;
+            let key = PrivateKeyDer::from_pem_file(&self.key)?;
+            Ok(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key)?)
+        };
+        let (cert, key) = (self.cert.display(), self.key.display());
+        let refused =
+            |error| io::Error::other(format!("cannot use the certificate {cert} with the key {key}: {error}"));
+        let mut config = load().map_err(refused)?;
+        // With HTTP/2, a browser repeats what failed on the same connection, for 20 seconds after its other end has died.
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(Arc::new(config))
+    }
+
+    /// Takes a new certificate from the files when they have changed.
+    pub(super) async fn renew(self, config: RustlsConfig) {
+        let changed = || std::fs::metadata(&self.cert).and_then(|file| file.modified()).ok();
+        let mut last = changed();
+        loop {
+            tokio::time::sleep(RENEW_PAUSE).await;
+            let now = changed();
+            if now != last {
+                match self.load() {
+                    Ok(new) => {
+                        config.reload_from_config(new);
+                        last = now;
+                    }
+                    // The second file may be still to come.
+                    Err(error) => tracing::warn!(%error, "cannot use the new certificate: the old one stays"),
+                }
+            }
+        }
+    }
+
+    /// What keeps browsers out, or soon will. `now` is in seconds since 1970.
+    pub fn trouble(&self, now: u64) -> Option<String> {
+        if let Err(error) = self.load() {
+            return Some(error.to_string());
+        }
+        let (from, until) = validity(&CertificateDer::from_pem_file(&self.cert).ok()?)?;
+        // Some are made for six days only.
+        let last = (LAST_DAYS * DAY).min(until.saturating_sub(from) / 8);
+        let state = match until.checked_sub(now) {
+            None => "has expired".to_owned(),
+            Some(left) if left >= last => return None,
+            Some(left) if left < DAY => "expires within a day".to_owned(),
+            Some(left) => format!("expires within {} days", left / DAY + 1),
+        };
+        Some(format!("the certificate {} {state}", self.cert.display()))
+    }
+}
+
+/// From when and until when a certificate is valid. webpki tells that only when it refuses one.
+fn validity(cert: &CertificateDer<'_>) -> Option<(u64, u64)> {
+    let cert = EndEntityCert::try_from(cert).ok()?;
+    let refusal = |seconds| {
+        let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+        cert.verify_for_usage(&[], &[], &[], time, KeyUsage::server_auth(), None, None).err()
+    };
+    let webpki::Error::CertNotValidYet { not_before, .. } = refusal(0)? else { return None };
+    let webpki::Error::CertExpired { not_after, .. } = refusal(u64::MAX)? else { return None };
+    Some((not_before.as_secs(), not_after.as_secs()))
+}
+
+#[cfg(test)]
+mod tests {
+    use data_encoding::BASE64;
+    use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+
+    use super::*;
+
+    #[test]
+    fn trouble_is_told_before_browsers_meet_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = Certificate { cert: folder.path().join("c.pem"), key: folder.path().join("c.key") };
+        let pem = |kind, der: &[u8]| format!("-----BEGIN {kind}-----\n{}\n-----END {kind}-----\n", BASE64.encode(der));
+        let renew = |last_day| {
+            let (key, mut params) = (KeyPair::generate().unwrap(), CertificateParams::default());
+            (params.not_before, params.not_after) = (date_time_ymd(1970, 1, 2), date_time_ymd(1970, 1, 1));
+            params.not_after += Duration::from_secs(last_day * DAY);
+            std::fs::write(&files.cert, pem("CERTIFICATE", params.self_signed(&key).unwrap().der())).unwrap();
+            pem("PRIVATE KEY", &key.serialize_der())
+        };
+        let on = |day| files.trouble(day * DAY + 1).map(|text| text.split_once("c.pem ").unwrap().1.to_owned());
+        std::fs::write(&files.key, renew(91)).unwrap();
+        assert_eq!(on(80), None);
+        assert_eq!(
+            [85, 90, 91].map(|day| on(day).unwrap()),
+            ["expires within 6 days", "expires within a day", "has expired"]
+        );
+        let key = renew(7);
+        assert!(on(2).unwrap().starts_with("with the key"), "half a renewal");
+        std::fs::write(&files.key, key).unwrap();
+        assert_eq!(on(5), None, "one of six days is renewed later");
+    }
+}
