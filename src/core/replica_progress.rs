@@ -62,12 +62,13 @@ impl ReplicaProgress {
 
     /// Whether a write may be answered now: it has its copies, or as many as can be had without the hosts that are late.
     pub(crate) fn is_acknowledged(&self, entry: EntryId, level: AckLevel) -> bool {
-        self.count(entry) >= level.copies(self.host_count()).min(self.in_time())
+        self.count(entry) >= self.copies_needed(level)
     }
 
-    /// Hosts that a write may wait for, this one included.
-    fn in_time(&self) -> u32 {
-        self.host_count().saturating_sub(u32::try_from(self.late.len()).unwrap_or(u32::MAX)).max(1)
+    /// The copies that a level asks for, this host's included. Nobody waits for hosts that are late.
+    fn copies_needed(&self, level: AckLevel) -> u32 {
+        let in_time = self.host_count().saturating_sub(u32::try_from(self.late.len()).unwrap_or(u32::MAX));
+        level.copies(self.host_count()).min(in_time.max(1))
     }
 
     /// Up to where readers are shown entries.
@@ -165,7 +166,7 @@ impl ReplicaProgress {
 
     /// Moves the high watermark to what has its copies. It never falls.
     fn advance(&mut self) {
-        let need = to_usize(self.level.copies(self.host_count()).min(self.in_time()));
+        let need = to_usize(self.copies_needed(self.level));
         for (origin, own) in self.own.iter() {
             self.high_watermark.raise(origin, self.held_by(need, origin, own));
         }
