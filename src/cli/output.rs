@@ -354,6 +354,11 @@ impl Output {
     }
 }
 
+/// How the answer of `delete` begins. CHAT knows by it that its feed need not tell the same.
+pub(crate) fn told_deleted(id: &str) -> String {
+    format!("deleted {}", short_id(id))
+}
+
 /// One line of JSON, with the version of the contract.
 fn versioned(mut value: Value) -> String {
     if let Some(fields) = value.as_object_mut() {

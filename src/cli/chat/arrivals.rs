@@ -4,7 +4,7 @@ use crate::cli::chat::completion::POSTS_MAX;
 use crate::cli::chat::{Bell, Chat, Effect, Place, Until};
 use crate::cli::escape::escape;
 use crate::cli::failure::Failure;
-use crate::cli::output::{Paint, at_place, day_text, minutes_text};
+use crate::cli::output::{Paint, at_place, day_text, minutes_text, told_deleted};
 use crate::cli::posts::KnownPost;
 use crate::cli::short_id::short_id;
 use crate::client::{FeedItem, NotificationKind, Part, PostId, ShownPost, parts};
@@ -27,7 +27,7 @@ impl Chat {
                 }
                 let printed = printed.trim_end();
                 // The feed need not tell it again.
-                self.printed.retain(|(post, _)| !printed.starts_with(&told_deleted(post)));
+                self.printed.retain(|(post, _)| !printed.starts_with(&told_deleted(post.request.as_str())));
                 if printed.is_empty() { Vec::new() } else { vec![Effect::Print(printed.to_owned())] }
             }
             Err(failure) => {
@@ -153,9 +153,4 @@ impl Chat {
             |part: &Part<'_>| matches!(part, Part::Mention(name) if name[1..].eq_ignore_ascii_case(&self.me.name));
         post.author != self.me.name && (is_reply || parts(&post.text).iter().any(names_me))
     }
-}
-
-/// How the answer begins with which `delete` tells that this post is gone.
-fn told_deleted(post: &PostId) -> String {
-    format!("deleted {}", short_id(post.request.as_str()))
 }

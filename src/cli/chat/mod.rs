@@ -44,6 +44,26 @@ pub(crate) enum Place {
     Chat,
 }
 
+/// What a line of CHAT is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Said<'a> {
+    /// A post with this text.
+    Post(&'a str),
+    /// A command, without its slash.
+    Command(&'a str),
+}
+
+impl<'a> Said<'a> {
+    /// A slash begins a command, and two begin a post with one.
+    pub(crate) fn of(line: &'a str) -> Self {
+        match line.trim_start().strip_prefix('/') {
+            Some(rest) if rest.starts_with('/') => Self::Post(rest),
+            Some(rest) => Self::Command(rest.trim()),
+            None => Self::Post(line),
+        }
+    }
+}
+
 /// How the person left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Left {
@@ -344,23 +364,18 @@ impl Chat {
             return Vec::new();
         }
         let mut effects = self.remember(typed);
-        let command = match self.place {
-            Place::Prompt => {
-                let echo = self.output.paint(Paint::Dim, &format!("gaggle> {}", escape_lines(typed)));
-                effects.push(Effect::Print(echo));
-                // Whoever comes from CHAT types the slash here, too.
-                Some(typed.trim_start().trim_start_matches('/'))
+        if self.place == Place::Prompt {
+            let echo = self.output.paint(Paint::Dim, &format!("gaggle> {}", escape_lines(typed)));
+            effects.push(Effect::Print(echo));
+        }
+        match (Said::of(typed), self.place) {
+            (Said::Command(command), _) | (Said::Post(command), Place::Prompt) => {
+                effects.extend(self.command(command.trim(), typed, now));
             }
-            Place::Chat => typed.trim_start().strip_prefix('/').filter(|rest| !rest.starts_with('/')),
-        };
-        effects.extend(match command {
-            Some(command) => self.command(command.trim(), typed, now),
-            // Two slashes begin a post with one.
-            None if typed.trim_start().starts_with('/') => self.post(&typed.trim_start()[1..], now),
-            None => self.post(typed, now),
-        });
-        if command.is_none() {
-            effects.extend(self.missed_slash(typed));
+            (Said::Post(text), Place::Chat) => {
+                effects.extend(self.post(text, now));
+                effects.extend(self.missed_slash(typed));
+            }
         }
         effects
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::task::{JoinError, JoinSet};
 
-use crate::cli::chat::{Bell, CommandHelp, Place};
+use crate::cli::chat::{Bell, CommandHelp, Place, Said};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
@@ -27,7 +27,7 @@ const LAST_POSTS_WAIT: Duration = Duration::from_secs(3);
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle chat --bell")]
 pub(crate) struct Chat {
-    /// Ring the terminal's bell for mentions and replies
+    /// Ring the terminal's bell for mentions and replies (not in a pipe, or with TERM=dumb)
     #[arg(long)]
     bell: bool,
 }
@@ -86,12 +86,10 @@ impl Lines {
     async fn take(&mut self, session: &Session, mut line: Line) -> Result<bool, Failure> {
         if self.output.is_typed()
             && let Ok(text) = &mut line.text
-            && let Some(rest) = text.trim_start().strip_prefix('/')
         {
-            *text = rest.to_owned();
-            // Two slashes begin a post with one.
-            if !text.starts_with('/') {
-                return self.command(session, text.trim()).await;
+            match Said::of(text) {
+                Said::Command(command) => return self.command(session, command).await,
+                Said::Post(post) => *text = post.to_owned(),
             }
         }
         self.post(session, line);

@@ -6,6 +6,7 @@ use serde_json::json;
 use crate::cli::escape::{escape, escape_lines};
 use crate::cli::failure::Failure;
 use crate::cli::options::RequestOptions;
+use crate::cli::output::told_deleted;
 use crate::cli::output::{Paint, prefix};
 use crate::cli::posts;
 use crate::cli::runner::PersonVerb;
@@ -37,7 +38,7 @@ impl PersonVerb for Delete {
         let text = text_of(session, &post).await.map(|text| format!(": {}", escape_lines(&text))).unwrap_or_default();
         let answer = session.write(id, WriteOp::delete(post), None).await?;
         let deleted = &answer.written.accepted.name;
-        answer.print(output, json!({"id": deleted}), &format!("deleted {}{text}", short_id(deleted)))?;
+        answer.print(output, json!({"id": deleted}), &(told_deleted(deleted) + &text))?;
         if self.post == "last" { tell_last(session).await } else { Ok(()) }
     }
 }
