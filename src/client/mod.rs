@@ -81,7 +81,7 @@ pub use password::{PASSWORD_CHARS_MIN, stretch_password};
 pub(crate) use read::first_of;
 pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
 pub use session::Notice;
-pub use write::{WriteRequest, new_request_id};
+pub use write::WriteRequest;
 
 // The types that the methods above take and return.
 pub use crate::error::{Advice, ErrorCode, Refusal};

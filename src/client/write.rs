@@ -156,12 +156,7 @@ impl Client {
     }
 }
 
-/// A new idempotency key: a UUIDv7, which begins with the time of this machine. [`Client::new_request_id`] is right also if that is wrong.
-pub fn new_request_id() -> RequestId {
-    uuid::Uuid::now_v7().into()
-}
-
-/// The same, or one of the cluster's time if this one is far behind: the cluster remembers ids by their time.
+/// This UUIDv7, or one of the cluster's time if this one is far behind: the cluster remembers ids by their time.
 fn not_behind(own: uuid::Uuid, cluster: Wall) -> uuid::Uuid {
     let cluster = cluster.0 / 1_000_000;
     let is_behind = own.get_timestamp().is_some_and(|own| own.to_unix().0.saturating_add(FAR_BEHIND) < cluster);

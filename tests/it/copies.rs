@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Stdio;
 
-use gaggle::client::{PostId, WriteOp, new_request_id};
+use gaggle::client::{PostId, WriteOp};
 use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::harness::cli;
 use crate::harness::cluster::signal;
 use crate::harness::status::Process;
-use crate::harness::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups};
+use crate::harness::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id};
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()

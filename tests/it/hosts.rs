@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use tokio::time::Instant;
 
 use crate::harness::cluster::signal;
-use crate::harness::{Cluster, Load, Person, Status, Ups};
+use crate::harness::{Cluster, Load, Person, Status, Ups, new_request_id};
 
 const PEOPLE: usize = 16;
 
@@ -168,8 +168,8 @@ async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were
     let bob = Person::login_at(&cluster, "bob", "lenss4").await;
     bob.join("ann").await;
     let carl = Person::login(&cluster, "carl").await;
-    let former = ann.post(gaggle::client::new_request_id(), "one").await.unwrap().accepted.entry.origin;
-    ann.post(gaggle::client::new_request_id(), "two").await.unwrap();
+    let former = ann.post(new_request_id(), "one").await.unwrap().accepted.entry.origin;
+    ann.post(new_request_id(), "two").await.unwrap();
     let texts = |posts: Vec<ShownPost>| posts.into_iter().map(|post| post.text).collect::<Vec<_>>();
     let first = bob.timeline().await.remove(0).cursor;
 
@@ -183,7 +183,7 @@ async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were
     std::fs::remove_dir_all(cluster.path("data/lenss3")).unwrap();
     cluster.start_host("lenss3");
     cluster.wait("back", |status| status.is_healthy()).await;
-    let later = ann.post(gaggle::client::new_request_id(), "three").await.unwrap().accepted.entry.origin;
+    let later = ann.post(new_request_id(), "three").await.unwrap().accepted.entry.origin;
     assert_ne!(later, former, "a sequence number is never given twice");
     cluster.wait("the same everywhere", |status| status.is_healthy() && status.is_converged()).await;
 
@@ -195,12 +195,12 @@ async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were
         assert_eq!(texts(bob.since(since).await), all[after..]);
     }
     let mut feed = bob.client.follow(LiveList::Home, bob.timeline().await.pop().unwrap().cursor).await;
-    ann.post(gaggle::client::new_request_id(), "four").await.unwrap();
+    ann.post(new_request_id(), "four").await.unwrap();
     assert_eq!(feed.next().await.unwrap().unwrap().into_post().unwrap().text, "four");
 
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
-    carl.post(gaggle::client::new_request_id(), "is anybody there?").await.unwrap();
+    carl.post(new_request_id(), "is anybody there?").await.unwrap();
 }
 
 /// A command about the last post must not take an older one for it.

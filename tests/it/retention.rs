@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use gaggle::client::new_request_id;
 use gaggle::id::RequestId;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, Watcher};
+use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, Watcher, new_request_id};
 
 /// How many posts are kept.
 const KEPT: usize = 10;

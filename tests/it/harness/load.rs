@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use gaggle::client::{Notice, Notices, ShownPost, new_request_id};
+use gaggle::client::{Notice, Notices, ShownPost};
 use tokio::task::JoinSet;
 use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep};
@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::{Cluster, HOSTS};
 use super::history::{History, Outcome, Record};
+use super::new_request_id;
 use super::person::{Person, Watcher};
 use super::{LOOK, PATIENCE};
 

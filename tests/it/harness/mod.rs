@@ -28,3 +28,8 @@ pub(crate) use status::Status;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 /// The pause between two looks at a condition.
 pub(crate) const LOOK: Duration = Duration::from_millis(50);
+
+/// An id as a client makes it.
+pub(crate) fn new_request_id() -> gaggle::id::RequestId {
+    uuid::Uuid::now_v7().into()
+}
