@@ -61,7 +61,7 @@ pub const BOOST_APART: Duration = DAY;
 pub const ANSWER_NAMES_MAX: u32 = 10_000;
 /// Log entries that one read for live feeds covers. The next read goes on from there.
 pub const FEED_ENTRIES_MAX: usize = 1_024;
-/// Bytes that such a read puts into an item: each feed that nobody reads keeps one.
+/// Such a read stops after this many bytes. A stalled feed holds one frame of this size.
 pub const FEED_BYTES_MAX: usize = 64 << 10;
 /// Lines in one answer to an export. The client asks again for more.
 pub const EXPORT_LINES_MAX: usize = 1_000;

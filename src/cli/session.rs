@@ -245,7 +245,7 @@ impl Session {
         })))
     }
 
-    /// For everything but writes: [`write`](Self::write) saves the token before anybody sees the answer.
+    /// The client. For writes, prefer [`write`](Self::write): it saves the token before anybody sees the answer.
     pub(crate) fn client(&self) -> &Client {
         &self.0.client
     }

@@ -30,12 +30,12 @@ pub enum Length {
 
 /// Numbers a primary's writes, and hands them to the store under its epoch.
 #[derive(Debug)]
-pub(crate) struct Writer {
+pub(crate) struct WriteSequencer {
     epoch: Epoch,
     last: u64,
 }
 
-impl Writer {
+impl WriteSequencer {
     /// Nothing written yet. No epoch is taken twice, so a late answer is never taken for one of another epoch.
     pub(crate) fn new(epoch: Epoch) -> Self {
         Self { epoch, last: epoch.0 << 32 }

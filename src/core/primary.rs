@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::convert;
 use crate::core::feeds::Feeds;
-use crate::core::io::{Output, Outputs, ReadId, Writer};
+use crate::core::io::{Output, Outputs, ReadId, WriteSequencer};
 use crate::core::pending_acks::{PendingAck, PendingAcks};
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
@@ -63,7 +63,7 @@ enum Room {
 #[derive(Debug)]
 pub(crate) struct Primary {
     settings: PrimarySettings,
-    writer: Writer,
+    writer: WriteSequencer,
     store_state: StoreState,
     progress: ReplicaProgress,
     receiver: ReplicationReceiver,
@@ -94,7 +94,7 @@ impl Primary {
     pub(crate) fn new(now: Now, settings: PrimarySettings, store_state: StoreState) -> Self {
         let (place, epoch, vector) = (settings.place(), store_state.epoch, store_state.vector.clone());
         let mut primary = Self {
-            writer: Writer::new(epoch),
+            writer: WriteSequencer::new(epoch),
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
             receiver: ReplicationReceiver::new(&store_state),
             feeds: Feeds::new(epoch, settings.readers),
@@ -166,7 +166,7 @@ impl Primary {
         let (client, number) = (request.client, request.request.number);
         let is_import = matches!(request.request.body, RequestBody::Import { .. });
         let is_write = is_import || matches!(request.request.body, RequestBody::Write { .. });
-        // Clients probe a server with this request while another one waits: whoever waits behind it seems dead.
+        // A probe skips the queue. Otherwise the client would take this server for dead.
         let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
         if !is_write && !is_probe {
             // Until the other hosts have said what they hold, hardly anything is shown. Nobody must take that for all there is.

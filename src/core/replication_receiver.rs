@@ -17,7 +17,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
-use crate::core::io::{Output, Outputs, Writer};
+use crate::core::io::{Output, Outputs, WriteSequencer};
 use crate::id::{EntryId, HostId, Origin, ProcessId, VersionVector};
 use crate::limits;
 use crate::service::commit::{EntryBatch, StoreState, Write, WriteId, WriteOutcome};
@@ -101,7 +101,7 @@ impl ReplicationReceiver {
         (from, host): (ProcessId, HostId),
         id: u64,
         message: SenderMessage,
-        writer: &mut Writer,
+        writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {
         if message == SenderMessage::Open {
@@ -166,8 +166,8 @@ impl ReplicationReceiver {
     }
 
     /// A relay offers a snapshot; its log begins after `cut`. If it is not needed, say again what is held: our last
-    /// acknowledgement may have crossed the offer, and nothing else would end the offers. Or the relay only wants to hear that, and offers
-    /// what everybody has.
+    /// acknowledgement may have crossed the offer, and nothing else would end the offers. An offer with an empty `cut` is
+    /// a ping, and gets the same answer.
     fn on_offer(&mut self, now: Instant, from: ProcessId, cut: VersionVector, out: &mut Outputs) {
         let Some(stream) = self.streams.get_mut(&from) else { return };
         if self.held.covers(&cut) {
@@ -207,7 +207,7 @@ impl ReplicationReceiver {
     }
 
     /// A part of a snapshot came.
-    fn on_part(&mut self, now: Instant, from: ProcessId, part: Part, writer: &mut Writer, out: &mut Outputs) {
+    fn on_part(&mut self, now: Instant, from: ProcessId, part: Part, writer: &mut WriteSequencer, out: &mut Outputs) {
         let Some(source) = self.snapshot_from.as_mut().filter(|source| source.relay == from) else {
             // It was given up, and another relay was asked.
             return self.close(now, from, out);
@@ -229,7 +229,7 @@ impl ReplicationReceiver {
         now: Instant,
         outcomes: &[(WriteId, WriteOutcome)],
         store_state: &StoreState,
-        writer: &mut Writer,
+        writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {
         self.held.clone_from(&store_state.vector);
@@ -308,7 +308,7 @@ impl Stream {
     }
 
     /// Entries came. Returns whether there was room for them.
-    fn on_batches(&mut self, batches: Vec<EntryBatch>, writer: &mut Writer, out: &mut Outputs) -> bool {
+    fn on_batches(&mut self, batches: Vec<EntryBatch>, writer: &mut WriteSequencer, out: &mut Outputs) -> bool {
         if self.waiting.len() + batches.len() > limits::BATCH_PARTS_WAITING_MAX {
             return false;
         }
@@ -325,7 +325,7 @@ impl Stream {
         true
     }
 
-    fn persist(&mut self, place: u64, batch: EntryBatch, writer: &mut Writer, out: &mut Outputs) {
+    fn persist(&mut self, place: u64, batch: EntryBatch, writer: &mut WriteSequencer, out: &mut Outputs) {
         let id = writer.persist(Write::Batch(batch.clone()), out);
         self.persisting.push_back((id, Item::Batch(place, batch)));
     }
@@ -371,7 +371,7 @@ impl Stream {
     }
 
     /// Hands batches to the store again that no earlier batch holds up, and whose dependency is held or goes there just before them.
-    fn retry(&mut self, held: &VersionVector, writer: &mut Writer, out: &mut Outputs) {
+    fn retry(&mut self, held: &VersionVector, writer: &mut WriteSequencer, out: &mut Outputs) {
         let mut retried = VersionVector::new();
         for _ in 0..RETRIED_MAX {
             let is_free = |on: Option<EntryId>| on.is_none_or(|on| held.holds(on) || retried.holds(on));

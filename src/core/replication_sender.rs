@@ -48,8 +48,8 @@ struct Stream {
     digests_sent: VersionVector,
     /// Digests that are being read for it, up to these places.
     digests_reading: Option<(ReadId, VersionVector)>,
-    /// The last answer, or the last attempt.
-    heard_at: Instant,
+    /// Timeouts count from here: the last answer or attempt, or the end of the pause after a failed read.
+    timer_from: Instant,
     /// When something in flight was last acknowledged, or nothing was in flight.
     progress_at: Instant,
     /// How long a receiver that talks may acknowledge nothing of what is in flight.
@@ -149,7 +149,7 @@ impl ReplicationSender {
 
     /// Sends entries that this host has just made to those who lack nothing before them. The others get them from the log.
     pub(crate) fn on_made(&mut self, now: Instant, hlc: Hlc, made: &EntryBatch, out: &mut Outputs) {
-        for stream in self.streams.values_mut().filter(|stream| stream.is_at(made)) {
+        for stream in self.streams.values_mut().filter(|stream| stream.can_send_next(made)) {
             stream.send_batches(now, hlc, vec![made.clone()], out);
         }
     }
@@ -173,8 +173,8 @@ impl ReplicationSender {
         let current = |stream: &Stream| stream.to == Some(from) && stream.id == id;
         let host = *self.streams.iter().find(|(_, stream)| current(stream))?.0;
         let stream = self.streams.get_mut(&host)?;
-        // A stream that rests does so whatever its receiver says.
-        stream.heard_at = stream.heard_at.max(now);
+        // An answer must not shorten the pause after a failed read.
+        stream.timer_from = stream.timer_from.max(now);
         if let Some(asked_at) = stream.asked_at.take() {
             stream.wait_like(now.since(asked_at));
         }
@@ -244,7 +244,7 @@ impl ReplicationSender {
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
         stream.reading = None;
         if !chunk.cut.is_empty() {
-            stream.heard_at = now;
+            stream.timer_from = now;
             stream.state = State::Offering { cut: chunk.store_state.cut };
             return stream.offer(out);
         }
@@ -260,7 +260,7 @@ impl ReplicationSender {
         let Some(host) = self.reads.remove(&read) else { return };
         if let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) {
             (stream.reading, stream.state) = (None, State::Closed);
-            stream.heard_at = now + limits::REPLICATION_STALL;
+            stream.timer_from = now + limits::REPLICATION_STALL;
         }
     }
 
@@ -281,7 +281,7 @@ impl ReplicationSender {
         let State::Snapshot { at, in_flight } = &mut stream.state else { return };
         *in_flight += 1;
         if *in_flight == 1 {
-            stream.heard_at = now;
+            stream.timer_from = now;
         }
         let begins = std::mem::replace(at, chunk.next.clone()).unwrap_or_default();
         let part = Part { at: begins, bytes: chunk.bytes, next: chunk.next, vector };
@@ -336,7 +336,7 @@ impl ReplicationSender {
                 }
                 stream.open(now, &mut self.ids, out);
             } else if matches!(stream.state, State::Offering { .. }) {
-                stream.heard_at = now;
+                stream.timer_from = now;
                 stream.offer(out);
             } else {
                 if !stream.in_flight.is_empty() && now >= stream.silent_at() {
@@ -350,7 +350,7 @@ impl ReplicationSender {
     /// Says something to each receiver that was sent nothing for a while: a link that carries nothing ends, and the next post would wait for
     /// a new one.
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
-        let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.heard_at + limits::LINK_USE;
+        let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.timer_from + limits::LINK_USE;
         self.streams.values_mut().filter(|stream| is_idle(stream)).for_each(|stream| stream.probe(now, out));
     }
 
@@ -378,7 +378,7 @@ impl Stream {
             foreign_mark: None,
             digests_sent: VersionVector::new(),
             digests_reading: None,
-            heard_at: now,
+            timer_from: now,
             progress_at: now,
             patience: limits::REPLICATION_STALL,
             answer_wait: limits::FORWARD_AFTER,
@@ -398,7 +398,7 @@ impl Stream {
     }
 
     /// Whether these entries of this host come next, and there is room for them.
-    fn is_at(&self, made: &EntryBatch) -> bool {
+    fn can_send_next(&self, made: &EntryBatch) -> bool {
         let is_idle = self.state == State::Streaming && self.reading.is_none();
         is_idle
             && self.in_flight.len() < limits::BATCHES_IN_FLIGHT_MAX
@@ -410,7 +410,7 @@ impl Stream {
         self.sent.merge(&last);
         if self.in_flight.is_empty() {
             // It had nothing to answer until now.
-            (self.progress_at, self.heard_at) = (now, now);
+            (self.progress_at, self.timer_from) = (now, now);
         }
         self.in_flight.push_back((now, last));
         self.send(SenderMessage::Batch { hlc, batches }, out);
@@ -513,23 +513,25 @@ impl Stream {
     /// Asks a silent receiver for a sign of life. It says what it holds, or that it does not know this stream. What is in flight may take
     /// long over a thin link, and to send it again would take longer.
     fn probe(&mut self, now: Instant, out: &mut Outputs) {
-        self.heard_at = now;
+        self.timer_from = now;
         self.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() }, out);
     }
 
     /// When a receiver that has something to acknowledge has been silent for too long.
     fn silent_at(&self) -> Instant {
-        self.heard_at + limits::REPLICATION_TIMEOUT.max(self.answer_wait)
+        self.timer_from + limits::REPLICATION_TIMEOUT.max(self.answer_wait)
     }
 
     /// Whether the receiver should have answered long ago.
     fn is_stuck(&self, now: Instant) -> bool {
         match &self.state {
-            State::Closed => self.to.is_some() && now >= self.heard_at + REOPEN,
-            State::Opening => now >= self.heard_at + self.answer_wait,
+            State::Closed => self.to.is_some() && now >= self.timer_from + REOPEN,
+            State::Opening => now >= self.timer_from + self.answer_wait,
             State::Streaming => self.stands_still(now),
             State::Offering { .. } => false,
-            State::Snapshot { in_flight, .. } => *in_flight > 0 && now >= self.heard_at + limits::SNAPSHOT_ACK_SILENCE,
+            State::Snapshot { in_flight, .. } => {
+                *in_flight > 0 && now >= self.timer_from + limits::SNAPSHOT_ACK_SILENCE
+            }
         }
     }
 
@@ -537,8 +539,8 @@ impl Stream {
     fn due(&self) -> Option<Instant> {
         self.to?;
         match &self.state {
-            State::Closed => Some(self.heard_at + REOPEN),
-            State::Opening => Some(self.heard_at + self.answer_wait),
+            State::Closed => Some(self.timer_from + REOPEN),
+            State::Opening => Some(self.timer_from + self.answer_wait),
             State::Streaming => {
                 let silence = self.silent_at().min(self.progress_at + self.patience);
                 let silence = (!self.in_flight.is_empty()).then_some(silence);
@@ -547,8 +549,10 @@ impl Stream {
                 let unsent = self.foreign_mark.as_ref().filter(|(_, mark)| idle && !self.sent.covers(mark));
                 silence.into_iter().chain(unsent.map(|(at, _)| *at + self.answer_wait)).min()
             }
-            State::Offering { .. } => Some(self.heard_at + limits::SNAPSHOT_TIMEOUT),
-            State::Snapshot { in_flight, .. } => (*in_flight > 0).then(|| self.heard_at + limits::SNAPSHOT_ACK_SILENCE),
+            State::Offering { .. } => Some(self.timer_from + limits::SNAPSHOT_TIMEOUT),
+            State::Snapshot { in_flight, .. } => {
+                (*in_flight > 0).then(|| self.timer_from + limits::SNAPSHOT_ACK_SILENCE)
+            }
         }
     }
 }

@@ -41,7 +41,7 @@ pub struct Accepted {
     pub hlc: Hlc,
     /// The person's id.
     pub user: UserId,
-    /// What is concerned, by the name that people know: the person, or whom a setting is about.
+    /// What the write concerns, as people know it: a person's name, a post's id, or a hashtag.
     pub name: String,
 }
 

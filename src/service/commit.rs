@@ -84,7 +84,7 @@ pub enum Write {
 impl Write {
     /// Whether it comes again if it is not done: what other hosts send, and what tidies up. A store that meets a damaged row does the
     /// others without these, or each of them would fail again and again with what people write.
-    pub fn is_repeated(&self) -> bool {
+    pub fn is_retried(&self) -> bool {
         match self {
             Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index => true,
             Self::Request(_) | Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,

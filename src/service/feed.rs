@@ -185,7 +185,7 @@ impl<'a> FeedWalk<'a> {
         timeline::line_bytes(text.len(), self.reached.len())
     }
 
-    /// Feeds tell whom they tell by what their cursor holds, not by what else may be seen by now.
+    /// The feeds that follow an author, as of their cursor and not of the high watermark.
     fn listeners(&mut self, author: UserId) -> Rc<[Listener]> {
         let (view, subscribers) = (View::new(self.view.rows, &self.reached), &self.subscribers);
         self.listeners.entry(author).or_insert_with(|| subscribers.listeners(view, author).into()).clone()

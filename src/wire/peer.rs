@@ -112,7 +112,7 @@ pub enum SenderMessage {
         /// The entries, in causal order.
         batches: Vec<EntryBatch>,
     },
-    /// The log no longer has what the receiver lacks; the tables can be had.
+    /// The log no longer has what the receiver lacks; the tables can be had. With an empty `cut` it is a ping: the receiver answers `Held`.
     SnapshotOffer {
         /// The log holds each origin from after this place on.
         cut: VersionVector,
@@ -126,7 +126,7 @@ pub enum SenderMessage {
 /// What the receiving end of a replication stream says.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReceiverMessage {
-    /// What is held durably: the answer to `Open`, and after each commit.
+    /// What is held durably: the answer to `Open`. Sent at once after this relay's batches, and after `HELD_DELAY` for other changes.
     Held(VersionVector),
     /// This process does not serve, or has lost its place in the stream: open a new one.
     Closed,

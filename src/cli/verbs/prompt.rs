@@ -237,7 +237,7 @@ impl Prompt<'_> {
     }
 
     fn handle_events(&mut self, events: Vec<Event>) -> Vec<Effect> {
-        // Before that, perhaps nobody sat there.
+        // Notifications count as read only after a key: the person may have been away.
         if std::mem::take(&mut self.is_unseen) {
             self.read_at = Some(Instant::now() + READ_AFTER);
         }
@@ -273,7 +273,7 @@ impl Prompt<'_> {
         }
     }
 
-    /// Why CHAT ends. Whoever has read the timeline was logged in.
+    /// Why CHAT ends. The login worked earlier, so `NotRegistered` means that it has ended.
     fn feed_failure(&self, error: ClientError) -> Failure {
         let failure = Failure::from(error);
         if failure.kind != Kind::Refused(ErrorCode::NotRegistered) {

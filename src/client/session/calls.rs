@@ -14,7 +14,7 @@ use crate::wire::client::{Assignment, RequestBody, Response};
 
 /// The pause before a request is repeated at the same server; it doubles.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
-/// So often at most: 0.64 s.
+/// It doubles at most this many times, to 0.64 s.
 const RETRY_DOUBLINGS_MAX: u32 = 6;
 /// A process that was named and cannot be reached is given up after so many attempts.
 const PROCESS_TRIES_MAX: u32 = 3;
@@ -55,7 +55,7 @@ pub(super) struct Targets<'a> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum CallState {
     Waiting,
     Paused(Instant),
     Sent(ConnId),
@@ -73,7 +73,7 @@ struct Call {
     ask: Ask,
     deadline: Instant,
     route: Route,
-    place: Place,
+    state: CallState,
     outcome: Outcome,
     tries: u32,
     refusal: Option<Refusal>,
@@ -83,14 +83,14 @@ struct Call {
 
 impl Call {
     fn take_back(&mut self) {
-        self.place = Place::Waiting;
+        self.state = CallState::Waiting;
         self.outcome = Outcome::Unknown;
     }
 
     /// The error of a write that may have been stored.
     fn unknown_outcome(&self, why: &str) -> Option<ClientError> {
         let (RequestBody::Write { id, .. } | RequestBody::Import { id, .. }) = &self.ask.body else { return None };
-        let may_have_effect = matches!(self.place, Place::Sent(_)) || self.outcome == Outcome::Unknown;
+        let may_have_effect = matches!(self.state, CallState::Sent(_)) || self.outcome == Outcome::Unknown;
         may_have_effect.then(|| ClientError::OutcomeUnknown { id: id.clone(), why: why.to_owned() })
     }
 }
@@ -116,7 +116,7 @@ impl Calls {
             route: Route::of(&ask.body),
             ask,
             deadline,
-            place: Place::Waiting,
+            state: CallState::Waiting,
             outcome: Outcome::NoEffect,
             tries: 0,
             refusal: None,
@@ -136,16 +136,16 @@ impl Calls {
 
     /// Whether the call is now asked on this connection, and not elsewhere.
     pub(super) fn is_sent_to(&self, key: CallKey, id: ConnId) -> bool {
-        self.all.get(&key).is_some_and(|call| call.place == Place::Sent(id))
+        self.all.get(&key).is_some_and(|call| call.state == CallState::Sent(id))
     }
 
     /// Whether a call needs this connection, to this process.
     pub(super) fn uses(&self, cx: &Context, id: ConnId, process: ProcessId) -> bool {
-        self.all.values().any(|call| match (call.place, call.route) {
-            (Place::Sent(to), _) => to == id,
-            (Place::Waiting, Route::Any) => cx.cluster.chosen().any(|chosen| chosen == process),
-            (Place::Waiting, route) => route == Route::Process(process),
-            (Place::Paused(_), _) => false,
+        self.all.values().any(|call| match (call.state, call.route) {
+            (CallState::Sent(to), _) => to == id,
+            (CallState::Waiting, Route::Any) => cx.cluster.chosen().any(|chosen| chosen == process),
+            (CallState::Waiting, route) => route == Route::Process(process),
+            (CallState::Paused(_), _) => false,
         })
     }
 
@@ -155,7 +155,7 @@ impl Calls {
 
     /// Sends a call, if it waits and there is somebody to send it to.
     pub(super) fn send(&mut self, cx: &mut Context, key: CallKey, targets: &Targets<'_>) {
-        let Some(call) = self.all.get_mut(&key).filter(|call| call.place == Place::Waiting) else { return };
+        let Some(call) = self.all.get_mut(&key).filter(|call| call.state == CallState::Waiting) else { return };
         let is_good =
             |cx: &Context, id: ConnId| cx.connections.get(id).is_some_and(|conn| conn.is_open() && conn.is_trusted());
         let to = match call.route {
@@ -176,14 +176,14 @@ impl Calls {
             Route::Server => targets.server,
         };
         let Some(id) = to else { return };
-        call.place = Place::Sent(id);
+        call.state = CallState::Sent(id);
         let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
         cx.send(id, Purpose::Call(key), token, call.ask.clone());
     }
 
     /// Sends all that wait.
     pub(super) fn send_waiting(&mut self, cx: &mut Context, targets: &Targets<'_>) {
-        let waiting = self.all.iter().filter(|(_, call)| call.place == Place::Waiting).map(|(key, _)| *key);
+        let waiting = self.all.iter().filter(|(_, call)| call.state == CallState::Waiting).map(|(key, _)| *key);
         for key in waiting.collect::<Vec<_>>() {
             self.send(cx, key, targets);
         }
@@ -192,7 +192,7 @@ impl Calls {
     /// The call goes to whoever becomes the server.
     pub(super) fn wait(&mut self, key: CallKey) {
         if let Some(call) = self.all.get_mut(&key) {
-            call.place = Place::Waiting;
+            call.state = CallState::Waiting;
         }
     }
 
@@ -206,7 +206,7 @@ impl Calls {
         let Some(call) = self.all.get_mut(&key) else { return };
         let until = at + RETRY_PAUSE * (1 << call.tries.min(RETRY_DOUBLINGS_MAX));
         call.tries += 1;
-        call.place = Place::Paused(until);
+        call.state = CallState::Paused(until);
         self.pauses.insert((until, key));
     }
 
@@ -215,7 +215,7 @@ impl Calls {
         match self.all.get_mut(&key) {
             Some(call) if call.tries < MISSING_AT_ONCE_MAX => {
                 call.tries += 1;
-                call.place = Place::Waiting;
+                call.state = CallState::Waiting;
             }
             Some(_) => self.pause(at, key),
             None => {}
@@ -247,7 +247,7 @@ impl Calls {
     pub(super) fn finish(&mut self, cx: &mut Context, key: CallKey, result: Result<Response, ClientError>) {
         let Some(call) = self.all.remove(&key) else { return };
         self.deadlines.remove(&(call.deadline, key));
-        if let Place::Paused(until) = call.place {
+        if let CallState::Paused(until) = call.state {
             self.pauses.remove(&(until, key));
         }
         match key {
@@ -275,29 +275,29 @@ impl Calls {
 
     /// A connection is gone: what was sent on it waits for another.
     pub(super) fn on_disconnected(&mut self, id: ConnId) {
-        self.all.values_mut().filter(|call| call.place == Place::Sent(id)).for_each(Call::take_back);
+        self.all.values_mut().filter(|call| call.state == CallState::Sent(id)).for_each(Call::take_back);
     }
 
     /// This is not the server any more: its calls wait for the next one. Until the connection is closed, late answers count.
     pub(super) fn on_server_left(&mut self, id: ConnId) {
-        let of_server = |call: &&mut Call| call.place == Place::Sent(id) && call.route == Route::Server;
+        let of_server = |call: &&mut Call| call.state == CallState::Sent(id) && call.route == Route::Server;
         self.all.values_mut().filter(of_server).for_each(Call::take_back);
     }
 
     /// What any process may answer is not left with a silent one.
     pub(super) fn take_back_from_silent(&mut self, cx: &Context) {
         for call in self.all.values_mut().filter(|call| call.route == Route::Any) {
-            if let Place::Sent(id) = call.place
+            if let CallState::Sent(id) = call.state
                 && !cx.connections.get(id).is_some_and(|conn| conn.is_trusted())
             {
-                call.place = Place::Waiting;
+                call.state = CallState::Waiting;
             }
         }
     }
 
     /// This process cannot be reached: calls to it are repeated, and fail in the end.
     pub(super) fn on_unreachable(&mut self, cx: &mut Context, process: ProcessId, trouble: &Trouble) {
-        let to_it = |call: &Call| call.route == Route::Process(process) && call.place == Place::Waiting;
+        let to_it = |call: &Call| call.route == Route::Process(process) && call.state == CallState::Waiting;
         let waiting: Vec<_> =
             self.all.iter().filter(|(_, call)| to_it(call)).map(|(key, call)| (*key, call.tries)).collect();
         for (key, tries) in waiting {
@@ -323,10 +323,10 @@ impl Calls {
     pub(super) fn check_invariants(&self, cx: &Context) {
         assert_eq!(self.deadlines.len(), self.all.len(), "each call has one deadline");
         for (key, call) in &self.all {
-            match call.place {
-                Place::Waiting => {}
-                Place::Paused(until) => assert!(self.pauses.contains(&(until, *key)), "{key:?} pauses for ever"),
-                Place::Sent(id) => assert!(cx.connections.is_pending(id, *key), "{key:?} is not pending on {id:?}"),
+            match call.state {
+                CallState::Waiting => {}
+                CallState::Paused(until) => assert!(self.pauses.contains(&(until, *key)), "{key:?} pauses for ever"),
+                CallState::Sent(id) => assert!(cx.connections.is_pending(id, *key), "{key:?} is not pending on {id:?}"),
             }
         }
     }
@@ -335,8 +335,8 @@ impl Calls {
 fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<HostId>) -> ClientError {
     let refused = call.refusal.as_ref().map(|refusal| refusal.message.clone());
     let failed = || trouble.map(|(process, trouble)| format!("{process}: {}", trouble.why));
-    let why = refused.or_else(failed).unwrap_or_else(|| match (call.place, via) {
-        (Place::Sent(_), _) => "a host has the request, and may need more time".to_owned(),
+    let why = refused.or_else(failed).unwrap_or_else(|| match (call.state, via) {
+        (CallState::Sent(_), _) => "a host has the request, and may need more time".to_owned(),
         (_, Some(host)) => format!("no process of {host} serves, or its keys (*.pub) that are here are old"),
         (_, None) => "no host serves".to_owned(),
     });

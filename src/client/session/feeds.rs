@@ -14,7 +14,7 @@ use crate::wire::client::{ClientFrame, Followed};
 
 /// The pause before a feed is opened again at the same server; it doubles.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
-/// So often at most: 0.64 s.
+/// It doubles at most this many times, to 0.64 s.
 const REOPEN_DOUBLINGS_MAX: u32 = 5;
 /// Posts and notifications remembered. A write that was lost with its host and repeated is another entry, but does the
 /// same. It comes soon after the first, if at all.
@@ -26,13 +26,13 @@ const DONE_AGAIN: Duration = Duration::from_secs(60);
 struct Feed {
     list: Followed,
     cursor: VersionVector,
-    place: Place,
+    state: FeedState,
     tries: u32,
     recent: Recent,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum FeedState {
     Waiting,
     Paused(Instant),
     Open { conn: ConnId, stream: StreamId },
@@ -108,7 +108,7 @@ pub(super) struct Feeds {
 
 impl Feeds {
     pub(super) fn begin(&mut self, key: FeedKey, list: Followed, since: VersionVector) {
-        let feed = Feed { list, cursor: since, place: Place::Waiting, tries: 0, recent: Recent::default() };
+        let feed = Feed { list, cursor: since, state: FeedState::Waiting, tries: 0, recent: Recent::default() };
         self.all.insert(key, feed);
     }
 
@@ -117,19 +117,19 @@ impl Feeds {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let paused = self.all.values().filter_map(|feed| match feed.place {
-            Place::Paused(until) => Some(until),
-            Place::Waiting | Place::Open { .. } => None,
+        let paused = self.all.values().filter_map(|feed| match feed.state {
+            FeedState::Paused(until) => Some(until),
+            FeedState::Waiting | FeedState::Open { .. } => None,
         });
         paused.min()
     }
 
     /// Opens every feed that waits for a server.
     pub(super) fn open_waiting(&mut self, cx: &mut Context, conn: ConnId, token: &SessionToken) {
-        for (key, feed) in self.all.iter_mut().filter(|(_, feed)| feed.place == Place::Waiting) {
+        for (key, feed) in self.all.iter_mut().filter(|(_, feed)| feed.state == FeedState::Waiting) {
             self.last_stream += 1;
             let stream = StreamId(self.last_stream);
-            feed.place = Place::Open { conn, stream };
+            feed.state = FeedState::Open { conn, stream };
             let frame =
                 ClientFrame::Follow { list: feed.list.clone(), token: token.clone(), since: feed.cursor.clone() };
             cx.out.push(Output::OpenFeed { conn, feed: *key, stream, frame });
@@ -138,24 +138,26 @@ impl Feeds {
 
     pub(super) fn end_pauses(&mut self, at: Instant) {
         for feed in self.all.values_mut() {
-            if matches!(feed.place, Place::Paused(until) if until <= at) {
-                feed.place = Place::Waiting;
+            if matches!(feed.state, FeedState::Paused(until) if until <= at) {
+                feed.state = FeedState::Waiting;
             }
         }
     }
 
     /// The connection that this stream of the feed is on; none if the feed has another stream by now.
     pub(super) fn conn_of(&self, key: FeedKey, stream: StreamId) -> Option<ConnId> {
-        match self.all.get(&key)?.place {
-            Place::Open { conn, stream: present } if present == stream => Some(conn),
-            Place::Open { .. } | Place::Waiting | Place::Paused(_) => None,
+        match self.all.get(&key)?.state {
+            FeedState::Open { conn, stream: present } if present == stream => Some(conn),
+            FeedState::Open { .. } | FeedState::Waiting | FeedState::Paused(_) => None,
         }
     }
 
     /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
     /// before the join arrived here, is told late.
     pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<FeedItem>, cursor: &VersionVector) {
-        let Some(feed @ &mut Feed { place: Place::Open { stream, .. }, .. }) = self.all.get_mut(&key) else { return };
+        let Some(feed @ &mut Feed { state: FeedState::Open { stream, .. }, .. }) = self.all.get_mut(&key) else {
+            return;
+        };
         let items = items.into_iter().filter(|item| feed.recent.insert(item, stream)).collect();
         feed.cursor.merge(cursor);
         feed.tries = 0;
@@ -165,14 +167,14 @@ impl Feeds {
     /// The feed is opened again after a pause.
     pub(super) fn pause(&mut self, at: Instant, key: FeedKey) {
         if let Some(feed) = self.all.get_mut(&key) {
-            feed.place = Place::Paused(at + REOPEN_PAUSE * (1 << feed.tries.min(REOPEN_DOUBLINGS_MAX)));
+            feed.state = FeedState::Paused(at + REOPEN_PAUSE * (1 << feed.tries.min(REOPEN_DOUBLINGS_MAX)));
             feed.tries += 1;
         }
     }
 
     /// Forgets the feed, and closes its stream.
     pub(super) fn end(&mut self, key: FeedKey, out: &mut Outputs) {
-        if let Some(Feed { place: Place::Open { stream, .. }, .. }) = self.all.remove(&key) {
+        if let Some(Feed { state: FeedState::Open { stream, .. }, .. }) = self.all.remove(&key) {
             out.push(Output::CloseFeed { feed: key, stream });
         }
     }
@@ -180,11 +182,11 @@ impl Feeds {
     /// This connection is gone, or not the server's any more: its feeds wait for another.
     pub(super) fn leave(&mut self, left: ConnId, out: &mut Outputs) {
         for (key, feed) in &mut self.all {
-            if let Place::Open { conn, stream } = feed.place
+            if let FeedState::Open { conn, stream } = feed.state
                 && conn == left
             {
                 out.push(Output::CloseFeed { feed: *key, stream });
-                feed.place = Place::Waiting;
+                feed.state = FeedState::Waiting;
             }
         }
     }

@@ -12,7 +12,7 @@ fn number(id: u64) -> WriteId {
 /// A receiver with two relays that have opened streams 1 and 2.
 struct Rig {
     receiver: ReplicationReceiver,
-    writer: Writer,
+    writer: WriteSequencer,
     now: Instant,
     store_state: StoreState,
 }
@@ -50,7 +50,8 @@ impl Rig {
         let snapshot = cursor.map(|(at, seq)| Cursor { at: at.to_vec(), vector: upto(seq) });
         let store_state = StoreState { snapshot, ..store_state(1, None) };
         let receiver = ReplicationReceiver::new(&store_state);
-        let mut rig = Self { receiver, writer: Writer::new(Epoch(1)), now: Instant::from_micros(0), store_state };
+        let mut rig =
+            Self { receiver, writer: WriteSequencer::new(Epoch(1)), now: Instant::from_micros(0), store_state };
         for stream in [1, 2] {
             rig.open(stream);
         }

@@ -295,8 +295,7 @@ impl Store for LmdbStore {
         let commit = |writes: &[_]| self.write(|rows| commit::commit(rows, epoch, wall, writes));
         let (mut committed, disk) = match commit(&writes) {
             Err(StoreError::Damaged(reason)) => {
-                let (refused, others): (Vec<_>, Vec<_>) =
-                    writes.into_iter().partition(|(_, write)| write.is_repeated());
+                let (refused, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|(_, write)| write.is_retried());
                 let (mut committed, disk) = commit(&others)?;
                 let refused = refused.into_iter().map(|(id, _)| (id, WriteOutcome::Refused(reason.clone())));
                 committed.outcomes.extend(refused);
