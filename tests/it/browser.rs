@@ -21,6 +21,7 @@ mod late;
 mod mistakes;
 mod phone;
 mod readers;
+mod second_thoughts;
 
 const PASSWORD: &str = "correct horse";
 

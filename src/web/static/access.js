@@ -5,8 +5,8 @@ import { get, getAll, post, remove } from "./api.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { SingleKeys } from "./keys.js";
 import { leaving, logOut, me, setLeaving } from "./me.js";
-import { TAKEN_OVER, act, deliver } from "./outbox.js";
-import { nameOf } from "./people.js";
+import { TAKEN_OVER, deliver } from "./outbox.js";
+import { nameOf, relate } from "./people.js";
 import { notice } from "./posts.js";
 import { go } from "./router.js";
 import { Save } from "./save.js";
@@ -149,7 +149,7 @@ function Silenced({ title, list, action, text }) {
   useEffect(() => void getAll(`/api/v1/${list}`).then(setAccounts, () => {}), [list]);
   if (accounts.length === 0) return null;
   const end = async ({ id }) => {
-    if (await act(`/api/v1/accounts/${id}/${action}`)) setAccounts((known) => known.filter((one) => one.id !== id));
+    if (await relate({ id }, action)) setAccounts((known) => known.filter((one) => one.id !== id));
   };
   const row = (account) =>
     html`<li key=${account.id}>

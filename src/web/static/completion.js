@@ -54,7 +54,9 @@ export function useCompletion(text, cursor, change) {
     change(before + text.slice(cursor).replace(/^ /, ""), before.length);
   };
   const onKeyDown = (event) => {
-    if (shown.length === 0) return false;
+    // A hashtag may be a new one: Enter takes one of the list only after an arrow key.
+    const isNewLine = event.key === "Enter" && at?.mark === "#" && shown[active]?.insert !== marked;
+    if (shown.length === 0 || isNewLine) return false;
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step) mark(shown[(active + step + shown.length) % shown.length].insert);
     else if (event.key === "Enter" || event.key === "Tab") choose(shown[active]);

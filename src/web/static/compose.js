@@ -101,8 +101,24 @@ export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
   openAnswer("Edit post", reading, ([status, { text }]) => {
     beginWith(editOf(status), text, status.spoiler_text);
-    return html`<${Compose} edit=${status} isFocused onDone=${closeDialog} />`;
+    return html`<${Begun} status=${status} text=${text} /> <${Compose} edit=${status} isFocused onDone=${closeDialog} />`;
   });
+}
+
+/** Says so if the editor begins with a change that was left earlier, and not with the post. */
+function Begun({ status, text }) {
+  const parts = [
+    [draftOf(editOf(status)), text],
+    [draftOf(`${editOf(status)} warning`), status.spoiler_text],
+  ];
+  const [isChanged, setChanged] = useState(() => parts.some(([draft, posted]) => draft.value !== posted));
+  const undo = () => {
+    for (const [draft, posted] of parts) draft.set(posted);
+    setChanged(false);
+    document.querySelector("dialog textarea").focus();
+  };
+  const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>Discard it</button>`;
+  return isChanged && html`<p class="hint">This is a change that you have not saved. ${button}</p>`;
 }
 
 /** The post that is answered. */
@@ -187,13 +203,17 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     if (!canSend) return;
     if (changed) {
       const { id, visibility, language } = changed;
+      const until = untilClosed();
+      until.onabort = () => notice.set("Your change may not be saved. It is kept: edit the post again.");
       setBusy(true);
       try {
         const now = { status: written, spoiler_text: shown, visibility, language };
-        keepPost(await put(`/api/v1/statuses/${id}`, now, untilClosed()));
+        keepPost(await put(`/api/v1/statuses/${id}`, now, until));
       } catch (error) {
         setBusy(false);
         return notice.set(error.message);
+      } finally {
+        until.onabort = null;
       }
     } else {
       send({ text: written, warning: shown, reply: parent });

@@ -64,6 +64,12 @@ export class List {
     this.state.set({ ...this.state.value, ...part });
   }
 
+  /** Forgets what was read. */
+  reset() {
+    this.#reading = null;
+    this.#change({ ids: [], waiting: [], isApart: false, next: this.path, error: null });
+  }
+
   /** Reads the next page. */
   more() {
     const { next, isBusy, error } = this.state.value;
@@ -205,6 +211,11 @@ export function useAnswer(name, first) {
   const [answer, setAnswer] = useState(answers.get(key) ?? first);
   answers.set(key, answer);
   return [answer, setAnswer];
+}
+
+/** Posts that were hidden may stand anywhere in a list. The one on the screen keeps its place. */
+export function readListsAnew() {
+  for (const list of lists.values()) if (!list.isShown) list.reset();
 }
 
 export function forgetLists() {

@@ -1,10 +1,10 @@
 // What concerns oneself: mentions, replies, likes, boosts and new followers.
 
-import { html, useEffect, useState } from "./vendor/preact-htm.js";
+import { html, useEffect } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
 import { icon } from "./icons.js";
-import { Feed, isBefore, listAt, useList } from "./lists.js";
+import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, nameOf } from "./people.js";
 import { Post, addressOf } from "./post.js";
 import { keepPerson, keepPost, recount, shunned, signalOf } from "./posts.js";
@@ -110,7 +110,7 @@ function Notification({ ids }) {
 }
 
 export function Notifications() {
-  const [onlyMentions, setOnlyMentions] = useState(false);
+  const [onlyMentions, setOnlyMentions] = useAnswer("mentions", false);
   const list = useList(onlyMentions ? MENTIONS : ALL, { keep, isKept: true });
   const { ids } = useSignal(list.state);
   const groups = grouped(ids);

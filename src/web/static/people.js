@@ -4,6 +4,7 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
+import { readListsAnew } from "./lists.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
 import { personOf, shunned } from "./posts.js";
@@ -22,7 +23,19 @@ export const AvatarLink = ({ of, size }) =>
   html`<a class="avatar-link" href="/@${of.acct}" tabindex="-1" aria-hidden="true"><${Avatar} of=${of} size=${size} /></a>`;
 
 export const confirmBlock = ({ acct }, block) =>
-  confirm(`Block @${acct}? Neither of you will follow the other, and @${acct} cannot answer you, but still read you.`, "Block", block);
+  confirm(`Block @${acct}? You stop following. While the block lasts, @${acct} neither follows nor answers you, but can read you.`, "Block", block);
+
+/** What there is between oneself and a person, as the last change has left it. */
+const changed = new Signal(null);
+
+/** Follows, mutes or blocks a person, or takes that back. Returns what there is between the two then; null if it was refused. */
+export async function relate({ id }, action) {
+  const relation = await act(`/api/v1/accounts/${id}/${action}`);
+  if (!relation) return null;
+  if (action === "unmute" || action === "unblock") readListsAnew();
+  changed.set(relation);
+  return relation;
+}
 
 /** Joins a person, or leaves. */
 export function FollowButton({ account, relation, onChange }) {
@@ -32,7 +45,7 @@ export function FollowButton({ account, relation, onChange }) {
     const action = blocking ? "unblock" : following ? "unfollow" : "follow";
     // The posts of somebody blocked can be read only after the answer.
     if (!blocking) onChange({ ...relation, following: !following });
-    onChange((await act(`/api/v1/accounts/${account.id}/${action}`)) ?? relation);
+    onChange((await relate(account, action)) ?? relation);
   };
   const text = blocking ? "Unblock" : following ? "Following" : "Follow";
   return html`<button
@@ -59,7 +72,9 @@ export function useRelations(accounts) {
       () => {},
     );
   }, [missing.join()]);
-  return [relations, (relation) => setRelations((known) => ({ ...known, [relation.id]: relation }))];
+  const setRelation = (relation) => setRelations((known) => ({ ...known, [relation.id]: relation }));
+  useEffect(() => changed.watch(setRelation), []);
+  return [relations, setRelation];
 }
 
 /** A person in a list. */

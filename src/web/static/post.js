@@ -8,8 +8,8 @@ import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
-import { act, deletePost, flip, foresee, useOutbox } from "./outbox.js";
-import { AvatarLink, bothNamesOf, confirmBlock, nameOf } from "./people.js";
+import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
+import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate } from "./people.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
@@ -41,8 +41,9 @@ function goOn(isGone = () => false) {
 /** Mutes or blocks the author. */
 function shun(account, action) {
   goOn((article) => article.dataset.author === account.acct);
-  act(`/api/v1/accounts/${account.id}/${action}`);
+  relate(account, action);
   forgetPostsOf(account);
+  notice.set(`@${account.acct} is ${action === "mute" ? "muted" : "blocked"}. You can take that back in Settings.`);
 }
 
 function menuOf(status) {
@@ -175,7 +176,8 @@ function Text({ status, id, mayFold = false }) {
 
 /** Opens the thread, unless the click was meant for something in the post or for marking text. */
 const openThread = (status) => (event) => {
-  if (event.target.closest("a, button, [role=menu]") || getSelection().toString()) return;
+  // The second click of two was meant for what has gone, such as a dialog's button.
+  if (event.detail > 1 || event.target.closest("a, button, [role=menu]") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
   else go(addressOf(status));
 };

@@ -8,8 +8,8 @@ import { content } from "./content.js";
 import { Menu, closeDialog, openAnswer, useForm } from "./dialog.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
 import { me, setMe } from "./me.js";
-import { act, pins } from "./outbox.js";
-import { Avatar, FollowButton, PersonOf, confirmBlock, nameOf, useRelations } from "./people.js";
+import { pins } from "./outbox.js";
+import { Avatar, FollowButton, PersonOf, confirmBlock, nameOf, relate, useRelations } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
 import { useSignal } from "./signal.js";
@@ -92,7 +92,7 @@ const editProfile = (onChange) =>
 
 function menuOf(account, relation, onChange) {
   const change = async (action) => {
-    const changed = await act(`/api/v1/accounts/${account.id}/${action}`);
+    const changed = await relate(account, action);
     if (!changed) return;
     if (action === "mute" || action === "block") forgetPostsOf(account);
     onChange(changed);

@@ -19,6 +19,7 @@ export function SearchField({ text = "", isLive = false }) {
   useEffect(() => {
     if (field.current !== document.activeElement) field.current.value = text;
   }, [text]);
+  useEffect(() => () => clearTimeout(timer.current), []);
   const search = () => go(`/search?${query({ q: field.current.value.trim() })}`, { replace: isLive });
   const submit = (event) => {
     event.preventDefault();

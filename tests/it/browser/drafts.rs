@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Page, answer, in_browser};
+use super::{PASSWORD, Page, answer, in_browser};
 
 /// What another tab tells may be older than what was written here since.
 fn check_tabs(ann: &Page) {
@@ -94,7 +94,7 @@ fn check_logout(ann: &Page, door: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn editors_and_tabs_share_what_is_written() {
     in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "a long secret word");
+        let ann = Page::register(driver, door, "ann", PASSWORD);
         check_tabs(&ann);
         check_warning(&ann);
         check_answer(&ann, door);

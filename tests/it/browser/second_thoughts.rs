@@ -1,0 +1,65 @@
+//! People begin something and leave it, or take it back.
+
+use serde_json::json;
+
+use super::{Page, answer, in_browser};
+
+/// An edit that was left does not pass for the post.
+fn check_edit(ann: &Page, door: &str) {
+    answer(ann, "", "hello");
+    ann.open(door);
+    for typed in [" oops", ""] {
+        ann.click("main article [aria-haspopup=menu]");
+        ann.click("[data-action=edit]");
+        ann.write("dialog textarea", typed);
+        let is_told = ann.ask("return Boolean(document.querySelector('[data-action=discard-edit]'))");
+        assert_eq!(is_told, typed.is_empty());
+        ann.click(if typed.is_empty() { "[data-action=discard-edit]" } else { "dialog [aria-label=Close]" });
+    }
+    ann.wait_until("document.querySelector('dialog textarea').value === 'hello'");
+}
+
+/// A hashtag may be a new one, so Enter behind it begins a line.
+fn check_hashtag(ann: &Page, door: &str) {
+    answer(ann, "", "#teapot");
+    ann.open(door);
+    ann.write(".compose-here textarea", "#tea");
+    ann.wait_until("document.querySelector('.options')");
+    ann.write(".compose-here textarea", "\u{e007}");
+    assert_eq!(ann.ask("return document.querySelector('.compose-here textarea').value"), "#tea\n");
+}
+
+/// All buttons about one person say the same, and posts that were muted come back, also those below the first page.
+fn check_mute(ann: &Page, bob: &Page, door: &str) {
+    ann.open(&format!("{door}/@bob"));
+    ann.wait_for(".panel [data-action=follow]");
+    ann.click(".profile [data-action=follow]");
+    ann.wait_until("document.querySelector('.panel [data-action=follow]').ariaPressed === 'true'");
+    answer(bob, "", "early");
+    (0..25).for_each(|number| drop(answer(ann, "", &number.to_string())));
+    let read_home = || {
+        ann.wait_until("(scrollTo(0, 1e6), document.querySelector('main .feed')?.innerText.includes('hello'))");
+        ann.ask("return document.querySelector('main .feed').innerText.includes('early')")
+    };
+    ann.open(door);
+    assert_eq!(read_home(), json!(true));
+    ann.click("main [data-author=bob] [aria-haspopup=menu]");
+    ann.click("[data-action=mute]");
+    ann.wait_until("document.querySelector('.notice').innerText.includes('@bob is muted')");
+    ann.ask("document.querySelector('nav [href=\"/settings\"]').click()");
+    ann.click("[aria-label='Unmute bob']");
+    ann.wait_until("!document.querySelector(\"[aria-label='Unmute bob']\")");
+    ann.ask("document.querySelector('nav [href=\"/\"]').click()");
+    assert_eq!(read_home(), json!(true));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_left_or_taken_back_leaves_no_trace() {
+    in_browser(|driver, door| {
+        let (ann, bob) = (Page::register(driver, door, "ann", ""), Page::register(driver, door, "bob", ""));
+        check_edit(&ann, door);
+        check_hashtag(&ann, door);
+        check_mute(&ann, &bob, door);
+    })
+    .await;
+}
