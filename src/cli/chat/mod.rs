@@ -271,8 +271,7 @@ impl Chat {
         }
         self.completion = None;
         match key.code {
-            // What is typed before the prompt is there has Ctrl-J for Enter.
-            _ if (key.code == KeyCode::Enter && is_plain) || (is_control('j') && self.place == Place::Prompt) => {
+            KeyCode::Enter if is_plain => {
                 let typed = self.input.take();
                 return self.submit(&typed, now);
             }
@@ -313,7 +312,8 @@ impl Chat {
             KeyCode::Enter => self.input.insert(pasted),
             KeyCode::Tab => {
                 let lines = pasted.lines().filter(|line| !line.trim().is_empty());
-                let take = |line| match self.place {
+                let place = self.place;
+                let take = |line| match place {
                     Place::Chat => self.post(line, now),
                     Place::Prompt => self.submit(line, now),
                 };
@@ -401,7 +401,7 @@ impl Chat {
         // Words behind these do no harm: in other chats, people say goodbye behind /quit.
         match (words.next().unwrap_or_default(), self.place) {
             ("quit" | "exit", _) => self.leave(Left::ByCommand),
-            ("help" | "?", _) => vec![Effect::Print(self.help(words.next()))],
+            ("help" | "?" | "", _) => vec![Effect::Print(self.help(words.next()))],
             ("bell", _) => {
                 self.bell = match (words.next(), self.bell) {
                     (Some("off"), _) | (None, Bell::On) => Bell::Off,

@@ -221,8 +221,7 @@ fn what_is_pasted_at_the_prompt_does_nothing_by_itself() {
     chat.handle_paste("post ");
     chat.handle_paste("milk\nleave ann");
     assert_eq!(chat.input.text(), "post milk\nleave ann");
-    // As Enter comes that was typed before the prompt was there.
-    assert_eq!(runs(control(&mut chat, 'j')), 1);
+    assert_eq!(control(&mut chat, 'j'), [], "so end the lines of a paste that came before the prompt was there");
 }
 
 #[test]

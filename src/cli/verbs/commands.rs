@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 
+use clap::error::ErrorKind;
 use clap::{ArgMatches, Command};
 
 use crate::cli::chat::{CommandHelp, Names};
@@ -96,10 +97,12 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     };
     let command = entry.command();
     let options = format!("{prefix}help {} lists its options", entry.name);
-    if ["--help", "-h"].contains(&rest.trim()) {
+    let arguments = split(rest);
+    if arguments.len() <= command.get_positionals().count().max(1)
+        && arguments.last().is_some_and(|last| ["--help", "-h"].contains(&last.as_str()))
+    {
         return Err(Failure::usage("there is no --help here").hint(options));
     }
-    let arguments = split(rest);
     let mut words = vec![entry.name];
     // A write that is repeated needs the same id.
     if is_write(&command) {
@@ -123,11 +126,12 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     } else {
         words.extend(arguments.iter().map(String::as_str));
     }
-    let hint = match arguments.iter().any(|word| word.starts_with("--")) {
-        true => format!("put several words in quotes; {options}"),
-        false => format!("write: {prefix}{} {}", entry.name, usage(&command)),
+    let write = format!("write: {prefix}{} {}", entry.name, usage(&command));
+    let has_options = arguments.iter().any(|word| word.starts_with("--"));
+    let refused = |error: clap::Error| match has_options && error.kind() != ErrorKind::MissingRequiredArgument {
+        true => Failure::arguments(&error).hint(format!("put several words in quotes; {options}")),
+        false => Failure::arguments(&error).hint(write.trim_end()),
     };
-    let refused = |error| Failure::arguments(&error).hint(hint.trim_end());
     let matches = command.try_get_matches_from(words).map_err(refused)?;
     if matches.try_get_one::<bool>("follow").ok().flatten() == Some(&true) {
         return Err(Failure::usage("--follow never ends").hint("CHAT follows your timeline"));
@@ -264,6 +268,8 @@ mod tests {
             "gaggle: there is no command dance; help lists them, and the shell has more: gaggle --help"
         );
         assert!(text("post --help").ends_with("; help post lists its options"), "and nothing is posted");
+        assert!(text("edit last --help").ends_with("; help edit lists its options"));
+        assert_eq!(text("like --undo"), "gaggle: missing: <POST>; write: like POST");
         assert!(text("profile --about I like geese").ends_with("in quotes; help profile lists its options"));
         assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; write: reply POST TEXT");
         assert!(text("list all").ends_with("; write: list"), "{}", text("list all"));
