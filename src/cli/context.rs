@@ -27,7 +27,7 @@ const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
 pub(crate) const SYSTEM_HOME: &str = "/var/lib/gaggle";
 
 /// What to do about a certificate that browsers refuse.
-pub(crate) const RENEW: &str = "copy a valid certificate and its key there";
+pub(crate) const RENEW: &str = "put a valid certificate and its key there, for the user of the processes";
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -164,15 +164,19 @@ impl TopologyFile {
 
     /// What is wrong with the files of this machine, which the cluster does not know of.
     pub(crate) fn alarms(&self) -> Vec<String> {
-        let certificate = self.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        self.missing_keys().into_iter().chain(certificate).collect()
+        // `up` and `status --watch` outlive changes of the file.
+        let newest = Self::read(&self.path);
+        let file = newest.as_ref().unwrap_or(self);
+        let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
+        file.missing_keys().into_iter().chain(certificate).collect()
     }
 
     /// What is wrong with the certificate for browsers, if this machine has a door.
     pub(crate) fn certificate_trouble(&self) -> Option<String> {
         let certificate = Certificate::of(&self.topology.web, &self.base())?;
-        self.topology.processes().find(|process| process.http.is_some() && self.private_key(process.id).exists())?;
-        certificate.trouble(when::now().0 / 1_000_000)
+        let mut doors = self.topology.processes().filter(|process| process.http.is_some());
+        let user = doors.find_map(|process| self.private_key(process.id).metadata().ok())?.uid();
+        certificate.trouble(user, when::now().0 / 1_000_000)
     }
 
     /// An alarm for each host some of whose public keys are not here: to this machine, it seems to be down.

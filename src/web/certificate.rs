@@ -1,7 +1,9 @@
 //! The certificate that doors show to browsers: read from its files, again when they change, and watched for its end.
 
 use std::error::Error;
+use std::fs::Metadata;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,8 +71,13 @@ impl Certificate {
         }
     }
 
-    /// What keeps browsers out, or soon will. `now` is in seconds since 1970.
-    pub fn trouble(&self, now: u64) -> Option<String> {
+    /// What keeps browsers out, or soon will, at the doors that this user runs. `now` is in seconds since 1970.
+    pub fn trouble(&self, user: u32, now: u64) -> Option<String> {
+        // Root, who may be asking, reads everything.
+        let is_closed = |found: Metadata| ![0, found.uid()].contains(&user) && found.mode() & 0o044 == 0;
+        if let Some(file) = [&self.cert, &self.key].into_iter().find(|file| file.metadata().is_ok_and(is_closed)) {
+            return Some(format!("the processes cannot read {}", file.display()));
+        }
         if let Err(error) = self.load() {
             return Some(error.to_string());
         }
@@ -101,6 +108,8 @@ fn validity(cert: &CertificateDer<'_>) -> Option<(u64, u64)> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use data_encoding::BASE64;
     use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
@@ -118,7 +127,7 @@ mod tests {
             std::fs::write(&files.cert, pem("CERTIFICATE", params.self_signed(&key).unwrap().der())).unwrap();
             pem("PRIVATE KEY", &key.serialize_der())
         };
-        let on = |day| files.trouble(day * DAY + 1).map(|text| text.split_once("c.pem ").unwrap().1.to_owned());
+        let on = |day| files.trouble(0, day * DAY + 1).map(|text| text.split_once("c.pem ").unwrap().1.to_owned());
         std::fs::write(&files.key, renew(91)).unwrap();
         assert_eq!(on(80), None);
         assert_eq!(
@@ -129,5 +138,9 @@ mod tests {
         assert!(on(2).unwrap().starts_with("with the key"), "half a renewal");
         std::fs::write(&files.key, key).unwrap();
         assert_eq!(on(5), None, "one of six days is renewed later");
+        std::fs::set_permissions(&files.key, PermissionsExt::from_mode(0o600)).unwrap();
+        let owner = files.key.metadata().unwrap().uid();
+        assert_eq!(files.trouble(owner, 5 * DAY), None);
+        assert!(files.trouble(owner + 1, 5 * DAY).unwrap().starts_with("the processes cannot read"));
     }
 }
