@@ -228,8 +228,7 @@ pub fn restore_backup(
     let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
     if found != wanted {
         let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
-        let hint =
-            "give the backup's host, and the topology file of its cluster; a host that was removed must be in it again";
+        let hint = "on the machine of the backup's host, give that host and the topology file of its cluster; a host that was removed must be in it again";
         return Err(BackupError::new(Blame::Request, message, hint));
     }
     check_stopped(place)?;
@@ -265,7 +264,12 @@ fn check_stopped(place: &HostPlace) -> Result<(), BackupError> {
     let HostPlace { topology, base, host } = place;
     let hint = "stop all processes of the host, and run it again";
     let message = match occupied(topology, base, *host).map_err(|error| BackupError::io(&place.folder(), &error))? {
-        None | Some(Occupied::Elsewhere(..)) => return Ok(()),
+        None => return Ok(()),
+        // Nobody would open the store here, and the cluster would begin empty.
+        Some(Occupied::Elsewhere(id, addr)) => {
+            let message = format!("{addr}, the address of {id} of {host}, is not this machine's");
+            return Err(BackupError::new(Blame::Request, message, format!("restore it on the machine of {host}")));
+        }
         // Only the address in the mesh tells of a process of the host.
         Some(Occupied::InUse(id, addr)) if topology.process(id).is_some_and(|one| one.addr != addr) => return Ok(()),
         Some(Occupied::Running(running)) => {

@@ -44,6 +44,17 @@ fn refusal(outcome: Result<BackupSummary, BackupError>) -> (Blame, String) {
 }
 
 #[test]
+fn a_host_is_restored_only_on_its_machine() {
+    let base = tempfile::tempdir().unwrap();
+    let (mut place, file) = (place(base.path()), base.path().join("a.backup"));
+    create_backup(&place, &file, &never()).unwrap();
+    fs::remove_dir_all(place.folder()).unwrap();
+    place.topology.hosts[0].processes[0].addr = "192.0.2.1:6001".parse().unwrap();
+    assert!(refusal(restore_backup(&place, &file, &never())).1.ends_with("is not this machine's"));
+    assert!(!place.folder().exists());
+}
+
+#[test]
 fn a_backup_is_private_and_never_overwritten() {
     let base = tempfile::tempdir().unwrap();
     let place = place(base.path());
