@@ -162,13 +162,19 @@ impl TopologyFile {
         Keyring::private_key(&self.certs(), id)
     }
 
-    /// What is wrong with the files of this machine, which the cluster does not know of.
-    pub(crate) fn alarms(&self) -> Vec<String> {
+    /// What is wrong with the files of this machine, which the running cluster of this name does not know of.
+    pub(crate) fn alarms(&self, cluster: &str) -> Vec<String> {
         // `up` and `status --watch` outlive changes of the file.
         let newest = Self::read(&self.path);
         let file = newest.as_ref().unwrap_or(self);
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        file.missing_keys().into_iter().chain(certificate).collect()
+        let renamed = (file.topology.cluster != cluster).then(|| {
+            format!(
+                "{} calls the cluster otherwise than {cluster}: no process could start, so change it back",
+                file.shown()
+            )
+        });
+        file.missing_keys().into_iter().chain(certificate).chain(renamed).collect()
     }
 
     /// What is wrong with the certificate for browsers, if this machine has a door.

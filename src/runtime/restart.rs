@@ -172,11 +172,14 @@ impl Restart {
         }
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
         if fixed(&topology) != fixed(&self.topology) {
-            return Err("stop the whole host to change `cluster`, `data` or `certs`".to_owned());
+            return Err("`cluster` cannot change; for `data` or `certs`, stop the whole host".to_owned());
         }
         let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
             return Ok(Change::Removed);
         };
+        if new.host != old.host {
+            return Err(format!("{} has the data of {}: a host cannot be renamed", self.me, old.host));
+        }
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
         if new.addr != old.addr {
             UdpSocket::bind(new.addr).map_err(cannot_use)?;
@@ -403,6 +406,7 @@ mod tests {
         // An address of no machine.
         assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
         assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
+        assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
         assert!(change("worker", "boss").is_err());
     }
 }

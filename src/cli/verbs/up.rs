@@ -207,7 +207,7 @@ async fn watch(
             },
             Some(status) = statuses.recv() => {
                 if let Some(mut status) = status {
-                    status.alarms.extend(file.alarms());
+                    status.alarms.extend(file.alarms(&status.cluster));
                     // It may have been taken out of the topology file.
                     view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
                     (view.status, view.answered) = (Some(status), now());
