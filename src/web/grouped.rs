@@ -95,8 +95,8 @@ pub(super) async fn accounts(caller: Caller, Path(wanted): Path<String>) -> ApiR
 }
 
 /// `GET /api/v2/notifications/unread_count`
-pub(super) async fn unread(caller: Caller) -> ApiResult {
-    let groups: BTreeSet<String> = notifications::unread_ones(&caller).await?.iter().map(key).collect();
+pub(super) async fn unread(caller: Caller, params: Params) -> ApiResult {
+    let groups: BTreeSet<String> = notifications::unread_ones(&caller, &params).await?.iter().map(key).collect();
     caller::json(&json!({"count": groups.len()}))
 }
 

@@ -43,15 +43,19 @@ pub(super) fn names(found: &[Notification]) -> BTreeSet<String> {
     found.iter().flat_map(|one| entities::names(&one.post).into_iter().chain([one.by.clone()])).collect()
 }
 
+/// Whether a request asks for this kind.
+fn wants(params: &Params, kind: &str) -> bool {
+    let has = |name| params.list(name).iter().any(|one| one == kind);
+    (params.list("types").is_empty() || has("types")) && !has("exclude_types")
+}
+
 /// The page that a request asks for, newest first, and the ids at its ends.
 pub(super) async fn page(caller: &Caller, params: &Params) -> ApiResult<(Vec<Notification>, Ends)> {
-    let (kinds, without) = (params.list("types"), params.list("exclude_types"));
     let of = match params.filled("account_id").and_then(ids::person) {
         Some(name) => Some(caller.client.profile(Some(name)).await?.name),
         None => None,
     };
-    let has = |list: &[String], kind| list.iter().any(|one| one == kind);
-    let is_kind = |kind| (kinds.is_empty() || has(kinds, kind)) && !has(without, kind);
+    let is_kind = |kind| wants(params, kind);
     if !KINDS.into_iter().any(is_kind) {
         // To look for a poll would take all that there ever was.
         return Ok((Vec::new(), (None, None)));
@@ -120,18 +124,18 @@ pub(super) async fn read_one(caller: Caller, Path(id): Path<String>) -> ApiResul
     caller::json(&entities::notification(one, &people, &caller.base))
 }
 
-/// Those that were neither read nor cleared.
-pub(super) async fn unread_ones(caller: &Caller) -> ApiResult<Vec<Notification>> {
+/// Those of the kinds asked for that were neither read nor cleared.
+pub(super) async fn unread_ones(caller: &Caller, params: &Params) -> ApiResult<Vec<Notification>> {
     caller.me()?;
     let cleared = clock_of(&caller.client, Setting::NotificationsCleared).await?;
     let mut found = caller.client.notifications(ReadOnes::LeftOut, None).await?.0;
-    found.retain(|one| one.timestamp.hlc > cleared);
+    found.retain(|one| one.timestamp.hlc > cleared && wants(params, entities::notification_kind(one.kind)));
     Ok(found)
 }
 
 /// `GET /api/v1/notifications/unread_count`
-pub(super) async fn unread(caller: Caller) -> ApiResult {
-    caller::json(&json!({"count": unread_ones(&caller).await?.len()}))
+pub(super) async fn unread(caller: Caller, params: Params) -> ApiResult {
+    caller::json(&json!({"count": unread_ones(&caller, &params).await?.len()}))
 }
 
 /// `GET /api/v2/notifications/policy`: nothing is held back.

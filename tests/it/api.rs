@@ -223,6 +223,8 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     let groups = found["notification_groups"].as_array().unwrap();
     assert_eq!((groups.len(), &groups[0]["notifications_count"]), (1, &json!(2)), "{found}");
     check("a group", &groups[0], GROUP);
+    let unread = ["v1", "v2"].map(|api| ann.get(&format!("/api/{api}/notifications/unread_count?types[]=favourite")));
+    assert_eq!(unread, [json!({"count": 2}), json!({"count": 1})]);
     let people: Vec<&Value> = found["accounts"].as_array().unwrap().iter().map(|account| &account["id"]).collect();
     assert!(others.iter().all(|other| people.contains(&&json!(other.id))), "{found}");
     // Some apps go on before this number, until there is no more.
