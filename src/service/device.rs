@@ -25,6 +25,7 @@ use crate::service::records;
 use crate::service::register::{Login, Source};
 use crate::service::rows::{Rows, Table, Walk};
 use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
+use crate::service::view::View;
 use crate::time::{Hlc, Wall, micros};
 use crate::topology::Readers;
 
@@ -258,10 +259,22 @@ fn is_offered(asker: Asker<'_>, person: UserId, code: &str) -> bool {
     let key = code_key(code);
     let offered = set::last(asker.rows, person, Setting::DeviceCode, &Subject::Key(key));
     let end = operators::shut_out(asker.rows, person);
-    // Whoever has a stolen device may offer one for ever, to come back with after the device is revoked.
     let is_new = |at: Timestamp| at.hlc > end && asker.wall.0 <= at.hlc.wall().0 + micros(limits::DEVICE_CODE_MAX);
-    let is_offered = offered.is_some_and(|(at, row)| is_new(at) && row.holds_at(asker.wall));
+    let is_offered = offered
+        .is_some_and(|(at, row)| is_new(at) && row.holds_at(asker.wall) && !is_outdated(asker, person, code, at));
     *asker.id == code_id(key) && (is_offered || operators::have_invited_back(asker, person, code))
+}
+
+/// Whether a device was revoked or the password changed since a code was offered: a thief may have made it, to come back with.
+fn is_outdated(asker: Asker<'_>, person: UserId, code: &str, offered: Timestamp) -> bool {
+    let password =
+        |before| View::new(asker.rows, asker.held).setting_before(person, Setting::Password, &Subject::Oneself, before);
+    let mut is_outdated = password(None).is_some_and(|(at, _)| at > offered && password(Some(at)).is_some());
+    // A browser that only lets an app in is revoked before the app comes. And an app offers no further code.
+    if !code.starts_with(GRANT) {
+        each_change(asker.rows, person, &mut |at, set| is_outdated |= at > offered && set.value == Value::Off);
+    }
+    is_outdated
 }
 
 /// The id of the one request that uses a code.

@@ -60,6 +60,25 @@ fn a_code_ends() {
     assert_eq!(refused(host.add_device(2, "Ann", "for ever")), ErrorCode::WrongCode, "its device may be revoked");
 }
 
+/// A thief came in by a code, offered the next one and revoked his own device, again and again: no list showed him.
+#[test]
+fn a_revocation_or_another_password_ends_the_codes_from_before() {
+    let mut host = two_devices();
+    let offer = |host: &mut Host, key, code: &str| host.ask(key, WriteOp::offer_code(code, Wall(MINUTE)).unwrap());
+    let grant = format!("{GRANT}x");
+    for code in ["next", &grant] {
+        offer(&mut host, 2, code);
+    }
+    host.ask(2, WriteOp::revoke_device(user(2)));
+    assert_eq!(refused(host.add_device(3, "ann", "next")), ErrorCode::WrongCode);
+    host.rules.source = Source::Door;
+    assert!(host.add_device(3, "ann", &grant).is_ok(), "a browser that only lets an app in is logged out at once");
+    host.ask(1, WriteOp::set_password("the first").unwrap());
+    offer(&mut host, 1, "later");
+    host.ask(1, WriteOp::set_password("the second").unwrap());
+    assert_eq!(refused(host.add_device(4, "ann", "later")), ErrorCode::WrongCode);
+}
+
 #[test]
 fn a_revoked_device_speaks_for_nobody() {
     let mut host = two_devices();
