@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::client::text::{Part, parts};
 use crate::client::{Notification, NotificationKind, Presentation, Profile, Relation, Setting, ShownPost};
+use crate::convert;
 use crate::id::{Hashtag, Language, PostText};
 use crate::limits;
 use crate::time::Hlc;
@@ -46,7 +47,12 @@ impl Default for Preferences {
 
 impl Preferences {
     pub(super) fn of(profile: &Profile) -> Self {
-        serde_json::from_str(&profile.preferences).unwrap_or_default()
+        let mut read: Self = serde_json::from_str(&profile.preferences).unwrap_or_default();
+        // JSON hides control characters from the check of a text, and apps in terminals would obey them.
+        for text in read.fields.iter_mut().flat_map(|(name, value)| [name, value]) {
+            *text = convert::plain(text);
+        }
+        read
     }
 
     /// How the person's posts are shown, if nothing else is said, but for `privacy`.

@@ -41,7 +41,7 @@ fn check_people(ann: &App, bob: &App) {
     // Nor can those that choose the language of a post by it.
     assert_eq!(ann.get("/api/v1/preferences")["posting:default:language"], "en");
     // Some apps send an array, others keys of their own.
-    let (fields, expected) = (json!([{"name": "tea", "value": "green"}]), json!({"name": "tea", "value": "green"}));
+    let (fields, expected) = (json!([{"name": "t\u{1b}ea", "value": "green"}]), json!({"name": "tea"}));
     for fields in [&fields, &json!({"420": fields[0]})] {
         let me = ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"fields_attributes": fields}));
         assert_eq!(me["source"]["fields"][0]["name"], expected["name"], "{me}");
