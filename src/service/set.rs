@@ -12,6 +12,7 @@ use unicode_normalization::char::is_combining_mark;
 pub use table::Setting;
 use table::{Concerns, Holds, Notice};
 
+use crate::convert::is_unseen;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{Hashtag, PostText, UserId};
 use crate::limits;
@@ -181,14 +182,6 @@ impl Set {
             Subject::Tag(tag) => format!("#{tag}"),
         }
     }
-}
-
-/// Whether nobody sees a character, or it turns the text around it. Those that join letters and emojis are needed.
-fn is_unseen(char: char) -> bool {
-    let is_format = matches!(char, '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
-    // Letters without a shape.
-    let is_blank = matches!(char, '\u{115f}' | '\u{1160}' | '\u{2800}' | '\u{3164}' | '\u{ffa0}');
-    is_format || is_blank || char.is_control()
 }
 
 /// Whether a character is seen without another one.

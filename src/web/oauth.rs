@@ -18,6 +18,7 @@ use crate::client::{
     Answer, ClientError, ErrorCode, GRANT, Question, Refusal, Setting, Value, WriteOp, read_code, stretch_password,
     token_key,
 };
+use crate::convert::is_unseen;
 use crate::id::{PostText, UserId, UserName};
 use crate::web::access;
 use crate::web::budgets::Payer;
@@ -372,7 +373,7 @@ async fn exchange(visitor: &Visitor, params: &Params, client_id: &str, verifier:
 
 /// The person sees in the list of devices what has access.
 async fn name_device(door: &Door, token: &Token, name: &str) -> ApiResult<()> {
-    let name: String = name.chars().filter(|char| !char.is_control()).take(100).collect();
+    let name: String = name.chars().filter(|char| !is_unseen(*char)).take(100).collect();
     if let Ok(name) = name.parse() {
         let key = token.key();
         door.client().on_behalf_of(key).write(WriteOp::name_device(UserId::of(&key), name)).await?;
@@ -581,9 +582,11 @@ fn authorize_page(params: &Params, request: &Request, me: Option<&str>, error: &
     };
     let error = if error.is_empty() { String::new() } else { format!("<p role=\"alert\">{}</p>", escape(error)) };
     // An app may call itself anything. Where the browser goes with the answer is true.
-    let app = escape(&request.app.name.chars().take(APP_NAME_SHOWN).collect::<String>());
-    let host = request.redirect_uri.parse::<Uri>().ok().and_then(|uri| Some(uri.host()?.to_owned()));
-    // What only a browser understands is shown whole.
+    let app = escape(&request.app.name.replace(is_unseen, "").chars().take(APP_NAME_SHOWN).collect::<String>());
+    let host =
+        request.redirect_uri.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
+    let host = host.and_then(|uri| Some(uri.host()?.to_owned()));
+    // Anything else may lead anywhere, and is shown whole.
     let target = host.as_ref().unwrap_or(&request.redirect_uri);
     let target = if target == BY_HAND { String::new() } else { format!(" at <b>{}</b>", escape(target)) };
     page(
