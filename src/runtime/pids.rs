@@ -3,10 +3,10 @@
 //! A pid alone identifies nobody, because the system uses it again. So a pid file also has the start time, and a signal
 //! goes through a pidfd that was opened before the start time was compared.
 
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
 use std::os::fd::OwnedFd;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
@@ -90,7 +90,8 @@ pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> 
 /// Writes the pid file of this process, and its folder.
 pub(super) fn write_own(path: &Path) -> io::Result<OsProcess> {
     let me = OsProcess::current()?;
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    // Whoever can open the files there can hold their locks.
+    path.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o700).create(folder))?;
     write_pid_file(path, me).map(|()| me)
 }
 
