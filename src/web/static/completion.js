@@ -48,18 +48,17 @@ export function useCompletion(text, cursor, change) {
   const fitting = of === wanted ? options : options.filter(({ insert }) => insert.toLowerCase().startsWith(typed));
   const isComplete = fitting.length === 1 && fitting[0].insert.toLowerCase() === typed;
   const shown = wanted && !isComplete ? fitting : [];
-  const active = Math.max(0, shown.findIndex(({ insert }) => insert === marked));
+  // A hashtag may be a new one: none of the list is active before an arrow key, and Enter begins a line.
+  const active = Math.max(at?.mark === "#" ? -1 : 0, shown.findIndex(({ insert }) => insert === marked));
   const choose = ({ insert }) => {
     const before = `${text.slice(0, at.start)}${insert} `;
     change(before + text.slice(cursor).replace(/^ /, ""), before.length);
   };
   const onKeyDown = (event) => {
-    // A hashtag may be a new one: Enter takes one of the list only after an arrow key.
-    const isNewLine = event.key === "Enter" && at?.mark === "#" && shown[active]?.insert !== marked;
-    if (shown.length === 0 || isNewLine) return false;
+    if (shown.length === 0 || (event.key === "Enter" && active < 0)) return false;
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (step) mark(shown[(active + step + shown.length) % shown.length].insert);
-    else if (event.key === "Enter" || event.key === "Tab") choose(shown[active]);
+    if (step) mark(shown.at(Math.max(-1, active + step) % shown.length).insert);
+    else if (event.key === "Enter" || event.key === "Tab") choose(shown[active] ?? shown[0]);
     else if (event.key === "Escape") setFound({ options: [], of: "" });
     else return false;
     event.preventDefault();

@@ -101,12 +101,12 @@ export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
   openAnswer("Edit post", reading, ([status, { text }]) => {
     beginWith(editOf(status), text, status.spoiler_text);
-    return html`<${Begun} status=${status} text=${text} /> <${Compose} edit=${status} isFocused onDone=${closeDialog} />`;
+    return html`<${Edit} status=${status} text=${text} />`;
   });
 }
 
-/** Says so if the editor begins with a change that was left earlier, and not with the post. */
-function Begun({ status, text }) {
+/** The editor for a post. It says so if it begins with a change that was left earlier. */
+function Edit({ status, text }) {
   const parts = [
     [draftOf(editOf(status)), text],
     [draftOf(`${editOf(status)} warning`), status.spoiler_text],
@@ -115,10 +115,10 @@ function Begun({ status, text }) {
   const undo = () => {
     for (const [draft, posted] of parts) draft.set(posted);
     setChanged(false);
-    document.querySelector("dialog textarea").focus();
   };
   const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>Discard it</button>`;
-  return isChanged && html`<p class="hint">This is a change that you have not saved. ${button}</p>`;
+  return html`${isChanged && html`<p class="hint">This is a change that you have not saved. ${button}</p>`}
+    <${Compose} key=${String(isChanged)} edit=${status} isFocused onDone=${closeDialog} />`;
 }
 
 /** The post that is answered. */
@@ -269,7 +269,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         aria-label=${question}
         aria-autocomplete="list"
         aria-controls=${options.length > 0 ? list : undefined}
-        aria-activedescendant=${options.length > 0 ? `${list}-${active}` : undefined}
+        aria-activedescendant=${options[active] ? `${list}-${active}` : undefined}
         onInput=${onInput}
         onKeyDown=${onKeyDown}
         onSelect=${({ target }) => setCursor(target.selectionStart)}

@@ -56,6 +56,15 @@ export function closeDialog() {
 // What is in it belongs to the place where it was opened.
 place.watch(closeDialog);
 
+// The second click of two is meant for what the first one met. That may have gone, as a dialog or a row does, and left its place to something else.
+let clicked = null;
+const guard = (event) => {
+  const target = event.target.closest("a, button, article, dialog");
+  if (event.detail <= 1) clicked = target;
+  else if (target !== clicked) (event.preventDefault(), event.stopImmediatePropagation());
+};
+addEventListener("click", guard, { capture: true });
+
 /** Opens the element before what is in it is measured or takes the focus. */
 const show = (element) => element && !element.open && element.showModal();
 

@@ -32,7 +32,10 @@ const changed = new Signal(null);
 export async function relate({ id }, action) {
   const relation = await act(`/api/v1/accounts/${id}/${action}`);
   if (!relation) return null;
-  if (action === "unmute" || action === "unblock") readListsAnew();
+  if (action === "unmute" || action === "unblock") {
+    readListsAnew();
+    shunned.set(shunned.value.filter((other) => other !== id));
+  }
   changed.set(relation);
   return relation;
 }

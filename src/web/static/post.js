@@ -176,8 +176,7 @@ function Text({ status, id, mayFold = false }) {
 
 /** Opens the thread, unless the click was meant for something in the post or for marking text. */
 const openThread = (status) => (event) => {
-  // The second click of two was meant for what has gone, such as a dialog's button.
-  if (event.detail > 1 || event.target.closest("a, button, [role=menu]") || getSelection().toString()) return;
+  if (event.target.closest("a, button, [role=menu]") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
   else go(addressOf(status));
 };

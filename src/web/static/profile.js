@@ -1,6 +1,6 @@
 // A person: who it is, what was written, who follows whom. One's own profile can be changed here.
 
-import { html, useEffect, useState } from "./vendor/preact-htm.js";
+import { html, useEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { AccountMenu } from "./account.js";
 import { get, patch, query } from "./api.js";
 import { write } from "./compose.js";
@@ -90,12 +90,9 @@ const editProfile = (onChange) =>
     (account) => html`<${Edit} account=${account} onChange=${onChange} />`,
   );
 
-function menuOf(account, relation, onChange) {
+function menuOf(account, relation) {
   const change = async (action) => {
-    const changed = await relate(account, action);
-    if (!changed) return;
-    if (action === "mute" || action === "block") forgetPostsOf(account);
-    onChange(changed);
+    if ((await relate(account, action)) && (action === "mute" || action === "block")) forgetPostsOf(account);
   };
   const block = () => confirmBlock(account, () => change("block"));
   return [
@@ -107,10 +104,13 @@ function menuOf(account, relation, onChange) {
 
 function Head({ account, setAccount, relation, setRelation }) {
   const isMe = account.id === me.value?.id;
-  const onChange = (changed) => {
-    setRelation(changed);
-    setAccount({ ...account, followers_count: account.followers_count + changed.following - relation.following });
-  };
+  // Any button about this person may change it.
+  const counted = useRef();
+  useEffect(() => {
+    const change = relation?.following - counted.current;
+    if (change) setAccount((known) => ({ ...known, followers_count: Math.max(0, known.followers_count + change) }));
+    counted.current = relation?.following;
+  }, [relation?.following]);
   return html`<section class="profile" aria-label="Profile">
     <div class="banner"></div>
     <div class="row">
@@ -121,8 +121,8 @@ function Head({ account, setAccount, relation, setRelation }) {
         html`<${AccountMenu} />
           <button class="quiet-button" data-action="edit-profile" onClick=${() => editProfile(setAccount)}>Edit profile</button>`
       }
-      ${!isMe && relation && html`<${Menu} label="More" items=${menuOf(account, relation, onChange)} />`}
-      <${FollowButton} account=${account} relation=${relation} onChange=${onChange} />
+      ${!isMe && relation && html`<${Menu} label="More" items=${menuOf(account, relation)} />`}
+      <${FollowButton} account=${account} relation=${relation} onChange=${setRelation} />
     </div>
     <h2>${nameOf(account)}</h2>
     <p class="acct">

@@ -32,9 +32,10 @@ fn check_hashtag(ann: &Page, door: &str) {
 /// All buttons about one person say the same, and posts that were muted come back, also those below the first page.
 fn check_mute(ann: &Page, bob: &Page, door: &str) {
     ann.open(&format!("{door}/@bob"));
-    ann.wait_for(".panel [data-action=follow]");
-    ann.click(".profile [data-action=follow]");
-    ann.wait_until("document.querySelector('.panel [data-action=follow]').ariaPressed === 'true'");
+    ann.wait_for(".profile [data-action=follow]");
+    ann.click(".panel [data-action=follow]");
+    ann.wait_until("document.querySelector('.profile [data-action=follow]').ariaPressed === 'true'");
+    ann.wait_until("/\\b1\\s+follower/i.test(document.querySelector('.profile').innerText)");
     answer(bob, "", "early");
     (0..25).for_each(|number| drop(answer(ann, "", &number.to_string())));
     let read_home = || {
@@ -53,12 +54,23 @@ fn check_mute(ann: &Page, bob: &Page, door: &str) {
     assert_eq!(read_home(), json!(true));
 }
 
+/// The second click of two does not act on what has taken the place of the first one's button.
+fn check_double_click(ann: &Page) {
+    ann.click("[data-action=write]");
+    ann.click("dialog [aria-label=Close]");
+    let second = "const click = new MouseEvent('click', { detail: 2, bubbles: true, cancelable: true });
+        document.querySelector('main article .text').dispatchEvent(click);
+        return click.defaultPrevented";
+    assert_eq!(ann.ask(second), json!(true));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_left_or_taken_back_leaves_no_trace() {
     in_browser(|driver, door| {
         let (ann, bob) = (Page::register(driver, door, "ann", ""), Page::register(driver, door, "bob", ""));
         check_edit(&ann, door);
         check_hashtag(&ann, door);
+        check_double_click(&ann);
         check_mute(&ann, &bob, door);
     })
     .await;
