@@ -400,6 +400,9 @@ impl Chat {
         let mut words = line.split_whitespace();
         // Words behind these do no harm: in other chats, people say goodbye behind /quit.
         match (words.next().unwrap_or_default(), self.place) {
+            (verb, _) if matches!(words.clone().collect::<Vec<_>>()[..], ["--help" | "-h"]) => {
+                vec![Effect::Print(self.help(Some(verb)))]
+            }
             ("quit" | "exit", _) => self.leave(Left::ByCommand),
             ("help" | "?" | "", _) => vec![Effect::Print(self.help(words.next()))],
             ("bell", _) => {

@@ -119,6 +119,7 @@ fn at_the_prompt_a_line_is_a_command_and_chat_leads_back_there() {
 #[test]
 fn words_behind_a_command_of_the_place_do_no_harm() {
     let mut chat = chat(Place::Prompt);
+    assert!(matches!(say(&mut chat, "chat --help").last(), Some(Effect::Print(_))));
     assert_eq!(say(&mut chat, "CHAT now").last(), Some(&Effect::Follow));
     assert_eq!(say(&mut chat, "/bell off").last(), Some(&Effect::Print("the bell is off".into())));
     for _ in 0..2 {
