@@ -1,7 +1,6 @@
 //! The certificate that doors show to browsers: read from its files, again when they change, and watched for its end.
 
 use std::error::Error;
-use std::fs::Metadata;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -73,9 +72,12 @@ impl Certificate {
 
     /// What keeps browsers out, or soon will, at the doors that this user runs. `now` is in seconds since 1970.
     pub fn trouble(&self, user: u32, now: u64) -> Option<String> {
-        // Root, who may be asking, reads everything.
-        let is_closed = |found: Metadata| ![0, found.uid()].contains(&user) && found.mode() & 0o044 == 0;
-        if let Some(file) = [&self.cert, &self.key].into_iter().find(|file| file.metadata().is_ok_and(is_closed)) {
+        // Root, who may be asking, reads everything. Groups and lists of users are given the benefit of the doubt.
+        let is_closed = |path: &Path| {
+            let needed = if path.is_dir() { 0o011 } else { 0o044 };
+            path.metadata().is_ok_and(|found| ![0, found.uid()].contains(&user) && found.mode() & needed == 0)
+        };
+        if let Some(file) = self.cert.ancestors().chain(self.key.ancestors()).find(|path| is_closed(path)) {
             return Some(format!("the processes cannot read {}", file.display()));
         }
         if let Err(error) = self.load() {
