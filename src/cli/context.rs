@@ -10,7 +10,7 @@ use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::cli::when;
-use crate::client::{Identity, Keyring};
+use crate::client::{ClusterStatus, HostStatus, Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
@@ -162,15 +162,20 @@ impl TopologyFile {
         Keyring::private_key(&self.certs(), id)
     }
 
-    /// What is wrong with the files of this machine, which the running cluster of this name does not know of.
-    pub(crate) fn alarms(&self, cluster: &str) -> Vec<String> {
+    /// What is wrong with the files of this machine, which the running cluster does not know of.
+    pub(crate) fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
         // `up` and `status --watch` outlive changes of the file.
         let newest = Self::read(&self.path);
         let file = newest.as_ref().unwrap_or(self);
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        let renamed = (file.topology.cluster != cluster).then(|| {
+        let is_moved = |host: &&HostStatus| {
+            let mut named = host.processes.iter().filter_map(|process| file.topology.process(process.id));
+            named.any(|process| process.host != host.name)
+        };
+        let host = status.hosts.iter().find(is_moved).map(|host| host.name.to_string());
+        let renamed = host.or((file.topology.cluster != status.cluster).then(|| status.cluster.clone())).map(|name| {
             format!(
-                "{} calls the cluster otherwise than {cluster}: no process could start, so change it back",
+                "{} has another name for {name}: its processes could not start again, so change it back",
                 file.shown()
             )
         });

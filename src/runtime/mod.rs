@@ -35,7 +35,7 @@ mod testing;
 mod writer;
 
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
-pub use place::{HostPlace, hosts_here};
+pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
 pub use restart::{LocalNode, OPEN_DOOR};
 

@@ -27,19 +27,6 @@ impl HostPlace {
         LmdbStore::exists(&self.folder())
     }
 
-    /// The folder of a host of this cluster that the topology does not have, if no other store is here: the host was probably renamed, and
-    /// would begin empty.
-    pub(super) fn abandoned(&self) -> Option<PathBuf> {
-        if !hosts_here(&self.topology, &self.base).is_empty() {
-            return None;
-        }
-        let folders = std::fs::read_dir(self.base.join(&self.topology.data)).ok()?.flatten();
-        let hosts = folders.filter_map(|folder| folder.file_name().to_str()?.parse().ok());
-        let mut others =
-            hosts.filter(|host| self.topology.host(*host).is_none()).map(|host| Self { host, ..self.clone() });
-        others.find(|other| other.open_existing().is_ok()).map(|other| other.folder())
-    }
-
     /// Opens the host's store, and creates it if it is missing.
     pub(super) fn open(&self) -> Result<LmdbStore, OpenError> {
         LmdbStore::open(&self.folder(), &self.identity())
@@ -62,6 +49,29 @@ pub fn hosts_here(topology: &Topology, base: &Path) -> Vec<HostId> {
     topology.hosts.iter().map(|host| host.id).filter(|host| place(*host).has_store()).collect()
 }
 
+/// Refuses to begin empty beside the store of a host of this cluster that the topology does not have: that was probably renamed. If another
+/// host has its store here, no data is left behind.
+pub fn check_no_host_is_renamed(topology: &Topology, base: &Path) -> Result<(), String> {
+    if !hosts_here(topology, base).is_empty() {
+        return Ok(());
+    }
+    let folders = std::fs::read_dir(base.join(&topology.data)).into_iter().flatten().flatten();
+    let hosts = folders.filter_map(|folder| folder.file_name().to_str()?.parse().ok());
+    let place = |host| HostPlace { topology: topology.clone(), base: base.to_owned(), host };
+    let others = hosts.filter(|host| topology.host(*host).is_none()).map(place);
+    let found: Vec<String> = others
+        .filter(|other| other.open_existing().is_ok())
+        .map(|other| other.folder().display().to_string())
+        .collect();
+    if found.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "the topology has no host for the data in {}: name the host as that folder again, or, to begin empty, move the folder elsewhere",
+        found.join(", ")
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -76,10 +86,11 @@ mod tests {
         };
         let (old, renamed) = (place(TWO_HOSTS, "a"), TWO_HOSTS.replace("\"a\"", "\"z\""));
         old.open().unwrap();
-        assert_eq!(place(&renamed, "z").abandoned(), Some(old.folder()));
-        assert_eq!(place(TWO_HOSTS, "b").abandoned(), None);
-        assert_eq!(place(&renamed.replace("\"test\"", "\"other\""), "z").abandoned(), None, "it is another cluster's");
+        let check = |text: &str| check_no_host_is_renamed(&Topology::parse(text, "t.toml").unwrap(), base.path());
+        assert!(check(&renamed).unwrap_err().contains(&old.folder().display().to_string()));
+        assert_eq!(check(TWO_HOSTS), Ok(()));
+        assert_eq!(check(&renamed.replace("\"test\"", "\"other\"")), Ok(()), "it is another cluster's");
         place(&renamed, "b").open().unwrap();
-        assert_eq!(place(&renamed, "z").abandoned(), None, "b has the data, and a may have been removed");
+        assert_eq!(check(&renamed), Ok(()), "b has the data, and a may have been removed");
     }
 }

@@ -20,7 +20,7 @@ use super::driver::Outcome;
 use super::event::Event;
 use super::monitoring;
 use super::pids::{self, PidFile, ProcessHandle};
-use super::place::HostPlace;
+use super::place::{HostPlace, check_no_host_is_renamed};
 use super::restart::{self, Restart, Successor};
 use super::supervise::{ChildMessage, PARENT};
 use super::tasks::{self, Tasks};
@@ -200,17 +200,11 @@ async fn run(
 ) -> Result<Option<Successor>, RunError> {
     let clock = Clock::start();
     process.check_not_running()?;
-    let place = options.place()?;
-    if let Some(folder) = place.abandoned() {
-        return Err(RunError::Start(format!(
-            "{} has the data of a host that the topology does not have: give the host its name back, or, to begin empty, move that folder elsewhere",
-            folder.display()
-        )));
-    }
+    check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
     // Before a key is made: a process that was started on a wrong machine must leave none there.
     let socket = bind(process.spec.addr).map_err(start_error)?;
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
-    let store: Arc<dyn Store> = Arc::new(usable(place.open())?);
+    let store: Arc<dyn Store> = Arc::new(usable(options.place()?.open())?);
     let store_in_use = Arc::downgrade(&store);
     let endpoint = NodeEndpoint::over(socket, identity).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;

@@ -42,7 +42,7 @@ impl Verb for Status {
 
 async fn ask(session: &Session, file: Option<&TopologyFile>) -> Result<ClusterStatus, Failure> {
     let mut status = session.client().status().await?;
-    status.alarms.extend(file.map(|file| file.alarms(&status.cluster)).unwrap_or_default());
+    status.alarms.extend(file.map(|file| file.alarms(&status)).unwrap_or_default());
     Ok(status)
 }
 

@@ -24,7 +24,7 @@ use crate::cli::tasks::{interrupted, spawn};
 use crate::client::ClusterStatus;
 use crate::id::{HostId, ProcessId};
 use crate::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
-use crate::runtime::{Occupied, occupied};
+use crate::runtime::{Occupied, check_no_host_is_renamed, occupied};
 use crate::topology::{Role, Topology};
 use page_link::page_link;
 
@@ -97,6 +97,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     let hosts: Vec<HostId> = if named.is_empty() { all() } else { named.to_vec() };
     file.check_user()?;
     check_free(&file, &hosts).await?;
+    check_no_host_is_renamed(&file.topology, &file.base()).map_err(Failure::failed)?;
     if Screen::of(context.output).is_none() && !context.output.is_json() {
         context.output.notice("starting", &format!("starting {}", file.cluster()));
     }
@@ -207,7 +208,7 @@ async fn watch(
             },
             Some(status) = statuses.recv() => {
                 if let Some(mut status) = status {
-                    status.alarms.extend(file.alarms(&status.cluster));
+                    status.alarms.extend(file.alarms(&status));
                     // It may have been taken out of the topology file.
                     view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
                     (view.status, view.answered) = (Some(status), now());
