@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::cli::output::rfc3339;
 use crate::client::{Exported, Payload, Post, PostId, Presentation, Revision, Set, Setting, Subject, Value, WriteOp};
 use crate::convert;
-use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserName};
+use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 
 /// The version of the lines.
 const VERSION: u8 = 1;
@@ -141,7 +141,7 @@ impl Line {
 
     /// What must be asked for to have the same in another cluster.
     pub(crate) fn request(self) -> Result<Request, String> {
-        let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string()));
+        let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
         let op = match self.what {
             What::Person { registered } => WriteOp::register(registered),
             What::Post { text, reply_to, presentation, .. } => {
@@ -152,6 +152,9 @@ impl Line {
                 WriteOp::Revision(Revision { post: parse_post(&post)?, text: Some(text), presentation })
             }
             What::Delete { post } => WriteOp::delete(parse_post(&post)?),
+            What::Set { setting: Setting::Device, value: SetTo::Switch(false), .. } => {
+                WriteOp::revoke_device(UserId::of(&key.ok_or("operators have no device")?))
+            }
             What::Set { setting, person, post, tag, value, .. } => {
                 let subject = match (person, post, tag) {
                     (Some(person), None, None) => Subject::Person(format!("~{person}")),
@@ -168,6 +171,6 @@ impl Line {
                 WriteOp::Set(Set { setting, subject, value })
             }
         };
-        Ok(Request { key: key.transpose()?, id: self.id, op })
+        Ok(Request { key, id: self.id, op })
     }
 }

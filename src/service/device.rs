@@ -235,7 +235,7 @@ pub(super) fn admit(asker: Asker<'_>, request: &Set<String>) -> Result<Set, Refu
             }
             // Who revokes another key still has this one. To look through thousands takes long, while others wait.
             let may_be_last = *key == UserId::of(&asker.key) && password(asker.rows, asker.user).is_none();
-            if may_be_last && devices(asker.rows, asker.user).len() == 1 {
+            if may_be_last && asker.rules.source != Source::Import && devices(asker.rows, asker.user).len() == 1 {
                 return refuse(ErrorCode::Oneself, "this is your only device: add another one first");
             }
             Ok(Set { setting: Setting::Device, subject: Subject::Key(*key), value: Value::Off })

@@ -21,7 +21,7 @@ use crate::service::operators;
 use crate::service::query::{Answer, QueryResult};
 use crate::service::records::{self, Cause};
 use crate::service::rows::{Table, Walk};
-use crate::service::set::{self, Set, SetRow, Subject, Value};
+use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
 use crate::service::timeline;
 use crate::service::topic::Topic;
 use crate::service::view::View;
@@ -90,12 +90,18 @@ pub(super) fn read(view: View<'_>, user: UserId, mut cursor: ExportCursor) -> Qu
     Ok(Answer::Exported { lines: page.lines, cursor, more })
 }
 
-/// Whether others may know of it.
-fn is_told(payload: &Payload) -> bool {
-    match payload {
-        Payload::Register(_) | Payload::Post(_) | Payload::Revision(_) => true,
-        Payload::Trim(_) => false,
-        Payload::Set(set) => set.setting.is_exported(),
+/// Who did what, as others may know of it. Of what lets people in, that is only the end of a first key, whoever has ended it: an import would
+/// let that key in again.
+fn as_told(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
+    let end_of =
+        |person| Payload::Set(Set { setting: Setting::Device, subject: Subject::Key(person), value: Value::Off });
+    match &payload {
+        Payload::Set(set @ Set { subject: Subject::Key(key), .. }) if operators::shut_out_since(set).is_some() => {
+            Some((*key, end_of(*key)))
+        }
+        Payload::Set(set) if !set.setting.is_exported() && payload != end_of(user) => None,
+        Payload::Trim(_) => None,
+        Payload::Register(_) | Payload::Post(_) | Payload::Revision(_) | Payload::Set(_) => Some((user, payload)),
     }
 }
 
@@ -134,7 +140,8 @@ impl Page<'_> {
     }
 
     fn tell(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
-        if !is_told(&payload) || self.is_replaced(at, user, &payload) {
+        let Some((user, payload)) = as_told(user, payload) else { return };
+        if self.is_replaced(at, user, &payload) {
             return;
         }
         let registered = names::registration(self.view.rows, user);

@@ -39,7 +39,8 @@ impl Host {
                 let subject = match subject {
                     Subject::Person(user) => Subject::Person(format!("~{user}")),
                     Subject::Post(post) => Subject::Post(post.clone()),
-                    Subject::Oneself | Subject::Key(_) | Subject::Tag(_) => Subject::Oneself,
+                    Subject::Key(key) => Subject::Key(*key),
+                    Subject::Oneself | Subject::Tag(_) => Subject::Oneself,
                 };
                 WriteOp::Set(Set { setting: *setting, subject, value: value.clone() })
             }
@@ -92,6 +93,24 @@ fn the_log_and_the_tables_tell_the_same_once_and_nothing_that_lets_somebody_in()
     }
     assert_eq!(requests(&host.export(middle)), requests(&from_log[5..]));
     assert_eq!(host.export_by(user(1), ExportCursor::default()).unwrap_err().code, ErrorCode::NotOperator);
+}
+
+/// An import lets people in by their first keys, and a thief may have one.
+#[test]
+fn a_first_key_that_has_ended_lets_nobody_in_after_an_import() {
+    let mut from = posts::three_people();
+    from.ask(1, WriteOp::set_password("password").unwrap());
+    from.ask(1, WriteOp::revoke_device(user(1)));
+    from.write(Write::RaiseVersion(3));
+    from.try_ask_by(operators::key(), "back", WriteOp::shut_out(user(2)).unwrap()).unwrap();
+    let logged = from.export(ExportCursor::default());
+    from.write(Write::Truncate(from.store_state().vector));
+    for lines in [logged, from.export(ExportCursor::default())] {
+        let mut host = Host::new("b", 1 << 50);
+        lines.iter().for_each(|line| drop(host.import(line).unwrap()));
+        let is_in = |key| host.read(&Query { user: user(key), question: Question::WhoAmI }).is_ok();
+        assert_eq!([1, 2, 3].map(is_in), [false, false, true]);
+    }
 }
 
 #[test]
