@@ -64,6 +64,10 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
     assert_eq!(texts(&lines(&rest.out)), ["three"], "{rest:?}");
 
     let other = Cluster::start(Ups::One).await;
+    // All before a broken line is imported.
+    std::fs::write(other.path("cut.jsonl"), format!("{all}\n{{\"v\":")).unwrap();
+    let cut = other.gaggle(&["import", "cut.jsonl"]).await;
+    assert_eq!((cut.status, cut.out), (Some(2), format!("{} lines are in the cluster\n", followed.len())));
     std::fs::write(other.path("all.jsonl"), &all).unwrap();
     for _ in 0..2 {
         let imported = other.gaggle(&["import", "all.jsonl", "--json"]).await.json();

@@ -51,7 +51,7 @@ impl Verb for Import {
 
 async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input::Line>) -> Result<(), Failure> {
     let (mut waiting, mut done, mut idle) = (VecDeque::new(), 0_u64, 0_u64);
-    let (mut is_input_open, mut end, mut names) = (true, Ok(()), BTreeSet::new());
+    let (mut is_input_open, mut broken, mut end, mut names) = (true, Ok(()), Ok(()), BTreeSet::new());
     while is_input_open || !waiting.is_empty() {
         tokio::select! {
             biased;
@@ -71,11 +71,14 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
                 }
             }
             line = lines.recv(), if is_input_open && waiting.len() < WAITING_MAX => match line {
+                Some(input::Line { text: Ok(text), .. }) if text.trim().is_empty() => {}
                 Some(line) => {
                     let number = line.number;
-                    let request = read(line).map_err(|failure| failure.at_line(number))?;
-                    check_name(session, &request, &mut names).await.map_err(|failure| failure.at_line(number))?;
-                    waiting.push_back(send(session, number, request));
+                    match check(session, line, &mut names).await {
+                        Ok(request) => waiting.push_back(send(session, number, request)),
+                        // The lines before it are still imported.
+                        Err(failure) => (is_input_open, broken) = (false, Err(failure.at_line(number))),
+                    }
                 }
                 None => is_input_open = false,
             },
@@ -85,15 +88,18 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
     session
         .output()
         .print(json!({"imported": done, "idle": idle}), &format!("{done} lines are in the cluster{others}"))?;
-    end
+    broken.and(end)
 }
 
-fn read(line: input::Line) -> Result<Request, Failure> {
+/// What a line asks for, if it makes sense here.
+async fn check(session: &Session, line: input::Line, names: &mut BTreeSet<String>) -> Result<Request, Failure> {
     let hint = match line.number {
         1 => "is this a file of `gaggle export`? docs/copies.md says what can be brought along from Mastodon",
         _ => "correct the line, and import the file again",
     };
-    Line::parse(&line.text?).and_then(Line::request).map_err(|reason| Failure::usage(reason).hint(hint))
+    let request =
+        Line::parse(&line.text?).and_then(Line::request).map_err(|reason| Failure::usage(reason).hint(hint))?;
+    check_name(session, &request, names).await.map(|()| request)
 }
 
 /// Refuses a name that somebody else has in this cluster. If the file has it twice, the second gets a suffix here, as there.
