@@ -483,6 +483,8 @@ impl Session {
     /// The line that tells an item of a feed of posts, if it has one. Keeps the id of a post.
     pub(crate) fn line_of(&self, item: &FeedItem) -> Option<String> {
         match item {
+            // A bot would take it for a new post.
+            FeedItem::Edited(post) if !self.was_shown(&post.post_id()) => None,
             FeedItem::Post(post) | FeedItem::Edited(post) => {
                 self.keep_ids(std::slice::from_ref(post));
                 Some(self.0.output.post(post))

@@ -18,11 +18,11 @@ use crate::time::Wall;
 /// Names that an empty timeline suggests.
 const SUGGESTED_MAX: usize = 5;
 
+const HELP: &str = "For scripts: with --follow, a post that was shown comes again when it is edited. `-n 0 --since CURSOR --follow` also tells the edits and deletes since then. Authors choose their ids, even 'last' or a link: name a post to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
+
 /// Show your timeline, or other posts, oldest first
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Examples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday"
-)]
+#[command(after_help = HELP)]
 pub(crate) struct Timeline {
     #[command(flatten)]
     list: List,
