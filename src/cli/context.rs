@@ -368,7 +368,7 @@ impl Context {
         };
         if !is_of(&file) {
             return Err(Failure::usage(format!(
-                "the profile {} belongs to the cluster {}, and {} names {}",
+                "the profile in use, of {}, belongs to the cluster {}, and {} names {}",
                 profile.file.name,
                 profile.file.cluster,
                 file.path.display(),

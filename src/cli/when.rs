@@ -21,9 +21,9 @@ pub(crate) fn parse(text: &str, now: &Zoned) -> Option<Wall> {
             let zone = || now.time_zone().clone();
             let exact = text.parse::<Timestamp>().ok().map(|at| at.to_zoned(zone()));
             let date = || text.parse::<DateTime>().ok()?.to_zoned(zone()).ok();
-            // People write 9:30 for 09:30.
-            let hour = if text.find(':') == Some(1) { "0" } else { "" };
-            let time = || now.date().to_datetime(format!("{hour}{text}").parse::<Time>().ok()?).to_zoned(zone()).ok();
+            // People write 9:30 for 09:30, and 2026 is not 20:26.
+            let whole = text.find(':').map(|colon| format!("{}{text}", if colon == 1 { "0" } else { "" }));
+            let time = || now.date().to_datetime(whole?.parse::<Time>().ok()?).to_zoned(zone()).ok();
             let span = || now.checked_sub(text.parse::<Span>().ok()?.abs()).ok();
             exact.or_else(date).or_else(time).or_else(span)
         }
@@ -116,6 +116,6 @@ mod tests {
         for (text, expected) in [("23:30", "2026-12-16T21:30:00Z"), ("2026-12-18", "2026-12-17T22:00:00Z")] {
             assert_eq!(parse_start(text, &now).map(shown).as_deref(), Some(expected), "{text}");
         }
-        assert_eq!([utc("tomorrow-ish"), utc(""), utc("AQZsZW5zczMHCQ")], [None, None, None]);
+        assert_eq!([utc("tomorrow-ish"), utc(""), utc("AQZsZW5zczMHCQ"), utc("2026")], [None, None, None, None]);
     }
 }

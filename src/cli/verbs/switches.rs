@@ -185,6 +185,7 @@ async fn leave_if_blocked(session: &Session, name: String, leave: WriteOp) -> Re
 
 /// For operators: take nothing from somebody, and show nothing of theirs, on every host
 #[derive(Debug, Args)]
+#[command(mut_arg("undo", |undo| undo.requires("name")))]
 #[command(after_help = "Examples:\n  gaggle suspend bob\n  gaggle suspend bob --undo\n  gaggle suspend")]
 pub(crate) struct Suspend {
     /// The name as `gaggle list` shows it; without one, all who are suspended are listed
@@ -220,6 +221,7 @@ async fn list_suspended(session: &Session) -> Result<(), Failure> {
 
 /// For operators: hide a post from everybody, on every host
 #[derive(Debug, Args)]
+#[command(mut_arg("undo", |undo| undo.requires("post")))]
 #[command(after_help = "Examples:\n  gaggle remove 7hd4mc\n  gaggle remove 7hd4mc --undo\n  gaggle remove")]
 pub(crate) struct Remove {
     /// The post's id as `gaggle timeline` shows it, or its link; without one, all that were removed are listed
