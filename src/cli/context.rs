@@ -247,7 +247,7 @@ impl Target {
             keys.find(|(own, known)| own.public_key() == *known).map(|(own, _)| own)
         });
         key.ok_or_else(|| {
-            Failure::identity("only who can read the private key of a process of the cluster may do this")
+            Failure::identity("this needs the private key of a process of the cluster")
                 .hint("run it on a machine of the cluster, as the user who runs its processes, with --topology FILE")
         })
     }

@@ -178,9 +178,9 @@ pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
             let length = |(first, last): &(EntryId, EntryId)| last.seq.0.saturating_sub(first.seq.0).saturating_add(1);
             let count = gaps.iter().map(length).fold(0, u64::saturating_add);
             let hosts: BTreeSet<String> = gaps.iter().map(|(first, _)| first.origin.host.to_string()).collect();
-            let (hosts, changes) = (Vec::from_iter(hosts).join(" and "), if count == 1 { "change" } else { "changes" });
+            let (hosts, changes) = (Vec::from_iter(hosts).join(", "), if count == 1 { "change" } else { "changes" });
             let message = format!(
-                "no host in reach has {count} {changes} that you have seen or made at {hosts}; going on without"
+                "no host in reach has {count} {changes} that you have seen or made at {hosts}; going on with what there is"
             );
             ("missing", message)
         }

@@ -69,7 +69,7 @@ ENTRIES     changes that the host holds
 LAG         changes of other hosts that it does not hold yet
 DISK        the size of its data
 DIGEST      a fingerprint of all data: equal on all hosts that hold the same
-A narrow terminal shows fewer columns. --json has all, and more.";
+What a host tells may be a second old. A narrow terminal shows fewer columns. --json has all, and more.";
 
 /// The status for people. `source` names the cluster, and by which file it is known.
 pub(crate) fn status_text(output: Output, source: &str, status: &ClusterStatus) -> String {

@@ -183,7 +183,7 @@ fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
 
 fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
     let hosts: Vec<HostId> = files.keys().copied().collect();
-    let next = "compare what `gaggle config check` prints on each machine, and copy the right file to the others. If it is the same, a process could not use the new file, and its log says why";
+    let next = "if that lasts for more than some seconds, compare what `gaggle config check` prints on each machine, and copy the right file to the others. If it is the same, a process could not use the new file, and its log says why";
     alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(
         |odd| match odd {
             Odd::One(host) => format!("{host} runs with another topology file than the other hosts: {next}"),

@@ -397,7 +397,7 @@ impl Serving {
         while own.vector.get(origin).max(leadership.wanted.get(origin)) > Seq::ZERO {
             origin = draw();
         }
-        tracing::info!(%origin, "a new incarnation begins");
+        tracing::info!(%origin, "this host begins a new log");
         leadership.primary.begin(origin, out);
     }
 

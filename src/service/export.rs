@@ -71,7 +71,7 @@ pub struct Exported {
 /// What comes after a cursor, and where it ends.
 pub(super) fn read(view: View<'_>, user: UserId, mut cursor: ExportCursor) -> QueryResult {
     if user != operators::id() {
-        let message = "only who runs a process of the cluster may export: ask on its machine, as the user who runs it";
+        let message = "only operators may export: ask on a machine of the cluster, as the user who runs its processes";
         return Err(Refusal::new(ErrorCode::NotOperator, message));
     }
     if let Some(place) = &mut cursor.tables {

@@ -173,7 +173,7 @@ pub(super) fn check_registration(asker: Asker<'_>, invite: Option<&PostText>) ->
         (Registration::Open, _) => Ok(()),
         (Registration::Closed, _) => refuse("this cluster takes nobody new"),
         (Registration::Invite, None) => refuse(
-            "a new name needs an invite, which who runs this cluster makes with `gaggle invite`: gaggle login NAME --invite TEXT",
+            "a new name needs an invite. Ask those who run this cluster for one (`gaggle invite`), then: gaggle login NAME --invite TEXT",
         ),
         (Registration::Invite, Some(text)) => {
             let invite = invite_key(text.as_str());

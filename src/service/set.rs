@@ -279,7 +279,7 @@ impl Kind for Set {
         let set = Self { setting: request.setting, subject, value: request.value.clone() };
         if set.is_only_for_operators(user) {
             let message =
-                "only who runs a process of the cluster may do this: ask on its machine, as the user who runs it";
+                "only operators may do this: ask on a machine of the cluster, as the user who runs its processes";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         let is_of_others = matches!(&set.subject, Subject::Post(post) if post.author != user);

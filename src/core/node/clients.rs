@@ -68,8 +68,7 @@ impl Node {
         let is_for_operators =
             matches!(request.body, RequestBody::Import { .. } | RequestBody::Ask(Question::Export(_)));
         if is_for_operators && !self.sessions.is_operator(client) {
-            let message =
-                "only who has a private key of the cluster's processes may import and export: ask on their machine";
+            let message = "only operators may import and export: ask on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         let key = self.sessions.log_in(now.mono, client, request.key)?;
@@ -139,7 +138,7 @@ impl Node {
 
     fn drain_process(&self, client: ClientId, process: ProcessId, out: &mut Outputs) -> Result<Response, Refusal> {
         if !self.sessions.is_operator(client) {
-            let message = "only who has a private key of the cluster's processes may drain one: ask on their machine";
+            let message = "only operators may drain a process: ask on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         if process != self.config.me && !self.members.is_sibling(process) {
