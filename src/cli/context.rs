@@ -10,7 +10,7 @@ use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::cli::when;
-use crate::client::{ClusterStatus, HostStatus, Identity, Keyring};
+use crate::client::{ClusterStatus, HostStatus, Identity, Keyring, ProcessStatus};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
@@ -168,11 +168,11 @@ impl TopologyFile {
         let newest = Self::read(&self.path);
         let file = newest.as_ref().unwrap_or(self);
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        let is_moved = |host: &&HostStatus| {
-            let mut named = host.processes.iter().filter_map(|process| file.topology.process(process.id));
-            named.any(|process| process.host != host.name)
+        let is_renamed = |host: &&HostStatus| {
+            let is_named = |process: &ProcessStatus| file.topology.process(process.id).is_some();
+            file.topology.host(host.name).is_none() && host.processes.iter().any(is_named)
         };
-        let host = status.hosts.iter().find(is_moved).map(|host| host.name.to_string());
+        let host = status.hosts.iter().find(is_renamed).map(|host| host.name.to_string());
         let renamed = host.or((file.topology.cluster != status.cluster).then(|| status.cluster.clone())).map(|name| {
             format!(
                 "{} has another name for {name}: its processes could not start again, so change it back",

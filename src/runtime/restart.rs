@@ -177,7 +177,7 @@ impl Restart {
         let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
             return Ok(Change::Removed);
         };
-        if new.host != old.host {
+        if topology.host(old.host).is_none() {
             return Err(format!("{} has the data of {}: a host cannot be renamed", self.me, old.host));
         }
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
@@ -407,6 +407,11 @@ mod tests {
         assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
         assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
         assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
+        let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
+        assert_eq!(
+            restart.change(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001")),
+            Ok(Change::Something)
+        );
         assert!(change("worker", "boss").is_err());
     }
 }
