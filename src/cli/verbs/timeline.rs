@@ -10,7 +10,7 @@ use crate::cli::output::prefix;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::{Period, Session};
 use crate::cli::when::{self, Reading};
-use crate::client::{ListPart, LiveList, PostList, Setting};
+use crate::client::{FeedItem, ListPart, LiveList, PostList, Setting};
 use crate::convert;
 use crate::limits;
 use crate::time::Wall;
@@ -18,7 +18,7 @@ use crate::time::Wall;
 /// Names that an empty timeline suggests.
 const SUGGESTED_MAX: usize = 5;
 
-const HELP: &str = "For scripts: with --follow, a post that was shown comes again when it is edited. `-n 0 --since CURSOR --follow` also tells the edits and deletes since then. Authors choose their ids, even 'last' or a link: name a post to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
+const HELP: &str = "For scripts: with --follow, a post that was shown comes again when it is edited. `-n 0 --since CURSOR --follow` also tells the edits since then, and the deletes among the last 1,000 posts that this profile was shown. Authors choose their ids, even 'last' or a link: name a post to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
 
 /// Show your timeline, or other posts, oldest first
 #[derive(Debug, Args)]
@@ -82,6 +82,7 @@ impl PersonVerb for Timeline {
         if page.posts.is_empty() && is_whole && list == LiveList::Home && !session.output().is_json() {
             session.output().notice("empty", &about_empty(session, prefix()).await?);
         }
+        let is_resumed = since.is_some();
         let cursor = if count == 0 { since.unwrap_or(page.cursor) } else { page.cursor };
         if page.posts.is_empty() && count > 0 && !self.follow && !(is_whole && list == LiveList::Home) {
             session.output().aside("no posts");
@@ -95,7 +96,12 @@ impl PersonVerb for Timeline {
         }
         let mut feed = session.client().follow(list, cursor).await;
         while let Some(item) = feed.next().await {
-            if let Some(line) = session.line_of(&item?) {
+            let item = item?;
+            // What came before a cursor was shown, though the profile may not remember it.
+            if is_resumed && let FeedItem::Edited(post) = &item {
+                session.keep_ids(std::slice::from_ref(post));
+            }
+            if let Some(line) = session.line_of(&item) {
                 session.output().text_line(&line)?;
             }
         }
