@@ -111,7 +111,7 @@ fn code_key(code: &str) -> UserId {
 
 /// What somebody is told whose code does not let him in.
 pub(super) fn wrong_code() -> Refusal {
-    let message = "this code is wrong, too old or used: make a new one on the other device";
+    let message = "this code is wrong, too old or used, or older than a logout or a new password: make a new one on the other device";
     Refusal::new(ErrorCode::WrongCode, message)
 }
 

@@ -77,7 +77,8 @@ impl Certificate {
             let needed = if path.is_dir() { 0o011 } else { 0o044 };
             path.metadata().is_ok_and(|found| ![0, found.uid()].contains(&user) && found.mode() & needed == 0)
         };
-        if let Some(file) = self.cert.ancestors().chain(self.key.ancestors()).find(|path| is_closed(path)) {
+        let files = [&self.cert, &self.key].map(|file| file.canonicalize().unwrap_or_else(|_| file.clone()));
+        if let Some(file) = files.iter().flat_map(|file| file.ancestors()).find(|path| is_closed(path)) {
             return Some(format!("the processes cannot read {}", file.display()));
         }
         if let Err(error) = self.load() {
