@@ -76,20 +76,22 @@ impl Director {
     fn assignment(&mut self, now: Instant, cluster: &ClusterView) -> Assignment {
         while self.assigned.pop_front_if(|(at, _)| now >= *at + REPORTED_AFTER).is_some() {}
         let mut ranked: Vec<(Fit, u32, AssignedHost)> = Vec::new();
+        let down = |host| {
+            let processes =
+                serve_order(cluster.topology, host).into_iter().filter_map(|id| cluster.topology.process(id));
+            let processes = processes.map(|p| AssignedProcess { id: p.id, addr: p.addr }).collect();
+            AssignedHost { host, serving: None, epoch: Epoch::ZERO, ready: false, processes }
+        };
         for view in &cluster.hosts {
             let (fit, HostView { record, up }) = (fit(cluster, view), view);
             let load = record.sessions.saturating_add(self.unreported(record.host));
-            let order = serve_order(cluster.topology, record.host);
-            let processes = order.into_iter().filter_map(|id| cluster.topology.process(id));
-            let host = AssignedHost {
-                host: record.host,
-                serving: record.serving.filter(|_| *up),
-                epoch: record.epoch,
-                ready: fit <= Fit::Copy,
-                processes: processes.map(|p| AssignedProcess { id: p.id, addr: p.addr }).collect(),
-            };
-            ranked.push((fit, load, host));
+            let (serving, ready) = (record.serving.filter(|_| *up), fit <= Fit::Copy);
+            ranked.push((fit, load, AssignedHost { serving, epoch: record.epoch, ready, ..down(record.host) }));
         }
+        // Those that were never heard, too: a client asks hosts that are called down before it gives up what it has seen there.
+        let is_unheard = |host: &HostId| cluster.hosts.iter().all(|view| view.record.host != *host);
+        let unheard = cluster.topology.hosts.iter().map(|host| host.id).filter(is_unheard);
+        ranked.extend(unheard.map(|host| (Fit::Down, 0, down(host))));
         ranked.sort_by_key(|(fit, load, host)| (*fit, *load, host.host));
         Assignment { director: cluster.director, hosts: ranked.into_iter().map(|(_, _, host)| host).collect() }
     }
@@ -182,7 +184,7 @@ fn fit(cluster: &ClusterView, view: &HostView) -> Fit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::testing::{at, id, one_of_two, pair, record};
+    use crate::core::testing::{at, id, one_of_two, pair, record, two_hosts};
     use crate::wire::heartbeat::HostRecord;
 
     #[test]
@@ -197,6 +199,17 @@ mod tests {
             assert_eq!(assignment.hosts[0].serving, Some(id("W2")), "it is answered each time");
             assert_eq!(director.unreported(own), count);
         }
+    }
+
+    /// It was started during a split. A client may reach the other host, and have its last post there.
+    #[test]
+    fn a_host_that_was_never_heard_is_called_down() {
+        let topology = two_hosts();
+        let hosts = vec![HostView { record: record("a".parse().unwrap(), Some(id("W1"))), up: true }];
+        let cluster = ClusterView { topology: &topology, hosts, director: None };
+        let told = Director::default().assign(at(5).mono, ClientId(9), &cluster).hosts;
+        let told: Vec<_> = told.iter().map(|host| (host.serving, host.processes[0].id)).collect();
+        assert_eq!(told, [(Some(id("W1")), id("W1")), (None, id("W2"))]);
     }
 
     #[test]

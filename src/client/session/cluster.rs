@@ -10,7 +10,7 @@ use crate::wire::client::{AssignedHost, Assignment};
 
 /// A process that failed is avoided for this long; it doubles each time.
 const AVOID: Duration = Duration::from_millis(25);
-/// So often at most: 0.8 s.
+/// It doubles at most this many times, to 0.8 s.
 const AVOID_DOUBLINGS_MAX: u32 = 5;
 /// A host that lacks something, or is full, is avoided for this long if there is another. That may be on another continent, and
 /// takes two round trips to answer.
@@ -102,8 +102,7 @@ impl Cluster {
         self.hosts().filter(|one| self.via == Some(one.host)).flat_map(|one| &one.processes).map(|one| one.id)
     }
 
-    /// How many processes of the own file are at hosts that serve by this assignment. A director that was started while it was
-    /// cut off does not even tell of the others.
+    /// How many processes of the own file are at hosts that serve by this assignment.
     fn reach(&self, assignment: &Assignment) -> usize {
         let serving = assignment.hosts.iter().filter(|one| one.serving.is_some());
         serving.flat_map(|one| &one.processes).filter(|one| self.addrs.contains_key(&one.id)).count()
