@@ -107,8 +107,11 @@ impl Kind for Revision {
     }
 }
 
-/// The entry since which a post says what an edit would have it say.
+/// The entry since which a post says what an edit would have it say. None while a host is out of reach: it may say something else there.
 fn says_so(asker: Asker<'_>, row: RequestRow, edit: &Revision) -> Option<Carrier> {
+    if asker.rules.is_cut_off {
+        return None;
+    }
     let row = row.with_payload(asker.rows, edit.post.author);
     let (text, now) = (edit.text.clone()?, row.effect()?);
     let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;

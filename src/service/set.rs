@@ -296,8 +296,10 @@ impl Kind for Set {
         let last = held.setting(user, set.setting, &set.subject).map(|(_, row)| row.set.value);
         // What was joined before is counted already. To count at each change would take long, while others wait.
         let (is_new, now) = (last.is_none(), last.unwrap_or(Value::Off));
-        // Apps take an undo as done if there is nothing to undo. But a host that is cut off may lack what is to be undone.
-        let may_lack = asker.rules.source == Source::Door && asker.rules.is_cut_off;
+        // Apps take an undo as done if there is nothing to undo, and so does whoever empties a text. But a host that is cut off may lack
+        // what is to be undone.
+        let may_lack =
+            asker.rules.is_cut_off && (asker.rules.source == Source::Door || set.subject == Subject::Oneself);
         let refuse = |code, message: String| Err(Refusal::new(code, message));
         let name = || set.subject_name(rows, user);
         match (&set.subject, &set.value, &now) {

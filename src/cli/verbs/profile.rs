@@ -4,13 +4,14 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::post_text;
 use crate::cli::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
 use crate::client::{PostList, Profile, Setting, Value, WriteOp};
+use crate::error::ErrorCode;
 use crate::limits;
 
 /// Show somebody's profile, or show, change or delete your own
@@ -38,21 +39,21 @@ impl PersonVerb for ShowProfile {
         if let Some(name) = self.delete {
             return delete(session, &profile.name, &name).await;
         }
-        let changes = [
-            (Setting::DisplayName, self.display_name, &profile.display_name),
-            (Setting::About, self.about, &profile.about),
-        ];
         // A text that is refused here must not leave the other one changed.
         let mut ops = Vec::new();
-        for (setting, new, old) in changes {
-            if let Some(new) = new.filter(|new| new != old) {
-                let value = if new.trim().is_empty() { Value::Off } else { Value::Text(post_text(&new)?) };
+        for (setting, text) in [(Setting::DisplayName, self.display_name), (Setting::About, self.about)] {
+            if let Some(text) = text {
+                let value = if text.trim().is_empty() { Value::Off } else { Value::Text(post_text(&text)?) };
                 ops.push(WriteOp::set_own(setting, value));
             }
         }
         if !ops.is_empty() {
+            // Also what seems to be so already: a host that is out of reach may have another text.
             for op in ops {
-                session.write(session.new_id(), op, None).await?;
+                match session.write(session.new_id(), op, None).await {
+                    Err(failure) if failure.kind != Kind::Refused(ErrorCode::NotJoined) => return Err(failure),
+                    Ok(_) | Err(_) => {}
+                }
             }
             profile = session.client().profile(None).await?;
         }

@@ -312,3 +312,23 @@ fn somebody_who_is_blocked_again_at_a_host_that_is_cut_off_stays_blocked() {
     a.pull(&b);
     assert_eq!(refused(a.try_ask(1, "again", block(Value::On))), ErrorCode::AlreadyJoined);
 }
+
+/// It changes nothing here, but the other side may have changed it before.
+#[test]
+fn a_text_that_is_changed_back_at_a_host_that_is_cut_off_stays_so() {
+    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    a.register(1, "ann");
+    let post = a.say(1, "one", None);
+    b.pull(&a);
+    b.rules.is_cut_off = true;
+    for (host, text, about) in [(&mut a, "two", Value::Text("secret".parse().unwrap())), (&mut b, "one", Value::Off)] {
+        host.ask(1, WriteOp::edit(post.clone(), text.parse().unwrap()));
+        host.ask(1, WriteOp::set_own(Setting::About, about));
+    }
+    a.pull(&b);
+    assert_eq!(a.texts(1, crate::service::query::PostList::Everybody), ["one"]);
+    assert_eq!(
+        a.read(&Query { user: user(1), question: Question::Own(Setting::About) }),
+        Ok(Answer::Text(String::new()))
+    );
+}
