@@ -9,7 +9,7 @@ use crate::id::{SessionToken, VersionVector};
 use crate::service::entry::Timestamp;
 use crate::service::post::PostId;
 use crate::service::query::{FeedItem, NotificationKind};
-use crate::time::{Instant, Wall, micros};
+use crate::time::{Hlc, Instant, Wall, micros};
 use crate::wire::client::{ClientFrame, Followed};
 
 /// The pause before a feed is opened again at the same server; it doubles.
@@ -43,6 +43,8 @@ enum FeedState {
 enum Told {
     Post(PostId),
     Boost(Timestamp),
+    /// A post with the text of its last edit.
+    Text(PostId, Hlc),
     Delete(PostId),
     Notification(NotificationKind, String, Option<PostId>),
 }
@@ -59,7 +61,8 @@ impl Told {
                 Some(Self::Notification(notification.kind, notification.by.clone(), post))
             }
             FeedItem::Deleted { post, .. } => Some(Self::Delete(post.clone())),
-            FeedItem::Edited(_) | FeedItem::Gone { .. } => None,
+            FeedItem::Edited(post) => Some(Self::Text(post.post_id(), post.details.edited?)),
+            FeedItem::Gone { .. } => None,
         }
     }
 }
@@ -86,6 +89,12 @@ impl Recent {
         let is_gone_again = |on: StreamId| matches!(told, Told::Delete(_)) && on == stream;
         if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DONE_AGAIN) && !is_gone_again(on)) {
             return false;
+        }
+        // It comes with its newest text, and the edits that led there may follow.
+        if let (FeedItem::Post(post), Told::Post(_)) = (item, &told)
+            && post.details.edited.is_some()
+        {
+            self.insert(&FeedItem::Edited(post.clone()), stream);
         }
         if before.is_none() {
             self.order.push_back(told);

@@ -84,3 +84,21 @@ fn what_somebody_does_again_later_is_told_again() {
         assert_eq!(out, [Output::FeedItems { feed, items, cursor: vector("h3", seq) }]);
     }
 }
+
+/// After a split, a post and its edits come together, each with the newest text.
+#[test]
+fn a_text_is_told_once_however_many_edits_led_to_it() {
+    let mut rig = Rig::served(|_| {});
+    let (feed, cursor) = (FeedKey(9), vector("h3", 5));
+    rig.input(want(feed, vector("h3", 1)));
+    let edited = |at| {
+        let mut post = shown("h3", 2, "p");
+        post.details.edited = Some(Hlc(at));
+        post
+    };
+    let [post, same, later] = [FeedItem::Post(edited(4)), FeedItem::Edited(edited(4)), FeedItem::Edited(edited(5))];
+    let (items, token) = (vec![post.clone(), same, later.clone(), later.clone()], SessionToken::default());
+    let frame = FeedFrame::Items { items, cursor: cursor.clone(), token };
+    let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
+    assert_eq!(out, [Output::FeedItems { feed, items: vec![post, later], cursor }]);
+}
