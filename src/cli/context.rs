@@ -179,7 +179,11 @@ impl TopologyFile {
                 file.shown()
             )
         });
-        file.missing_keys().into_iter().chain(certificate).chain(renamed).collect()
+        let is_unknown = |host: &&HostSpec| renamed.is_none() && status.hosts.iter().all(|known| known.name != host.id);
+        let unknown = file.topology.hosts.iter().find(is_unknown).map(|host| {
+            format!("{} has the host {}, and the host that answers does not: compare the files", file.shown(), host.id)
+        });
+        file.missing_keys().into_iter().chain(certificate).chain(renamed).chain(unknown).collect()
     }
 
     /// What is wrong with the certificate for browsers, if this machine has a door.
