@@ -136,3 +136,15 @@ async fn processes_go_on_if_their_successors_could_not_start() {
     std::fs::remove_dir(blocked).unwrap();
     assert_eq!(cluster.pids_of("lenss1").await[1..], pids[1..]);
 }
+
+/// Its data folder has its name. Under another one it would begin empty, and be healthy.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn renamed_hosts_are_an_alarm_and_do_not_start() {
+    let mut cluster = Cluster::start(Ups::One).await;
+    std::fs::write(cluster.topology(), cluster.lenss().replace("name = \"lenss", "name = \"new")).unwrap();
+    let status = cluster.gaggle(&["status"]).await;
+    assert!(status.status == Some(8) && status.out.contains("another name for lenss1"), "{status:?}");
+    cluster.stop();
+    let up = cluster.gaggle(&["up"]).await;
+    assert!(up.status == Some(1) && up.err.matches("no host for the data").count() == 1, "{up:?}");
+}
