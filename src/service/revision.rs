@@ -109,7 +109,8 @@ impl Kind for Revision {
 
 /// The entry since which a post says what an edit would have it say. None while a host is out of reach: it may say something else there.
 fn says_so(asker: Asker<'_>, row: RequestRow, edit: &Revision) -> Option<Carrier> {
-    if asker.rules.is_cut_off {
+    // A script that says the same again and again must leave room for real edits.
+    if asker.rules.is_cut_off && row.revisions.len() < limits::POST_EDITS_MAX / 2 {
         return None;
     }
     let row = row.with_payload(asker.rows, edit.post.author);

@@ -325,6 +325,9 @@ fn a_text_that_is_changed_back_at_a_host_that_is_cut_off_stays_so() {
         host.ask(1, WriteOp::edit(post.clone(), text.parse().unwrap()));
         host.ask(1, WriteOp::set_own(Setting::About, about));
     }
+    for _ in 0..crate::limits::POST_EDITS_MAX {
+        b.ask(1, WriteOp::edit(post.clone(), "one".parse().unwrap()));
+    }
     a.pull(&b);
     assert_eq!(a.texts(1, crate::service::query::PostList::Everybody), ["one"]);
     assert_eq!(
