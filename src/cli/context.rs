@@ -10,7 +10,7 @@ use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::cli::when;
-use crate::client::{ClusterStatus, HostStatus, Identity, Keyring, ProcessStatus};
+use crate::client::{ClusterStatus, HostStatus, Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
@@ -168,9 +168,10 @@ impl TopologyFile {
         let newest = Self::read(&self.path);
         let file = newest.as_ref().unwrap_or(self);
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
+        let is_unknown = |host: HostId| status.hosts.iter().all(|known| known.name != host);
         let is_renamed = |host: &&HostStatus| {
-            let is_named = |process: &ProcessStatus| file.topology.process(process.id).is_some();
-            file.topology.host(host.name).is_none() && host.processes.iter().any(is_named)
+            let mut named = host.processes.iter().filter_map(|process| file.topology.process(process.id));
+            file.topology.host(host.name).is_none() && named.any(|process| is_unknown(process.host))
         };
         let host = status.hosts.iter().find(is_renamed).map(|host| host.name.to_string());
         let renamed = host.or((file.topology.cluster != status.cluster).then(|| status.cluster.clone())).map(|name| {
@@ -179,9 +180,9 @@ impl TopologyFile {
                 file.shown()
             )
         });
-        let is_unknown = |host: &&HostSpec| renamed.is_none() && status.hosts.iter().all(|known| known.name != host.id);
-        let unknown = file.topology.hosts.iter().find(is_unknown).map(|host| {
-            format!("{} has the host {}, and the host that answers does not: compare the files", file.shown(), host.id)
+        let unknown = file.topology.hosts.iter().find(|host| renamed.is_none() && is_unknown(host.id)).map(|host| {
+            let next = "if that lasts for more than some seconds, compare the files";
+            format!("{} has the host {}, and the host that answers does not: {next}", file.shown(), host.id)
         });
         file.missing_keys().into_iter().chain(certificate).chain(renamed).chain(unknown).collect()
     }
