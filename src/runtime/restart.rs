@@ -98,14 +98,21 @@ impl Restart {
         }
     }
 
-    async fn wait(&self, mut signal: Signal) -> Successor {
+    /// Lets the next process of the host go, once this one has found the others.
+    async fn settle(&self) {
         tokio::time::sleep(SETTLE).await;
         if std::fs::read_to_string(&self.turn).is_ok_and(|last| last == self.me.to_string()) {
             // The next one is free to go, whatever becomes of this one later.
             let _ = std::fs::write(&self.turn, "");
         }
         release_turn();
+    }
+
+    async fn wait(&self, mut signal: Signal) -> Successor {
+        self.settle().await;
         let (mut last, mut refused, mut asked) = (String::new(), String::new(), false);
+        // A text that is known to change nothing: to parse it at each look would be a twelfth of all that an idle process does.
+        let mut harmless = None;
         let door = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
         loop {
@@ -118,9 +125,13 @@ impl Restart {
             let text = std::fs::read_to_string(&self.file).map_err(|error| error.to_string());
             let change = text.and_then(|text| {
                 // Half a file may be a topology, too. So it must look the same twice.
-                let change = if last == text { self.change(&text) } else { Ok(Change::Nothing) };
-                last = text;
-                change
+                if last != text || harmless.as_ref() == Some(&text) {
+                    last = text;
+                    return Ok(Change::Nothing);
+                }
+                let change = self.change(&text)?;
+                harmless = (change == Change::Nothing).then_some(text);
+                Ok(change)
             });
             let reason = match change {
                 Ok(Change::Nothing) if !asked => {
