@@ -11,6 +11,8 @@
 #![expect(clippy::unwrap_used, reason = "a measurement that cannot go on has nothing to say")]
 #![expect(clippy::disallowed_methods, reason = "a measurement reads the clock")]
 
+#[path = "../common/mod.rs"]
+mod common;
 mod fill;
 mod mesh;
 mod people;

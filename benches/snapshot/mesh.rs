@@ -2,52 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use gaggle::client::{Client, ClientOptions, HostStatus};
 use gaggle::id::{Seq, VersionVector};
-use rustix::process::{Pid, Signal, kill_process};
 
+use crate::common::{Up, lay_topology};
 use crate::people::Crowd;
 use crate::{Arguments, Size, fill, megabytes, rate};
 
-/// The reference topology, whose ports are replaced.
-const LENSS: &str = include_str!("../../topology/lenss.toml");
 /// How often is looked how far it is.
 const LOOK: Duration = Duration::from_millis(50);
 /// The host that gets the snapshot.
 const EMPTY: &str = "lenss4";
-
-/// A running `gaggle up`; dropped, its processes end.
-struct Up(Child);
-
-impl Up {
-    fn start(topology: &Path, hosts: &[&str]) -> Self {
-        let log = fs::File::options().create(true).append(true).open(topology.with_file_name("up.log")).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_gaggle"));
-        command.args(["up", "--json", "--topology"]).arg(topology).stdout(Stdio::piped()).stderr(log);
-        for host in hosts {
-            command.args(["--host", host]);
-        }
-        Self(command.spawn().unwrap())
-    }
-
-    fn wait_ready(&mut self) {
-        let mut ready = String::new();
-        BufReader::new(self.0.stdout.take().unwrap()).read_line(&mut ready).unwrap();
-        assert!(!ready.is_empty(), "the mesh did not get ready");
-    }
-}
-
-impl Drop for Up {
-    fn drop(&mut self) {
-        let _ = kill_process(Pid::from_child(&self.0), Signal::TERM);
-        let _ = self.0.wait();
-    }
-}
 
 /// Memory of a process that no other has, in kB: the pages of the store's map are the system's, which takes them back
 /// when it needs them.
@@ -72,19 +40,6 @@ impl Peaks {
     }
 }
 
-fn lay_topology(arguments: &Arguments, folder: &Path) -> PathBuf {
-    let mut text = LENSS.replace("\"../", "\"");
-    for number in 1..=10_u16 {
-        text = text.replace(&format!(":{}\"", 6_000 + number), &format!(":{}\"", arguments.port + number));
-    }
-    text = text.lines().filter(|line| !line.starts_with("http")).fold(String::new(), |text, line| text + line + "\n");
-    let (kept, max) = if arguments.log { (2_000_000_000, 2_000_000_000) } else { (2_000, 1_000_000) };
-    text.push_str(&format!("\n[log]\nkept = {kept}\nmax = {max}\n"));
-    let path = folder.join("lenss.toml");
-    fs::write(&path, text).unwrap();
-    path
-}
-
 async fn status(watcher: &Client) -> Vec<HostStatus> {
     watcher.status().await.unwrap().hosts
 }
@@ -96,7 +51,8 @@ fn vector_of(hosts: &[HostStatus], name: &str) -> VersionVector {
 
 /// Starts two hosts, and then the empty one, and tells what that costs.
 pub(crate) async fn measure(arguments: &Arguments, folder: &Path, size: &Size) {
-    let topology = lay_topology(arguments, folder);
+    let (kept, max) = if arguments.log { (2_000_000_000, 2_000_000_000) } else { (2_000, 1_000_000) };
+    let topology = lay_topology(folder, arguments.port, &format!("[log]\nkept = {kept}\nmax = {max}\n"));
     let mut full = Up::start(&topology, &["lenss1", "lenss3"]);
     full.wait_ready();
     let options = ClientOptions::from_topology(&topology).unwrap();
