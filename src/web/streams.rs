@@ -246,8 +246,15 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
             !ends && !task.is_finished()
         });
         let is_open = streams.iter().any(|(open, _)| *open == names);
-        if change == "subscribe" && !wanted.stream.is_empty() && !is_open && streams.len() < STREAMS_MAX {
+        if change != "subscribe" || wanted.stream.is_empty() || is_open {
+            return;
+        }
+        if streams.len() < STREAMS_MAX {
             streams.push((names, tasks.spawn(tell(caller.clone(), wanted, events.clone()))));
+        } else {
+            let error = format!("a connection has up to {STREAMS_MAX} streams: unsubscribe from one first");
+            // Who reads nothing is told nothing.
+            let _ = events.try_send(json!({"error": error, "status": 429}).to_string());
         }
     };
     change("subscribe", first);

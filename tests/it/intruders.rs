@@ -1,6 +1,6 @@
 //! What others did to get in, or to shut somebody out, and what it is answered now.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
@@ -162,6 +162,15 @@ fn check_socket(intruder: &Intruder) {
     socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
     let end = socket.read_to_end(&mut Vec::new());
     assert!(!end.is_err_and(|error| error.kind() == ErrorKind::WouldBlock), "it waits for the rest");
+
+    let mut socket = open();
+    for tag in 0..17 {
+        let said = json!({"type": "subscribe", "stream": "hashtag", "tag": format!("t{tag}")}).to_string();
+        socket.write_all(&[&[0x81, 0x80 | said.len().to_le_bytes()[0], 0, 0, 0, 0], said.as_bytes()].concat()).unwrap();
+    }
+    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    let mut told = BufReader::new(socket).split(b'}').map_while(Result::ok);
+    assert!(told.any(|text| String::from_utf8_lossy(&text).contains("up to 16 streams")), "one too many is dropped");
 }
 
 /// What the person is shown and what the app gets must be the same, and no request of one may cost all others their connection.
