@@ -29,12 +29,15 @@ const PASSWORD: &str = "correct horse";
 struct Driver {
     child: Child,
     address: String,
+    /// For the files that browsers leave behind.
+    _folder: tempfile::TempDir,
 }
 
 impl Driver {
     /// None if it is not installed: then the test is skipped.
     fn start() -> Option<Self> {
-        let mut command = Command::new("chromedriver");
+        let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
+        command.env("TMPDIR", folder.path());
         let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
             eprintln!("skipped: chromedriver is not installed");
             return None;
@@ -45,7 +48,7 @@ impl Driver {
             port.trim_end_matches('.').parse::<u16>().ok()
         });
         let port = port.take(1).next().expect("a chromedriver that starts");
-        Some(Self { child, address: format!("http://127.0.0.1:{port}/session") })
+        Some(Self { child, address: format!("http://127.0.0.1:{port}/session"), _folder: folder })
     }
 }
 
