@@ -259,6 +259,7 @@ fn is_offered(asker: Asker<'_>, person: UserId, code: &str) -> bool {
     let key = code_key(code);
     let offered = set::last(asker.rows, person, Setting::DeviceCode, &Subject::Key(key));
     let end = operators::shut_out(asker.rows, person);
+    // Whoever offers a code names its end, and might name one that never comes.
     let is_new = |at: Timestamp| at.hlc > end && asker.wall.0 <= at.hlc.wall().0 + micros(limits::DEVICE_CODE_MAX);
     let is_offered = offered
         .is_some_and(|(at, row)| is_new(at) && row.holds_at(asker.wall) && !is_outdated(asker, person, code, at));

@@ -96,7 +96,7 @@ fn as_told(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
     let end_of =
         |person| Payload::Set(Set { setting: Setting::Device, subject: Subject::Key(person), value: Value::Off });
     match &payload {
-        Payload::Set(set @ Set { subject: Subject::Key(key), .. }) if operators::shut_out_since(set).is_some() => {
+        Payload::Set(set @ Set { subject: Subject::Key(key), .. }) if operators::shuts_out(set) => {
             Some((*key, end_of(*key)))
         }
         Payload::Set(set) if !set.setting.is_exported() && payload != end_of(user) => None,

@@ -66,9 +66,12 @@ impl WriteOp {
     }
 }
 
-/// The version since which a setting shuts somebody out, if it does: an older program would store it, and go on to let everybody in.
-pub(super) fn shut_out_since(set: &Set) -> Option<u16> {
-    (set.setting == Setting::Invite && matches!(&set.value, Value::Text(until) if until.as_str() == "0")).then_some(3)
+/// The version since which people can be shut out: an older program would store that, and go on to let everybody in.
+pub(super) const SHUT_OUT_SINCE: u16 = 3;
+
+/// Whether a setting shuts somebody out.
+pub(super) fn shuts_out(set: &Set) -> bool {
+    set.setting == Setting::Invite && matches!(&set.value, Value::Text(until) if until.as_str() == "0")
 }
 
 /// Whether an operator has suspended a person. Holds as soon as it is here, as deletes do.

@@ -242,7 +242,7 @@ impl Kind for Set {
     const TABLE: Table = Table::Settings;
 
     fn since(&self) -> u16 {
-        operators::shut_out_since(self).unwrap_or(self.setting.rule().since)
+        if operators::shuts_out(self) { operators::SHUT_OUT_SINCE } else { self.setting.rule().since }
     }
 
     fn needs_name(request: &Set<String>, source: Source) -> bool {
