@@ -213,6 +213,12 @@ impl Topology {
         self.processes().find(|process| process.id == id)
     }
 
+    /// Whether this has another name for the host on which a process runs: that host is gone, and the process is in one that does
+    /// not run. It would begin empty.
+    pub fn renames(&self, host: HostId, process: ProcessId, runs: impl Fn(HostId) -> bool) -> bool {
+        self.host(host).is_none() && self.process(process).is_some_and(|process| !runs(process.host))
+    }
+
     /// Every process, in the order of the file.
     pub fn processes(&self) -> impl Iterator<Item = &ProcessSpec> {
         self.hosts.iter().flat_map(|host| host.processes.iter())

@@ -9,12 +9,10 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
-use crate::cli::when;
-use crate::client::{ClusterStatus, HostStatus, Identity, Keyring};
+use crate::client::{Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
-use crate::topology::{HostSpec, ProcessSpec, Topology};
-use crate::web::Certificate;
+use crate::topology::{ProcessSpec, Topology};
 
 /// Used if nobody names another one.
 const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -25,9 +23,6 @@ const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
 const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
 /// The package's folder for keys and data, which belongs to the user of its processes.
 pub(crate) const SYSTEM_HOME: &str = "/var/lib/gaggle";
-
-/// What to do about a certificate that browsers refuse.
-pub(crate) const RENEW: &str = "put a valid certificate and its key there, for the user of the processes";
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -162,54 +157,6 @@ impl TopologyFile {
         Keyring::private_key(&self.certs(), id)
     }
 
-    /// What is wrong with the files of this machine, which the running cluster does not know of.
-    pub(crate) fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
-        // `up` and `status --watch` outlive changes of the file.
-        let newest = Self::read(&self.path);
-        let file = newest.as_ref().unwrap_or(self);
-        let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        let is_unknown = |host: HostId| status.hosts.iter().all(|known| known.name != host);
-        let is_renamed = |host: &&HostStatus| {
-            let mut named = host.processes.iter().filter_map(|process| file.topology.process(process.id));
-            file.topology.host(host.name).is_none() && named.any(|process| is_unknown(process.host))
-        };
-        let host = status.hosts.iter().find(is_renamed).map(|host| host.name.to_string());
-        let renamed = host.or((file.topology.cluster != status.cluster).then(|| status.cluster.clone())).map(|name| {
-            format!(
-                "{} has another name for {name}: its processes could not start again, so change it back",
-                file.shown()
-            )
-        });
-        let unknown = file.topology.hosts.iter().find(|host| renamed.is_none() && is_unknown(host.id)).map(|host| {
-            let next = "if that lasts for more than some seconds, compare the files";
-            format!("{} has the host {}, and the host that answers does not: {next}", file.shown(), host.id)
-        });
-        file.missing_keys().into_iter().chain(certificate).chain(renamed).chain(unknown).collect()
-    }
-
-    /// What is wrong with the certificate for browsers, if this machine has a door.
-    pub(crate) fn certificate_trouble(&self) -> Option<String> {
-        let certificate = Certificate::of(&self.topology.web, &self.base())?;
-        let mut doors = self.topology.processes().filter(|process| process.http.is_some());
-        let user = doors.find_map(|process| self.private_key(process.id).metadata().ok())?.uid();
-        certificate.trouble(user, when::now().0 / 1_000_000)
-    }
-
-    /// An alarm for each host some of whose public keys are not here: to this machine, it seems to be down.
-    fn missing_keys(&self) -> Vec<String> {
-        let known = self.known_processes().unwrap_or_default();
-        let is_known = |process: &ProcessSpec| known.iter().any(|row| row.id == process.id);
-        let certs = shown(&self.certs());
-        let alarm = |host: &HostSpec| {
-            let lacking = host.processes.iter().filter(|process| !is_known(process));
-            let files: Vec<String> = lacking.map(|process| format!("{}.pub", process.id)).collect();
-            let files = files.join(", ");
-            (!files.is_empty())
-                .then(|| format!("{certs} lacks {files}: copy what is missing from the machine of {}", host.id))
-        };
-        self.topology.hosts.iter().filter_map(alarm).collect()
-    }
-
     /// The processes whose keys are known by now.
     pub(crate) fn known_processes(&self) -> Result<Vec<ProcessRow>, Failure> {
         let keyring = Keyring::load(&self.certs()).map_err(|error| Failure::identity(error.to_string()))?;
@@ -264,7 +211,7 @@ impl Target {
 }
 
 /// A path as people would write it: relative and without a way up if it is below this folder.
-fn shown(path: &Path) -> String {
+pub(super) fn shown(path: &Path) -> String {
     let folder = std::env::current_dir().unwrap_or_default();
     let goes_up = path.components().any(|part| part == Component::ParentDir);
     let direct = path.canonicalize().ok().filter(|direct| goes_up && direct.starts_with(&folder));

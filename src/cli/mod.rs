@@ -6,6 +6,7 @@
 //! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (a temporary one), and
 //! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
 
+mod alarms;
 mod chat;
 mod cluster;
 mod complete;

@@ -188,7 +188,7 @@ impl Restart {
         let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
             return Ok(Change::Removed);
         };
-        if topology.host(old.host).is_none() && self.topology.host(new.host).is_none() {
+        if topology.renames(old.host, self.me, |host| self.topology.host(host).is_some()) {
             return Err(format!("{} has the data of {}: a host cannot be renamed", self.me, old.host));
         }
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);

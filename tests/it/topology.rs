@@ -144,6 +144,8 @@ async fn renamed_hosts_are_an_alarm_and_do_not_start() {
     std::fs::write(cluster.topology(), cluster.lenss().replace("name = \"lenss", "name = \"new")).unwrap();
     let status = cluster.gaggle(&["status"]).await;
     assert!(status.status == Some(8) && status.out.contains("another name for lenss1"), "{status:?}");
+    let doctor = cluster.gaggle(&["doctor"]).await;
+    assert!(doctor.out.contains("another name for lenss1"), "{doctor:?}");
     cluster.stop();
     let up = cluster.gaggle(&["up"]).await;
     assert!(up.status == Some(1) && up.err.matches("no host for the data").count() == 1, "{up:?}");

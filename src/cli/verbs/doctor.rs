@@ -13,7 +13,8 @@ use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::cli::context::{Context, RENEW, SYSTEM_HOME, TopologyFile};
+use crate::cli::alarms::RENEW;
+use crate::cli::context::{Context, SYSTEM_HOME, TopologyFile};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::Paint;
@@ -329,7 +330,8 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
     let (mut findings, mut status, mut strange) = (Vec::new(), None, BTreeSet::new());
     while let Some(answer) = asked.join_next().await {
         match answer {
-            Ok((ServerAddr { id, .. }, Ok(found))) => {
+            Ok((ServerAddr { id, .. }, Ok(mut found))) => {
+                found.alarms.extend(file.difference(&found));
                 if !own.is_empty() && is_for_strangers(&found) {
                     strange.extend(file.topology.process(id).map(|process| process.host));
                 }
