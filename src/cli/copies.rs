@@ -83,6 +83,20 @@ pub(crate) struct Request {
     pub(crate) op: WriteOp,
 }
 
+impl Request {
+    /// Whether both change the same thing, so that the later one counts.
+    pub(crate) fn competes_with(&self, other: &Self) -> bool {
+        self.key == other.key
+            && match (&self.op, &other.op) {
+                (WriteOp::Set(one), WriteOp::Set(other)) => {
+                    (one.setting, &one.subject) == (other.setting, &other.subject)
+                }
+                (WriteOp::Revision(one), WriteOp::Revision(other)) => one.post == other.post,
+                (_, _) => false,
+            }
+    }
+}
+
 fn post_text(post: &PostId) -> String {
     format!("{}/{}", post.author, post.request)
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use crate::limits;
-use crate::service::entry::{Entry, Timestamp};
+use crate::service::entry::Entry;
 use crate::service::found::Found;
 use crate::service::keys;
 use crate::service::kind::{KindId, Payload};
@@ -19,7 +19,7 @@ use crate::service::log::{self, LogReader};
 use crate::service::names;
 use crate::service::operators;
 use crate::service::query::{Answer, QueryResult};
-use crate::service::records::{self, Cause};
+use crate::service::records;
 use crate::service::rows::{Table, Walk};
 use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
 use crate::service::timeline;
@@ -110,7 +110,8 @@ type Belongs = fn(UserId, &Payload) -> bool;
 
 /// The lists that together hold everything, each by its table and what of it belongs there.
 const LISTS: [(Table, Belongs); 6] = [
-    (Table::Users, |_, _| true),
+    // In the order of the claims, so that an import gives a contested name to the same person.
+    (Table::Names, |_, _| true),
     (Table::Settings, |user, payload| user != operators::id() && !is_about_post(payload)),
     (Table::Posts, |_, _| true),
     // Its other rows, removals and undone boosts, are settings.
@@ -243,19 +244,20 @@ fn effect(
     told: &VersionVector,
 ) -> Option<(Found, (RequestId, Payload))> {
     let found = match table {
-        Table::Users => {
-            let (author, timestamp) = keys::parse_made(key)?;
+        Table::Names => {
+            let (_, timestamp, author) = keys::parse_name(key)?;
             // Who has registered twice has the first name.
-            names::registration(view.rows, author).filter(|(first, _)| *first == timestamp)?;
-            of_row(timestamp, author, KindId::Register, Vec::new(), value)?
+            let (_, row) = names::registration(view.rows, author).filter(|(first, _)| *first == timestamp)?;
+            Found { timestamp, author, entries: row.cause.entries, kind: KindId::Register, subject: Vec::new() }
         }
         Table::Settings => {
             let (author, timestamp) = (keys::parse_user(key.get(..keys::USER)?)?, set::parse_timestamp(key)?);
-            let set = records::decode::<SetRow>(value)?.set;
-            of_row(timestamp, author, KindId::Set, set::subject(set.setting, &set.subject), value)?
+            let SetRow { cause, set } = records::decode(value)?;
+            let subject = set::subject(set.setting, &set.subject);
+            Found { timestamp, author, entries: cause.entries, kind: KindId::Set, subject }
         }
         Table::Posts | Table::Topics => Found::read(view, table, key, value)?,
-        Table::Meta | Table::Log | Table::Names | Table::Requests | Table::SettingsBySubject => {
+        Table::Meta | Table::Log | Table::Users | Table::Requests | Table::SettingsBySubject => {
             return None;
         }
     };
@@ -265,9 +267,4 @@ fn effect(
     }
     let done = found.done(view, EntryId { origin, seq: entries.seq })?;
     Some((found, done))
-}
-
-fn of_row(timestamp: Timestamp, author: UserId, kind: KindId, subject: Vec<u8>, value: &[u8]) -> Option<Found> {
-    let entries = records::decode_first::<Cause>(value)?.entries;
-    Some(Found { timestamp, author, entries, kind, subject })
 }

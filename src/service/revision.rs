@@ -15,6 +15,7 @@ use crate::service::keys;
 use crate::service::kind::{Asker, Kind, KindId, Payload, WriteOp};
 use crate::service::post::{self, PostId, Presentation};
 use crate::service::records::{self, Carrier, Carriers, KnownRevision, RequestRow};
+use crate::service::register::Source;
 use crate::service::rows::{Rows, RowsMut, Table};
 use crate::service::topic::{Topic, TopicRow};
 use crate::time::Hlc;
@@ -107,10 +108,12 @@ impl Kind for Revision {
     }
 }
 
-/// The entry since which a post says what an edit would have it say. None while a host is out of reach: it may say something else there.
+/// The entry since which a post says what an edit would have it say. None for an import, whose lines must all leave a trace, and while a
+/// host is out of reach: the post may say something else there.
 fn says_so(asker: Asker<'_>, row: RequestRow, edit: &Revision) -> Option<Carrier> {
-    // A script that says the same again and again must leave room for real edits.
-    if asker.rules.is_cut_off && row.revisions.len() < limits::POST_EDITS_MAX / 2 {
+    // But a script that says the same again and again must leave room for real edits.
+    let may_differ = asker.rules.is_cut_off && row.revisions.len() < limits::POST_EDITS_MAX / 2;
+    if may_differ || asker.rules.source == Source::Import {
         return None;
     }
     let row = row.with_payload(asker.rows, edit.post.author);

@@ -223,11 +223,14 @@ pub(super) fn check_welcome(asker: Asker<'_>, post: &PostId) -> Result<(), Refus
 fn check_joinable(Asker { rows, user, held, rules, .. }: Asker<'_>, person: UserId) -> Result<(), Refusal> {
     let has_blocked = |one, other| View::new(rows, held).is_on(one, Setting::Block, &Subject::Person(other));
     let name = || names::display_or_id(rows, person);
-    let (code, message) = if has_blocked(person, user) {
+    let (code, message) = if rules.source == Source::Import {
+        // It was done before.
+        return Ok(());
+    } else if has_blocked(person, user) {
         (ErrorCode::Blocked, format!("{} does not want you to read along", name()))
     } else if has_blocked(user, person) {
         (ErrorCode::Blocked, format!("you have blocked {}: take that back first", name()))
-    } else if rules.source != Source::Import && operators::have_suspended(rows, person) {
+    } else if operators::have_suspended(rows, person) {
         (ErrorCode::UnknownUser, format!("the account {} is deleted or suspended", name()))
     } else {
         return Ok(());
@@ -300,6 +303,8 @@ impl Kind for Set {
         // what is to be undone.
         let may_lack =
             asker.rules.is_cut_off && (asker.rules.source == Source::Door || set.subject == Subject::Oneself);
+        // A line that left no trace would be new to the next import, and undo later ones.
+        let is_asked = asker.rules.source != Source::Import;
         let refuse = |code, message: String| Err(Refusal::new(code, message));
         let name = || set.subject_name(rows, user);
         match (&set.subject, &set.value, &now) {
@@ -307,10 +312,10 @@ impl Kind for Set {
                 return refuse(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
             }
             // Since when somebody is joined matters, and a boost is told again.
-            (_, Value::On, Value::On) if !(may_lack && matches!(set.setting, Setting::Block | Setting::Mute)) => {
+            (_, Value::On, Value::On) if is_asked && !(may_lack && HIDING.contains(&set.setting)) => {
                 return refuse(ErrorCode::AlreadyJoined, format!("you have {done} {} already: nothing to do", name()));
             }
-            (_, Value::Off, Value::Off) if !may_lack => {
+            (_, Value::Off, Value::Off) if is_asked && !may_lack => {
                 return refuse(ErrorCode::NotJoined, format!("you have not {done} {}: nothing to undo", name()));
             }
             (Subject::Person(_) | Subject::Tag(_), Value::On | Value::Off, _)

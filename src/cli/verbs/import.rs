@@ -1,7 +1,7 @@
 //! `import`: brings the lines of `export` into a cluster.
 //!
 //! Many are under way at once. A failover may change their order, so a line that was refused is asked for once more when all
-//! before it are done.
+//! before it are done. And a line waits for earlier ones that change the same thing.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fs::File;
@@ -52,7 +52,12 @@ impl Verb for Import {
 async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input::Line>) -> Result<(), Failure> {
     let (mut waiting, mut done, mut idle) = (VecDeque::new(), 0_u64, 0_u64);
     let (mut is_input_open, mut broken, mut end, mut names) = (true, Ok(()), Ok(()), BTreeSet::new());
-    while is_input_open || !waiting.is_empty() {
+    let mut next: Option<(u64, Request)> = None;
+    while is_input_open || !waiting.is_empty() || next.is_some() {
+        let is_free = |request: &Request| !waiting.iter().any(|sent: &Sent| sent.request.competes_with(request));
+        if let Some((number, request)) = next.take_if(|(_, request)| is_free(request)) {
+            waiting.push_back(send(session, number, request));
+        }
         tokio::select! {
             biased;
             answer = first_answer(&mut waiting), if !waiting.is_empty() => {
@@ -70,12 +75,12 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
                     Err(failure) => return Err(failure),
                 }
             }
-            line = lines.recv(), if is_input_open && waiting.len() < WAITING_MAX => match line {
+            line = lines.recv(), if is_input_open && next.is_none() && waiting.len() < WAITING_MAX => match line {
                 Some(input::Line { text: Ok(text), .. }) if text.trim().is_empty() => {}
                 Some(line) => {
                     let number = line.number;
                     match check(session, line, &mut names).await {
-                        Ok(request) => waiting.push_back(send(session, number, request)),
+                        Ok(request) => next = Some((number, request)),
                         // The lines before it are still imported.
                         Err(failure) => (is_input_open, broken) = (false, Err(failure.at_line(number))),
                     }

@@ -133,6 +133,44 @@ fn an_import_makes_the_same_posts_and_a_second_one_changes_nothing() {
     }
 }
 
+/// A line that left no trace would be new to the next import, and undo later ones.
+#[test]
+fn a_second_import_does_not_repeat_what_changed_nothing_at_the_first() {
+    let mut from = posts::three_people();
+    let post = from.say(1, "one", None);
+    from.rules.is_cut_off = true;
+    for text in ["one", "two"] {
+        from.ask(1, WriteOp::edit(post.clone(), text.parse().unwrap()));
+    }
+    for value in [Value::Off, Value::Text("I am ann".parse().unwrap())] {
+        from.ask(1, WriteOp::set_own(Setting::About, value));
+    }
+    let (lines, mut host) = (from.export(ExportCursor::default()), Host::new("b", 1 << 50));
+    let [first, second] = [(); 2].map(|()| {
+        lines.iter().for_each(|line| drop(host.import(line)));
+        host.store_state().vector
+    });
+    assert_eq!(host.texts(1, PostList::Everybody), ["two"]);
+    assert_eq!(first, second);
+}
+
+#[test]
+fn who_owns_a_contested_name_owns_it_after_an_import() {
+    for (owner, other) in [(1, 2), (2, 1)] {
+        let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+        a.register(owner, "zoe");
+        b.register(other, "zoe");
+        b.pull(&a);
+        let logged = b.export(ExportCursor::default());
+        b.write(Write::Truncate(b.store_state().vector));
+        for lines in [logged, b.export(ExportCursor::default())] {
+            let mut host = Host::new("c", 1 << 50);
+            lines.iter().for_each(|line| drop(host.import(line).unwrap()));
+            assert_eq!((lines.len(), crate::service::names::owner(&host.rows, "zoe")), (2, Some(user(owner))));
+        }
+    }
+}
+
 #[test]
 fn what_came_from_a_cluster_is_known_when_it_comes_back() {
     // As programs make ids, as older ones did, and as a person may write one.
