@@ -101,16 +101,17 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
     assert!(ended.status == Some(1) && ended.err.contains("the database: "), "{ended:?}");
 
-    // Tables that were dropped are no such error, also while it runs.
+    // Tables that were dropped are no such error, also while it runs: they are filled anew.
     let _running = mirror(&cluster, &postgres);
     let deadline = Instant::now() + PATIENCE;
-    for name in ["ann", "bob"] {
+    for (name, tables) in [("ann", "gaggle_people"), ("bob", "gaggle_cursor, gaggle_people"), ("cat", "gaggle_people")]
+    {
         cluster.gaggle(&["login", name, "--json"]).await.json();
-        while database.query_one("SELECT FROM gaggle_people WHERE name = $1", &[&name]).await.is_err() {
-            assert!(Instant::now() < deadline, "{name} is not mirrored");
+        while database.query_one("SELECT FROM gaggle_people WHERE name = 'ann'", &[]).await.is_err() {
+            assert!(Instant::now() < deadline, "ann is not mirrored when {name} has come");
             sleep(LOOK).await;
         }
-        database.batch_execute("DROP TABLE gaggle_cursor, gaggle_people").await.unwrap();
+        database.batch_execute(&format!("DROP TABLE {tables}")).await.unwrap();
     }
 }
 

@@ -29,13 +29,18 @@ const DATABASE_WAIT: Duration = Duration::from_secs(10);
 /// The pause before a database is asked again that was lost.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
+/// Fails if a table is missing.
+const ALL_TABLES: &str = "SELECT 1 FROM gaggle_cursor, gaggle_people, gaggle_posts, gaggle_relations LIMIT 0";
+
+/// Makes what is missing, and has it filled from the beginning.
 const TABLES: &str = "
 CREATE TABLE IF NOT EXISTS gaggle_cursor (cluster text PRIMARY KEY, cursor text NOT NULL);
 CREATE TABLE IF NOT EXISTS gaggle_people (person text PRIMARY KEY, name text NOT NULL, since timestamptz NOT NULL);
 CREATE TABLE IF NOT EXISTS gaggle_posts (post text PRIMARY KEY, author text NOT NULL, text text NOT NULL, reply_to text,
     written_at timestamptz NOT NULL, edited_at timestamptz);
 CREATE TABLE IF NOT EXISTS gaggle_relations (person text NOT NULL, relation text NOT NULL, about text NOT NULL, value text,
-    changed_at timestamptz NOT NULL, PRIMARY KEY (person, relation, about));";
+    changed_at timestamptz NOT NULL, PRIMARY KEY (person, relation, about));
+UPDATE gaggle_cursor SET cursor = '';";
 
 /// For operators: keep people, posts and relations up to date in a PostgreSQL database
 #[derive(Debug, Args)]
@@ -140,7 +145,12 @@ async fn connect(config: &Config) -> Result<Client, tokio_postgres::Error> {
 
 /// Writes what happens, from where the database stands, until something fails.
 async fn follow(session: &Session, database: &mut Client, cluster: &str) -> Result<(), Trouble> {
-    database.batch_execute(TABLES).await?;
+    if let Err(error) = database.batch_execute(ALL_TABLES).await {
+        if error.code() != Some(&SqlState::UNDEFINED_TABLE) {
+            return Err(error.into());
+        }
+        database.batch_execute(TABLES).await?;
+    }
     database.execute("INSERT INTO gaggle_cursor VALUES ($1, '') ON CONFLICT (cluster) DO NOTHING", &[&cluster]).await?;
     let row = database.query_one("SELECT cursor FROM gaggle_cursor WHERE cluster = $1", &[&cluster]).await?;
     let mut stored: String = row.try_get(0)?;
