@@ -1,5 +1,7 @@
 //! What a text holds besides words: mentions, hashtags and links. Everybody who shows or lists a text uses this one parser.
 
+use unicode_normalization::char::is_combining_mark;
+
 use crate::id::Hashtag;
 
 /// A part of a text. All parts of a text, put together, are the text.
@@ -31,7 +33,10 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
         };
         let Some((part, length)) = found else {
             at += char.len_utf8();
-            before = char;
+            // A mark belongs to the letter or the picture before it, and `example.org/@ann` is one word.
+            if !is_combining_mark(char) && char != '/' {
+                before = char;
+            }
             continue;
         };
         if plain < at {
@@ -145,6 +150,15 @@ mod tests {
         }
         assert_eq!(parts("สวัสดี@noamครับ"), [Part::Plain("สวัสดี"), Part::Mention("@noam"), Part::Plain("ครับ")]);
         assert_eq!(parts("今日の#東京 へ"), [Part::Plain("今日の"), Part::Hashtag("#東京"), Part::Plain(" へ")]);
+    }
+
+    #[test]
+    fn a_word_ends_with_a_picture_and_not_with_a_slash() {
+        assert_eq!(parts("❤\u{fe0f}@ann"), [Part::Plain("❤\u{fe0f}"), Part::Mention("@ann")]);
+        for text in ["e\u{301}@ann", "videos.example/@ann", "example.org/#install"] {
+            assert_eq!(parts(text), [Part::Plain(text)]);
+        }
+        assert_eq!(parts("@ann/@bob"), [Part::Mention("@ann"), Part::Plain("/"), Part::Mention("@bob")]);
     }
 
     /// Each of them is a part of a key, and the store has room for 511 bytes.
