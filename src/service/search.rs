@@ -31,7 +31,7 @@ pub(super) struct Words {
 struct Word {
     /// In small letters.
     text: String,
-    /// The place of the byte to look for, if all are ASCII.
+    /// The place of the byte to look for, if the word can be written in ASCII only.
     rarest: Option<usize>,
 }
 
@@ -42,7 +42,7 @@ impl Words {
             let text = word.to_owned();
             let rank = |at: &usize| FREQUENT.iter().position(|byte| *byte == text.as_bytes()[*at]);
             let rarest = (0..text.len()).max_by_key(|at| rank(at).map_or(FREQUENT.len(), |rank| rank));
-            let rarest = rarest.filter(|_| text.is_ascii());
+            let rarest = rarest.filter(|_| text.is_ascii() && !text.contains('\''));
             Word { text, rarest }
         };
         let is_phrase = |part: &&str| part.contains(char::is_whitespace) && runs(part).nth(1).is_some();
@@ -99,10 +99,10 @@ fn without_signs(text: &str) -> String {
     runs(text).collect::<Vec<_>>().join(" ")
 }
 
-/// In small letters, and those with marks in one form: some systems write a letter and its mark apart.
+/// In small letters, and those with marks in one form: some systems write a letter and its mark apart. And phones curl apostrophes.
 fn folded(text: &str) -> String {
     let small = text.to_lowercase();
-    if small.is_ascii() { small } else { small.nfc().collect() }
+    if small.is_ascii() { small } else { small.nfc().map(|char| if char == '’' { '\'' } else { char }).collect() }
 }
 
 /// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.

@@ -59,6 +59,15 @@ fn a_search_for_nothing_finds_nothing() {
     }
 }
 
+/// Phones curl them, and keyboards do not.
+#[test]
+fn all_apostrophes_are_the_same() {
+    let mut host = three_people();
+    host.post(2, "I don’t");
+    host.post(2, "I don't");
+    assert_eq!(["don't", "don’t"].map(|word| found(&host, word).len()), [2, 2]);
+}
+
 #[test]
 fn words_one_behind_the_other_are_found_whatever_signs_are_between_them() {
     let mut host = three_people();
