@@ -5,6 +5,7 @@ use crate::error::Refusal;
 use crate::id::UserId;
 use crate::limits;
 use crate::service::query::{Answer, Related, Relation};
+use crate::service::reader::Audience;
 use crate::service::rows::Walk;
 use crate::service::set::{self, Setting, Subject};
 use crate::service::view::View;
@@ -45,13 +46,14 @@ pub(super) fn read(
             Walk::On
         });
     }
+    let audience = Audience::new(view, user);
     let is_shown = |other| {
         if setting == Setting::Join
             && let Subject::Person(whom) = subject
         {
             return people::has_joined(view, other, whom);
         }
-        view.is_on(other, setting, &subject)
+        view.is_on(other, setting, &subject) && !audience.hides(other)
     };
     Ok(page(view, found, is_shown, before, limit))
 }

@@ -25,11 +25,15 @@ pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> Q
     let above: BTreeSet<Found> = shown.filter_map(|id| Found::post(view, id)).collect();
     // All of them: a post may stand below one that the reader has hidden.
     let mut unread = VecDeque::from(ids);
+    // What stands below hidden people comes last: they may have answered themselves without end.
+    let mut muted = VecDeque::new();
     let (mut turns, mut below, mut looked) = (BTreeMap::<UserId, usize>::new(), BTreeSet::new(), 0);
-    while let Some(id) = unread.pop_front().filter(|_| looked < limits::ANSWER_EFFECTS_MAX) {
+    while let Some(id) =
+        unread.pop_front().or_else(|| muted.pop_front()).filter(|_| looked < limits::ANSWER_EFFECTS_MAX)
+    {
         for reply in replies(view, id) {
             looked += 1;
-            if audience.hides(reply.author) || above.contains(&reply) {
+            if above.contains(&reply) {
                 continue;
             }
             let turn = turns.entry(reply.author).or_default();
@@ -37,12 +41,13 @@ pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> Q
                 continue;
             }
             *turn += 1;
-            unread.extend(reply.row(view).and_then(|row| {
+            let queue = if audience.hides(reply.author) { &mut muted } else { &mut unread };
+            queue.extend(reply.row(view).and_then(|row| {
                 let request = records::decode::<PostRow<'_>>(&row)?.cause.request;
                 Some(PostId { author: reply.author, request })
             }));
             // Others may have answered there.
-            if !hidden.has_all_of(reply.author) {
+            if !audience.hides(reply.author) && !hidden.has_all_of(reply.author) {
                 below.insert((*turn, reply));
             }
         }

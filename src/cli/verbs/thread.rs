@@ -11,7 +11,9 @@ use crate::limits;
 
 /// Show a post with all that it answers and all that answers it, oldest first
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  gaggle thread 7hd4mc")]
+#[command(
+    after_help = "Of a long thread, up to 500 posts are shown, and up to 250 of one author.\n\nExample:\n  gaggle thread 7hd4mc"
+)]
 pub(crate) struct Thread {
     /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
     post: String,
