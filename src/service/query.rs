@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::error::Refusal;
-use crate::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
+use crate::id::{Hashtag, PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::limits;
 use crate::service::device::Device;
 use crate::service::entry::Timestamp;
@@ -46,6 +46,16 @@ pub enum PostList {
     PinnedBy(String),
     /// All that this post has said, the first version first.
     Versions(PostId),
+}
+
+impl PostList {
+    /// What somebody means who searches for this: a hashtag, or else words.
+    pub fn searched(text: &str) -> Self {
+        match text.strip_prefix('#').filter(|tag| Hashtag::fold(tag).parse::<Hashtag>().is_ok()) {
+            Some(tag) => Self::Hashtag(tag.to_owned()),
+            None => Self::Search(text.to_owned()),
+        }
+    }
 }
 
 /// What can be followed live.

@@ -204,6 +204,12 @@ pub(super) async fn update(caller: Caller, params: Params) -> ApiResult {
     if params.flag("locked") == Some(true) {
         return Err(ApiError::lacking("requests to follow: everybody may follow you"));
     }
+    if params.flag("hide_collections") == Some(true) {
+        return Err(ApiError::lacking("hidden lists of followers"));
+    }
+    if params.flag("indexable") == Some(false) {
+        return Err(ApiError::lacking("accounts that searches leave out: post unlisted instead"));
+    }
     params.filled("source[privacy]").map(statuses::is_unlisted).transpose()?;
     let before = Preferences::of(me);
     let now = preferences(&params, before.clone())?;

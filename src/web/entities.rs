@@ -100,7 +100,7 @@ pub(super) fn account(profile: &Profile, base: &str) -> Value {
         "locked": false,
         "bot": preferences.bot,
         "discoverable": preferences.discoverable,
-        "indexable": preferences.discoverable,
+        "indexable": true,
         "group": false,
         "created_at": format!("{}T00:00:00.000Z", day(*since)),
         "note": html(about, base, &Found::new()),
@@ -157,7 +157,7 @@ pub(super) fn own_account(profile: &Profile, base: &str) -> Value {
         "follow_requests_count": 0,
         "hide_collections": false,
         "discoverable": preferences.discoverable,
-        "indexable": preferences.discoverable,
+        "indexable": true,
     });
     let role =
         json!({"id": "-99", "name": "", "permissions": "0", "color": "", "highlighted": false, "collection_limit": 0});

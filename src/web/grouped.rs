@@ -9,6 +9,7 @@ use axum::http::Uri;
 use serde_json::{Value as Json, json};
 
 use crate::client::{Notification, NotificationKind};
+use crate::convert::to_usize;
 use crate::time::{Hlc, Wall};
 use crate::web::caller::{self, Caller};
 use crate::web::entities;
@@ -38,13 +39,14 @@ pub(super) fn key(one: &Notification) -> String {
 }
 
 /// The group of a notification that stands for itself.
-fn alone(one: &Notification) -> String {
+pub(super) fn alone(one: &Notification) -> String {
     format!("ungrouped-{}", ids::of_clock(one.timestamp.hlc))
 }
 
-/// An id as a number, which apps expect in one place. It must not come before its notification.
+/// An id as a number, which apps expect in one place. It must not come before its notification, though JavaScript prints it up to half a
+/// step lower.
 pub(super) fn number(one: &Notification) -> u64 {
-    one.timestamp.hlc.0.next_multiple_of(NUMBER_STEP)
+    (one.timestamp.hlc.0 + NUMBER_STEP / 2).next_multiple_of(NUMBER_STEP)
 }
 
 /// The part of the notifications in which a group is.
@@ -61,14 +63,15 @@ fn place(key: &str) -> Option<Page> {
 /// `GET /api/v2/notifications`
 pub(super) async fn list(caller: Caller, uri: Uri, params: Params) -> ApiResult {
     caller.me()?;
-    let (mut found, ends) = notifications::page(&caller, &params).await?;
-    // Apps go on before the number of the last one, which may be above its id.
-    let before = params.number("max_id");
-    found.retain(|one| Some(number(one)) != before);
     let kinds = params.list("grouped_types");
     let is_grouped =
         |one: &Notification| kinds.is_empty() || kinds.iter().any(|kind| kind == entities::notification_kind(one.kind));
-    let answer = results(&caller, &found, |one| if is_grouped(one) { key(one) } else { alone(one) }).await?;
+    let key_of = |one: &Notification| if is_grouped(one) { key(one) } else { alone(one) };
+    let (mut found, ends) = notifications::page(&caller, &params, key_of).await?;
+    // Some apps go on before the number of their last group.
+    let told = found.iter().find(|one| Some(number(one)) == params.number("max_id")).map(key_of);
+    found.retain(|one| Some(key_of(one)) != told);
+    let answer = results(&caller, &found, key_of).await?;
     Ok(page::with_links(caller::json(&answer)?, &caller, &uri, ends))
 }
 
@@ -77,7 +80,7 @@ async fn find(caller: &Caller, wanted: &str) -> ApiResult<Vec<Notification>> {
     caller.me()?;
     let page = place(wanted).ok_or_else(ApiError::not_found)?;
     let is_alone = wanted.starts_with("ungrouped-");
-    let (found, _) = notifications::collect(caller, &page, |one| is_alone || key(one) == wanted).await?;
+    let (found, _) = notifications::collect(caller, &page, |one| is_alone || key(one) == wanted, key).await?;
     if found.is_empty() { Err(ApiError::not_found()) } else { Ok(found) }
 }
 
@@ -89,9 +92,9 @@ pub(super) async fn read(caller: Caller, Path(wanted): Path<String>) -> ApiResul
 
 /// `GET /api/v2/notifications/:group_key/accounts`
 pub(super) async fn accounts(caller: Caller, Path(wanted): Path<String>) -> ApiResult {
-    let found = find(&caller, &wanted).await?;
-    let answer = results(&caller, &found, |_| wanted.clone()).await?;
-    caller::json(&answer["accounts"])
+    let mut found = find(&caller, &wanted).await?;
+    found.truncate(to_usize(LIMIT_MAX));
+    caller::json(&results(&caller, &found, alone).await?["accounts"])
 }
 
 /// `GET /api/v2/notifications/unread_count`
@@ -102,31 +105,39 @@ pub(super) async fn unread(caller: Caller, params: Params) -> ApiResult {
 
 /// Notifications with all that they refer to, each once.
 async fn results(caller: &Caller, found: &[Notification], key_of: impl Fn(&Notification) -> String) -> ApiResult<Json> {
-    let people = caller.people(notifications::names(found)).await?;
-    let (mut accounts, mut statuses) = (BTreeMap::new(), BTreeMap::new());
-    let mut groups: Vec<(String, Vec<(&Notification, String)>)> = Vec::new();
+    let mut groups: Vec<(String, Vec<&Notification>)> = Vec::new();
     for one in found {
-        let Some(Some(person)) = people.get(&one.by.to_lowercase()) else { continue };
-        accounts.insert(person.id(), &person.json);
-        if let Some(post) = &one.post {
-            statuses.insert(ids::of_clock(post.details.made), entities::original(post, &people, &caller.base));
-        }
-        let (key, member) = (key_of(one), (one, person.id()));
+        let key = key_of(one);
         match groups.iter_mut().find(|(known, _)| *known == key) {
-            Some((_, members)) => members.push(member),
-            None => groups.push((key, vec![member])),
+            Some((_, members)) => members.push(one),
+            None => groups.push((key, vec![one])),
         }
+    }
+    let named = groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied());
+    let people = caller.people(notifications::names(named)).await?;
+    let (mut accounts, mut statuses, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    for (key, members) in &groups {
+        let mut sample = Vec::new();
+        for one in members.iter().take(SAMPLE) {
+            let Some(Some(person)) = people.get(&one.by.to_lowercase()) else { continue };
+            sample.push(person.id());
+            accounts.insert(person.id(), &person.json);
+            if let Some(post) = &one.post {
+                statuses.insert(ids::of_clock(post.details.made), entities::original(post, &people, &caller.base));
+            }
+        }
+        shown.extend(group(key, members, &sample).filter(|_| !sample.is_empty()));
     }
     Ok(json!({
         "accounts": accounts.values().collect::<Vec<_>>(),
         "statuses": statuses.values().flatten().collect::<Vec<_>>(),
-        "notification_groups": groups.iter().filter_map(|(key, members)| group(key, members)).collect::<Vec<_>>(),
+        "notification_groups": shown,
     }))
 }
 
-/// A group, its newest notification first.
-fn group(key: &str, members: &[(&Notification, String)]) -> Option<Json> {
-    let ((newest, _), (oldest, _)) = members.first().zip(members.last())?;
+/// A group, its newest notification first, with the ids of those who are named.
+fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Json> {
+    let (newest, oldest) = members.first().zip(members.last())?;
     let clock = newest.timestamp.hlc;
     let mut group = json!({
         "group_key": key,
@@ -136,7 +147,7 @@ fn group(key: &str, members: &[(&Notification, String)]) -> Option<Json> {
         "page_min_id": ids::of_clock(oldest.timestamp.hlc),
         "page_max_id": ids::of_clock(clock),
         "latest_page_notification_at": entities::time(clock),
-        "sample_account_ids": members.iter().map(|(_, id)| id).take(SAMPLE).collect::<Vec<_>>(),
+        "sample_account_ids": sample,
     });
     if let Some(post) = &newest.post {
         group["status_id"] = ids::of_clock(post.details.made).into();

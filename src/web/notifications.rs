@@ -32,15 +32,15 @@ pub(super) const LIMIT_MAX: u32 = 80;
 /// `GET /api/v1/notifications`
 pub(super) async fn list(caller: Caller, uri: Uri, params: Params) -> ApiResult {
     caller.me()?;
-    let (found, ends) = page(&caller, &params).await?;
+    let (found, ends) = page(&caller, &params, grouped::alone).await?;
     let people = caller.people(names(&found)).await?;
     let shown: Vec<Json> = found.iter().filter_map(|one| entities::notification(one, &people, &caller.base)).collect();
     Ok(page::with_links(caller::json(&shown)?, &caller, &uri, ends))
 }
 
 /// The names of all people who appear in notifications.
-pub(super) fn names(found: &[Notification]) -> BTreeSet<String> {
-    found.iter().flat_map(|one| entities::names(&one.post).into_iter().chain([one.by.clone()])).collect()
+pub(super) fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<String> {
+    found.into_iter().flat_map(|one| entities::names(&one.post).into_iter().chain([one.by.clone()])).collect()
 }
 
 /// Whether a request asks for this kind.
@@ -49,8 +49,12 @@ fn wants(params: &Params, kind: &str) -> bool {
     (params.list("types").is_empty() || has("types")) && !has("exclude_types")
 }
 
-/// The page that a request asks for, newest first, and the ids at its ends.
-pub(super) async fn page(caller: &Caller, params: &Params) -> ApiResult<(Vec<Notification>, Ends)> {
+/// The page that a request asks for, newest first, and the ids at its ends. Its limit counts groups.
+pub(super) async fn page(
+    caller: &Caller,
+    params: &Params,
+    group: impl Fn(&Notification) -> String + Copy,
+) -> ApiResult<(Vec<Notification>, Ends)> {
     let of = match params.filled("account_id").and_then(ids::person) {
         Some(name) => Some(caller.client.profile(Some(name)).await?.name),
         None => None,
@@ -65,9 +69,9 @@ pub(super) async fn page(caller: &Caller, params: &Params) -> ApiResult<(Vec<Not
     };
     let page = Page::of_at_most(params, LIMIT, LIMIT_MAX.into());
     let at = |one: &Notification| one.timestamp.hlc;
-    let (mut found, mut looked) = collect(caller, &page, is_wanted).await?;
+    let (mut found, mut looked) = collect(caller, &page, is_wanted, group).await?;
     if let Some(page) = page.after_late_ones(found.first().map(at)).await {
-        (found, looked) = collect(caller, &page, is_wanted).await?;
+        (found, looked) = collect(caller, &page, is_wanted, group).await?;
     }
     let ends = (found.first().map(at), looked.or(found.last().map(at)));
     let ends = (ends.0.map(ids::of_clock), ends.1.map(ids::of_clock));
@@ -83,6 +87,7 @@ pub(super) async fn collect(
     caller: &Caller,
     page: &Page,
     is_wanted: impl Fn(&Notification) -> bool,
+    group: impl Fn(&Notification) -> String,
 ) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
     let (limit, cleared) = (to_usize(page.limit), clock_of(&caller.client, Setting::NotificationsCleared).await?);
     let (mut found, mut before) = (Vec::new(), page.before());
@@ -97,19 +102,31 @@ pub(super) async fn collect(
         found.extend(answer.into_iter().filter(|one| is_in(one) && is_wanted(one)));
         if page.is_upwards() {
             // The oldest are wanted, and the newest are read first.
-            found.drain(..found.len().saturating_sub(limit));
+            found.drain(..found.len() - fitting(found.iter().rev().map(&group), limit));
+        }
+        let fit = fitting(found.iter().map(&group), limit);
+        if fit < found.len() {
+            found.truncate(fit);
+            break;
         }
         if is_last || before.is_none_or(|before| before <= cleared || page.is_past(before)) {
             break;
         }
-        if !page.is_upwards() && (found.len() >= limit || answers >= ANSWERS_MAX && !found.is_empty()) {
-            let looked = before.filter(|_| found.len() < limit);
-            found.truncate(limit);
-            return Ok((found, looked));
+        if !page.is_upwards() && answers >= ANSWERS_MAX && !found.is_empty() {
+            return Ok((found, before));
         }
     }
-    found.truncate(limit);
     Ok((found, None))
+}
+
+/// How many of the notifications with these groups fit on a page of so many groups.
+fn fitting(groups: impl Iterator<Item = String>, limit: usize) -> usize {
+    let mut known = BTreeSet::new();
+    let fits = |group: &String| {
+        known.insert(group.clone());
+        known.len() <= limit
+    };
+    groups.take(ANSWERS_MAX * to_usize(limits::ANSWER_NOTIFICATIONS_MAX)).take_while(fits).count()
 }
 
 /// `GET /api/v1/notifications/:id`
@@ -119,8 +136,8 @@ pub(super) async fn read_one(caller: Caller, Path(id): Path<String>) -> ApiResul
     let before = crate::client::first_of(Hlc(clock.0.saturating_add(1)));
     let found = caller.client.notifications(ReadOnes::Included, before).await?.0;
     let is_it = |one: &&Notification| one.timestamp.hlc == clock || grouped::number(one) == clock.0;
-    let one = found.first().filter(is_it).ok_or_else(ApiError::not_found)?;
-    let people = caller.people(names(std::slice::from_ref(one))).await?;
+    let one = found.iter().find(is_it).ok_or_else(ApiError::not_found)?;
+    let people = caller.people(names([one])).await?;
     caller::json(&entities::notification(one, &people, &caller.base))
 }
 

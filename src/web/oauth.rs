@@ -312,10 +312,10 @@ pub(super) async fn token(visitor: Visitor, params: Params) -> ApiResult {
     let (id, secret) = client(&visitor.headers, &params)?;
     let is_proved = secret.as_ref().is_some_and(|secret| app_of_secret(secret).to_string() == id);
     let verifier = params.filled("code_verifier");
-    if !is_proved && (secret.is_some() || verifier.is_none()) {
+    let kind = params.filled("grant_type").ok_or_else(|| refused("invalid_request", "grant_type is missing"))?;
+    if !is_proved && (secret.is_some() || verifier.is_none() || kind != "authorization_code") {
         return Err(refused("invalid_client", "the client_secret is wrong"));
     }
-    let kind = params.filled("grant_type").ok_or_else(|| refused("invalid_request", "grant_type is missing"))?;
     if kind == "authorization_code" {
         return exchange(&visitor, &params, &id, verifier).await;
     }

@@ -28,7 +28,7 @@ pub(super) async fn all(caller: Caller, params: Params) -> ApiResult {
         if is_wanted("accounts") && !text.starts_with('#') {
             people = find_people(&caller, &text, skipped, limit).await?;
         }
-        if is_wanted("statuses") && !text.starts_with('@') {
+        if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
             posts = find_posts(&caller, &text, &params, skipped, limit).await?;
         }
         if is_wanted("hashtags") && !text.starts_with('@') {
@@ -102,7 +102,7 @@ async fn find_people(caller: &Caller, text: &str, skipped: usize, limit: u32) ->
     Ok(exact.into_iter().filter(|_| skipped == 0).chain(others).take(to_usize(limit)).collect())
 }
 
-/// Posts by this account, or by anybody.
+/// Posts by this account, or by anybody. Only its author finds an unlisted one.
 async fn find_posts(
     caller: &Caller,
     text: &str,
@@ -114,14 +114,14 @@ async fn find_posts(
     if skipped >= to_usize(limits::ANSWER_POSTS_MAX) {
         return Ok(Vec::new());
     }
-    let list = match text.strip_prefix('#').filter(|tag| !tag.contains(char::is_whitespace)) {
-        Some(tag) => PostList::Hashtag(tag.to_owned()),
-        None => PostList::Search(text.to_owned()),
-    };
     let (mut page, author) = (Page::of(params).downwards(), params.filled("account_id"));
     page.limit = limit.saturating_add(u32::try_from(skipped).unwrap_or(u32::MAX));
-    let is_wanted = |post: &ShownPost| author.is_none_or(|id| ids::of_person(post.post_id().author) == id);
-    let (posts, _) = page.read(caller, &[list], is_wanted).await?;
+    let me = caller.me().ok().map(|me| me.user);
+    let is_wanted = |post: &ShownPost| {
+        let by = post.post_id().author;
+        (entities::is_listed(post) || me == Some(by)) && author.is_none_or(|id| ids::of_person(by) == id)
+    };
+    let (posts, _) = page.read(caller, &[PostList::searched(text)], is_wanted).await?;
     Ok(posts.into_iter().skip(skipped).take(to_usize(limit)).collect())
 }
 

@@ -1,5 +1,6 @@
 //! Posts: read, write, edit, delete; like, boost, bookmark, pin.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::extract::Path;
@@ -252,17 +253,20 @@ pub(super) async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult
             at(&caller.client, made).await.ok().flatten().and_then(|hidden| hidden.details.reply_to_made)
         };
     }
-    // An answer is later than what it answers.
-    let mut below = vec![post.post_id()];
+    // The way down to each answer, which is later than what it answers. Apps want each followed by its own.
+    let mut ways = BTreeMap::from([(post.post_id(), Vec::new())]);
     let mut descendants = Vec::new();
     // All of a thread is below its first post, also what answers one that operators have hidden.
     let is_first = post.details.reply_to.is_none();
     for post in &posts {
-        if post.details.reply_to.as_ref().is_some_and(|to| is_first || below.contains(to)) {
-            below.push(post.post_id());
+        let above = post.details.reply_to.as_ref().and_then(|to| ways.get(to).cloned().or(is_first.then(Vec::new)));
+        if let Some(mut way) = above {
+            way.push(post.timestamp);
+            ways.insert(post.post_id(), way);
             descendants.push(post.clone());
         }
     }
+    descendants.sort_by_cached_key(|post| ways.remove(&post.post_id()));
     let people = caller.people(entities::names(ancestors.iter().chain(&descendants))).await?;
     let statuses = |posts: &[ShownPost]| -> ApiResult<Vec<Json>> {
         let statuses = posts.iter().filter_map(|post| entities::status(post, &people, &caller.base));

@@ -86,8 +86,6 @@ fn check_posts(ann: &App, bob: &App) {
     }
 }
 
-/// An edit that does not name the visibility or the language leaves them: an unlisted post would stand in everybody's list. A
-/// warning goes, because that is how apps take it away.
 /// Whoever has muted the author of a post still sees what led to it.
 fn check_muted(ann: &App, others: [&App; 2]) {
     let [bob, carl] = others;
@@ -100,6 +98,26 @@ fn check_muted(ann: &App, others: [&App; 2]) {
     ann.call("POST", &format!("{path}/unmute"), "", &Value::Null);
 }
 
+/// Apps draw answers as they come: each must be followed by its own.
+fn check_thread(ann: &App) {
+    let question = ann.post("tea or coffee?");
+    let tea = answer(ann, &question, "tea");
+    answer(ann, &question, "coffee");
+    answer(ann, &tea, "green");
+    let context = ann.get(&format!("/api/v1/statuses/{}/context", text(&question["id"])));
+    assert_eq!(contents(&context["descendants"]), ["<p>tea</p>", "<p>green</p>", "<p>coffee</p>"]);
+}
+
+fn check_unlisted(ann: &App, bob: &App) {
+    ann.call("POST", "/api/v1/statuses", "aside", &json!({"status": "a whisper #aside", "visibility": "unlisted"}));
+    for words in ["whisper", "%23aside"] {
+        let found = [ann, bob].map(|who| contents(&who.get(&format!("/api/v2/search?q={words}"))["statuses"]).len());
+        assert_eq!(found, [1, 0], "{words}");
+    }
+}
+
+/// An edit that does not name the visibility or the language leaves them: an unlisted post would stand in everybody's list. A
+/// warning goes, because that is how apps take it away.
 fn check_edits(ann: &App) {
     let post = json!({"status": "quiet", "visibility": "unlisted", "language": "de", "spoiler_text": "hush"});
     let post = ann.call("POST", "/api/v1/statuses", "quiet", &post);
@@ -219,7 +237,7 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     for other in others {
         other.call("POST", &format!("/api/v1/statuses/{post}/favourite"), "", &Value::Null);
     }
-    let found = ann.get("/api/v2/notifications?types[]=favourite");
+    let found = ann.get("/api/v2/notifications?types[]=favourite&limit=1");
     let groups = found["notification_groups"].as_array().unwrap();
     assert_eq!((groups.len(), &groups[0]["notifications_count"]), (1, &json!(2)), "{found}");
     check("a group", &groups[0], GROUP);
@@ -240,6 +258,8 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     let number = &groups[0]["most_recent_notification_id"];
     assert_eq!(ann.get(&format!("/api/v1/notifications/{number}"))["id"], single[0]["id"]);
     assert_eq!(single[0]["group_key"], groups[0]["group_key"]);
+    let older = ann.get(&format!("/api/v2/notifications?types[]=favourite&max_id={number}"));
+    assert_ne!(older["notification_groups"][0]["group_key"], groups[0]["group_key"], "the app has this group");
 }
 
 /// Apps that read events without knowing the standard expect exactly two lines.
@@ -373,6 +393,8 @@ fn check_refusals(ann: &App) {
         ("POST", &format!("{me}/mute"), "{\"duration\": 3600}", 422),
         ("POST", &format!("{me}/follow"), "{\"reblogs\": false}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", "{\"locked\": true}", 422),
+        ("PATCH", "/api/v1/accounts/update_credentials", "{\"hide_collections\": true}", 422),
+        ("PATCH", "/api/v1/accounts/update_credentials", "{\"indexable\": false}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", &long_field, 422),
         ("PATCH", "/api/v1/accounts/update_credentials", "{\"source\": {\"privacy\": \"private\"}}", 422),
     ] {
@@ -434,6 +456,8 @@ async fn answers_are_as_apps_expect_them() {
         check_access(&ann);
         check_scopes(&ann);
         check_muted(&ann, [&bob, &carl]);
+        check_thread(&ann);
+        check_unlisted(&ann, &bob);
         check_refusals(&ann);
         check_files(&ann);
         check_repeated(&ann, &bob);

@@ -40,9 +40,7 @@ impl PersonVerb for Search {
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
             return people(session, name, to_usize(self.count)).await;
         }
-        let tag = words.strip_prefix('#').filter(|_| one_word).map(|tag| PostList::Hashtag(tag.to_owned()));
-        let list = tag.unwrap_or(PostList::Search(words));
-        let mut posts = session.timeline(list, self.count, None).await?.posts;
+        let mut posts = session.timeline(PostList::searched(&words), self.count, None).await?.posts;
         posts.reverse();
         if posts.is_empty() && !session.output().is_json() {
             session.output().notice("nothing-found", "no post has all of this");
