@@ -7,6 +7,7 @@
 //! Invariants: `store_state.vector` never falls; every request that came in is answered or handed back (`NotServing`)
 //! exactly once. What a primary holds in memory it has learnt in its own epoch: promotion starts from the store.
 
+mod feeds;
 mod settings;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -14,7 +15,7 @@ use std::time::Duration;
 
 use crate::convert;
 use crate::core::feeds::Feeds;
-use crate::core::io::{Output, Outputs, ReadId, WriteSequencer};
+use crate::core::io::{Output, Outputs, WriteSequencer};
 use crate::core::pending_acks::{PendingAck, PendingAcks};
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
@@ -23,17 +24,14 @@ use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
 use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{
-    ClientId, EntryId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector,
-};
+use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector};
 use crate::limits;
 use crate::service::admission::{AdmissionResult, NameRules, Source, WriteRequest};
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
-use crate::service::feed::FeedStep;
-use crate::service::query::{LiveList, Query};
+use crate::service::query::Query;
 use crate::time::{Instant, Now};
 use crate::topology::AckLevel;
-use crate::wire::client::{FeedFrame, Request, RequestBody, Response, ServerFrame, Written};
+use crate::wire::client::{Request, RequestBody, Response, ServerFrame, Written};
 use crate::wire::peer::SenderMessage;
 
 pub(crate) use settings::PrimarySettings;
@@ -381,7 +379,7 @@ impl Primary {
         self.tidy_up(out);
     }
 
-    /// The high watermark may have risen: requests that waited for it go on, and feeds move.
+    /// The high watermark may have risen, or a request has given up waiting for it: others go on, and feeds move.
     fn on_progress(&mut self, out: &mut Outputs) {
         if self.progress.high_watermark().covers(&self.unshown) {
             self.unshown = VersionVector::new();
@@ -436,6 +434,7 @@ impl Primary {
         let expired = self.waiting.take_expired(now.mono).into_iter();
         let patient = expired.filter_map(|request| self.on_token_missed(request, &is_up, out)).collect();
         self.waiting.put_back(now.mono, patient);
+        self.on_progress(out);
         self.receiver.handle_timeout(now.mono, out);
         let behind = self.behind();
         let availability = |wanted: &VersionVector| self.progress.availability(wanted, &is_up);
@@ -511,51 +510,6 @@ impl Primary {
 
     pub(crate) fn on_link_down(&mut self, now: Instant, peer: ProcessId, out: &mut Outputs) {
         self.receiver.on_link_down(now, peer, out);
-    }
-
-    /// A person opens a live feed.
-    pub(crate) fn open_feed(
-        &mut self,
-        now: Instant,
-        (feed, list): (FeedId, LiveList),
-        (client, key): (ClientId, PublicKey),
-        (token, since): (SessionToken, VersionVector),
-        out: &mut Outputs,
-    ) {
-        let user = UserId::of(&key);
-        if !self.feeds.has_room(user) {
-            let message = "too many live feeds: close one, or ask another host";
-            let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
-            return out.push(Output::Feed { feed, frame });
-        }
-        self.feeds.open(now, feed, (client, user, list), token.vector, since);
-        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
-    }
-
-    /// A feed can take another frame.
-    pub(crate) fn on_feed_written(&mut self, feed: FeedId, out: &mut Outputs) {
-        self.feeds.on_written(feed);
-        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
-    }
-
-    pub(crate) fn on_feed_closed(&mut self, feed: FeedId) {
-        self.feeds.on_closed(feed);
-    }
-
-    /// The log was read for feeds.
-    pub(crate) fn on_feeds_read(
-        &mut self,
-        read: ReadId,
-        result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
-        out: &mut Outputs,
-    ) {
-        self.feeds.on_read(read, result, &self.token(), out);
-        self.feeds.advance(.., self.progress.high_watermark(), out);
-    }
-
-    /// Whether a client reads along live.
-    pub(crate) fn has_feeds_of(&self, client: ClientId) -> bool {
-        self.feeds.has_any_of(client)
     }
 
     /// A client is gone: it gets no answers. Its writes and reads go on.

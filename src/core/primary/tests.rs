@@ -99,6 +99,14 @@ fn requests_of_a_client_wait_behind_its_first_and_behind_nobody_elses() {
     assert_eq!(reads(&look(&mut primary, 1, 4, 6)), [(1, 4)], "nothing waits any more");
 }
 
+#[test]
+fn a_request_goes_on_when_the_one_before_it_has_been_given_up() {
+    let (mut primary, mut out) = (alone(), Outputs::new());
+    assert_eq!([look(&mut primary, 1, 1, 6), look(&mut primary, 1, 2, 3)], [[], []]);
+    primary.handle_timeout(at(1_000), |_| true, &mut out);
+    assert_eq!(reads(&out), [(1, 2)]);
+}
+
 /// A primary that holds three entries, and another host of which nothing is known yet.
 fn beside_another() -> (Primary, HostId) {
     let other: HostId = "b".parse().unwrap();

@@ -1,0 +1,57 @@
+//! What the primary passes on to its live feeds.
+
+use super::Primary;
+use crate::core::io::{Output, Outputs, ReadId};
+use crate::error::{ErrorCode, Refusal};
+use crate::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, VersionVector};
+use crate::service::feed::FeedStep;
+use crate::service::query::LiveList;
+use crate::time::Instant;
+use crate::wire::client::FeedFrame;
+
+impl Primary {
+    /// A person opens a live feed.
+    pub(crate) fn open_feed(
+        &mut self,
+        now: Instant,
+        (feed, list): (FeedId, LiveList),
+        (client, key): (ClientId, PublicKey),
+        (token, since): (SessionToken, VersionVector),
+        out: &mut Outputs,
+    ) {
+        let user = UserId::of(&key);
+        if !self.feeds.has_room(user) {
+            let message = "too many live feeds: close one, or ask another host";
+            let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
+            return out.push(Output::Feed { feed, frame });
+        }
+        self.feeds.open(now, feed, (client, user, list), token.vector, since);
+        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+    }
+
+    /// A feed can take another frame.
+    pub(crate) fn on_feed_written(&mut self, feed: FeedId, out: &mut Outputs) {
+        self.feeds.on_written(feed);
+        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+    }
+
+    pub(crate) fn on_feed_closed(&mut self, feed: FeedId) {
+        self.feeds.on_closed(feed);
+    }
+
+    /// The log was read for feeds.
+    pub(crate) fn on_feeds_read(
+        &mut self,
+        read: ReadId,
+        result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
+        out: &mut Outputs,
+    ) {
+        self.feeds.on_read(read, result, &self.token(), out);
+        self.feeds.advance(.., self.progress.high_watermark(), out);
+    }
+
+    /// Whether a client reads along live.
+    pub(crate) fn has_feeds_of(&self, client: ClientId) -> bool {
+        self.feeds.has_any_of(client)
+    }
+}
