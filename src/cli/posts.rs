@@ -79,6 +79,14 @@ pub(crate) fn keep(path: &Path, posts: &[ShownPost]) {
     append(path, &posts.iter().map(|post| KnownPost::from(post).line()).collect::<String>());
 }
 
+/// Adds an own post whose id was chosen: somebody else may have chosen it, too, and that post must not be taken for it.
+pub(crate) fn keep_own(path: &Path, id: &PostId, author: &str) {
+    if !is_made_up(id.request.as_str()) {
+        shorten(path);
+        append(path, &KnownPost { id: id.clone(), author: author.to_owned(), text: String::new() }.line());
+    }
+}
+
 /// Leaves only the last lines in a file that has grown long. Other commands read it meanwhile.
 fn shorten(path: &Path) {
     if fs::metadata(path).is_ok_and(|file| file.len() > FILE_BYTES_MAX)
@@ -101,16 +109,20 @@ pub(crate) fn kept(path: &Path) -> Vec<KnownPost> {
 }
 
 /// The post that has this id or full name, or is shown by it, or else the one whose id ends so. If there are several, none is meant:
-/// somebody may have chosen an id so that his post is taken for another one.
-pub(crate) fn find(posts: Vec<KnownPost>, text: &str) -> Result<Option<PostId>, Failure> {
+/// somebody may have chosen an id so that his post is taken for another one. An id that looks like a full name counts only for its author, `me`.
+pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Result<Option<PostId>, Failure> {
     let (mut shown, mut ending) = (BTreeMap::new(), BTreeMap::new());
     for post in posts {
         let request = post.id.request.as_str();
+        let is_full = |(name, id): (&str, &str)| {
+            name.eq_ignore_ascii_case(&post.author) && (id == request || id == harmless(request))
+        };
+        let is_id = request == text && (!text.contains('/') || harmless(text) == text || me == Some(&post.author));
         // Ids that people chose may differ in their capitals only.
         let short = Some(short_id(request)).filter(|short| *short != request);
-        if request == text
+        if is_id
             || short.is_some_and(|short| short.eq_ignore_ascii_case(text))
-            || post.full_name().eq_ignore_ascii_case(text)
+            || text.split_once('/').is_some_and(is_full)
         {
             shown.insert(post.id.clone(), post);
         } else if text.len() >= ENDING_CHARS_MIN && is_made_up(request) && request.ends_with(text) {
@@ -120,9 +132,8 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str) -> Result<Option<PostId>, 
     let mut found = if shown.is_empty() { ending } else { shown };
     if found.len() > 1 {
         let names: Vec<String> = found.values().map(KnownPost::full_name).collect();
-        return Err(
-            Failure::usage(format!("{text} may be any of these posts: {}", names.join(", "))).hint("name one of them")
-        );
+        return Err(Failure::usage(format!("{text} may be any of these posts: {}", names.join(", ")))
+            .hint("name one of them, or give its link"));
     }
     Ok(found.pop_first().map(|(id, _)| id))
 }
@@ -177,6 +188,10 @@ mod tests {
     fn post(author: u8, id: &str) -> KnownPost {
         let id = PostId { author: UserId([author; 16]), request: id.parse().unwrap() };
         KnownPost { id, author: format!("user{author}"), text: "hi".into() }
+    }
+
+    fn find(posts: Vec<KnownPost>, text: &str) -> Result<Option<PostId>, Failure> {
+        super::find(posts, text, None)
     }
 
     /// Operators copy what is shown into a shell, behind `gaggle remove`.
@@ -241,6 +256,15 @@ mod tests {
         let posts = || vec![post(1, "hello"), post(2, "hello")];
         assert!(find(posts(), "hello").unwrap_err().message.ends_with("user1/hello, user2/hello"));
         assert_eq!(find(posts(), "User2/hello"), Ok(Some(post(2, "hello").id)));
+    }
+
+    #[test]
+    fn nobody_can_choose_an_id_that_is_taken_for_the_full_name_of_another_post() {
+        let (real, other) = (post(1, "daily"), post(2, "user1/daily"));
+        assert_eq!(find(vec![other.clone(), real.clone(), post(1, "Daily")], "user1/daily"), Ok(Some(real.id)));
+        assert_eq!(find(vec![other.clone()], "user1/daily"), Ok(None));
+        assert_eq!(super::find(vec![other.clone()], "user1/daily", Some("user2")), Ok(Some(other.id)), "its author");
+        assert!(find(vec![post(1, "7"), post(2, "user1/7")], "user1/7").is_err(), "a line of `post -` is shown so");
     }
 
     #[test]

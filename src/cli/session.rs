@@ -2,6 +2,7 @@
 //! write is printed, so that the next command sees no less. `bench`, whose people share connections, and `doctor` do without.
 
 mod copies;
+mod find;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,7 +15,7 @@ use tokio::task::JoinHandle;
 use crate::cli::context::{Context, Target};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{Output, Paint, prefix};
+use crate::cli::output::{Output, Paint};
 use crate::cli::posts::{self, KnownPost};
 use crate::cli::profile::Profile;
 use crate::cli::reach;
@@ -26,10 +27,9 @@ use crate::client::{
     Standby, TimelinePage, WriteOp, Written, read_code,
 };
 use crate::convert::{self, to_usize};
-use crate::error::ErrorCode;
 use crate::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, UserName, VersionVector};
 use crate::limits;
-use crate::time::{Hlc, Wall};
+use crate::time::Wall;
 use crate::topology::AckLevel;
 pub(crate) use copies::Import;
 
@@ -174,6 +174,7 @@ pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
     match notice {
         Notice::Reconnecting => ("reconnecting", "the server is silent: looking for another way".into()),
         Notice::Moved { host, process } => ("moved", format!("served by {process} of {host} now")),
+        Notice::FeedWaits { why } => ("waiting", format!("nothing new is shown for now: {why}")),
         Notice::Missing { gaps } => {
             let length = |(first, last): &(EntryId, EntryId)| last.seq.0.saturating_sub(first.seq.0).saturating_add(1);
             let count = gaps.iter().map(length).fold(0, u64::saturating_add);
@@ -324,9 +325,11 @@ impl Session {
         let result = self.0.client.write(op).id(id.clone()).ack(ack).await;
         self.pending(|pending| pending.remove(&id));
         let written = result?;
-        if let Some(path) = self.0.profile.as_ref().map(Profile::newest_path) {
+        if let Some(profile) = &self.0.profile {
+            let (path, post) = (profile.newest_path(), PostId { author: written.accepted.user, request: id });
             if is_post {
-                posts::note_newest(&path, written.accepted.hlc, &PostId { author: written.accepted.user, request: id });
+                posts::note_newest(&path, written.accepted.hlc, &post);
+                posts::keep_own(&profile.posts_path(), &post, profile.file.name.as_str());
             } else if deleted.is_some_and(|post| posts::newest(&path).is_some_and(|(_, newest)| newest == post)) {
                 let _ = std::fs::remove_file(&path);
             }
@@ -399,85 +402,6 @@ impl Session {
         shown.extend(posts.iter().map(ShownPost::post_id));
         let surplus = shown.len().saturating_sub(to_usize(limits::TIMELINE_POSTS_MAX));
         shown.drain(..surplus);
-    }
-
-    /// The post that a person means in this request. A retry means the same one, even if `last` has moved meanwhile.
-    pub(crate) async fn post_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
-        let Some(path) = self.0.profile.as_ref().map(Profile::last_path) else { return self.find_post(text).await };
-        let naming = posts::naming(request, text);
-        if let Some(post) = posts::meant(&path, &naming) {
-            return Ok(post);
-        }
-        self.find_post(text).await.inspect(|post| posts::note_meant(&path, &naming, post))
-    }
-
-    /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
-    pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
-        let text = text.trim();
-        let unknown = |message: String| Failure::new(Kind::Refused(ErrorCode::UnknownPost), message);
-        if let Some(made) = posts::clock_of_link(text) {
-            for list in [PostList::At(made), PostList::Marked(Setting::Remove)] {
-                let posts = self.timeline(list, posts::ASKED_MAX, None).await?.posts;
-                if let Some(post) = posts.iter().find(|post| [post.details.made, post.timestamp.hlc].contains(&made)) {
-                    return Ok(post.post_id());
-                }
-            }
-            return Err(unknown(format!("there is no post {text}: it was deleted, or is on a host that is down")));
-        }
-        let shown = self.shown_posts();
-        if text != "last"
-            && let Some(post) = posts::find(shown, text)?
-        {
-            return Ok(post);
-        }
-        let own = match &self.0.profile {
-            Some(_) => PostList::By(self.who_am_i().await?.name),
-            // Operators have no name. What they removed is theirs.
-            None => PostList::Marked(Setting::Remove),
-        };
-        if text == "last" {
-            // Operators may have removed it, or its host is down: an older post must not be taken for it, and perhaps be deleted.
-            let post = self.timeline(own, 1, None).await?.posts.pop();
-            let removed = match self.0.profile {
-                Some(_) => self.timeline(PostList::Marked(Setting::Remove), posts::ASKED_MAX, None).await?.posts,
-                None => Vec::new(),
-            };
-            let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.made);
-            if let Some(newer) = removed.iter().find(|removed| removed.details.made > made) {
-                let id = short_id(newer.id.as_str());
-                let message = format!("your last post, {id}, was removed by those who run this cluster");
-                return Err(unknown(message).hint("name the post that you mean by its id"));
-            }
-            let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
-            if let Some((at, newest)) = noted
-                && post.as_ref().is_none_or(|post| post.details.made < at && post.post_id() != newest)
-            {
-                let id = short_id(newest.request.as_str());
-                return Err(unknown(format!(
-                    "your last post, {id}, is not there: it was deleted, or is on a host that is down"
-                ))
-                .hint("name the post that you mean by its id"));
-            }
-            let done = if self.0.profile.is_some() { "posted" } else { "removed" };
-            return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
-        }
-        // People can delete what operators have removed.
-        for list in [own, PostList::Everybody, PostList::Marked(Setting::Remove)] {
-            let page = self.timeline(list, posts::ASKED_MAX, None).await?;
-            if let Some(post) = posts::find(page.posts.iter().map(KnownPost::from).collect(), text)? {
-                return Ok(post);
-            }
-        }
-        if let Some((name, id)) = text.split_once('/')
-            && let (Ok(author), Ok(request)) = (self.0.client.profile(Some(name.to_owned())).await, id.parse())
-        {
-            return Ok(PostId { author: author.user, request });
-        }
-        Err(unknown(format!(
-            "no recent post has the id {text}: `{}timeline` shows the ids; name an older post by its link on the page, or by NAME/ID with \
-             the whole id that --json shows",
-            prefix()
-        )))
     }
 
     /// The line that tells an item of a feed of posts, if it has one. Keeps the id of a post.

@@ -26,7 +26,8 @@ pub struct Feed {
 }
 
 impl Client {
-    /// The live feed of a list, from this cursor on. It has no deadline and outlives every failover.
+    /// The live feed of a list, from this cursor on. It has no deadline and outlives every failover. Beyond
+    /// [`CLIENT_FEEDS_MAX`](crate::limits::CLIENT_FEEDS_MAX) feeds, one waits until another is closed, and [`Self::notices`] says so.
     pub async fn follow(&self, list: LiveList, since: VersionVector) -> Feed {
         let (sender, batches) = mpsc::channel(FEED_BATCHES_MAX);
         let stop = CancellationToken::new();

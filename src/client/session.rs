@@ -126,7 +126,7 @@ impl Session {
             }
             Input::FeedDropped { feed } => self.feeds.end(feed, &mut self.cx.out),
         }
-        let changed = self.cx.connections.take_changed() | self.cx.cluster.take_changed();
+        let changed = self.cx.connections.take_changed() | self.cx.cluster.take_changed() | self.calls.end_recall();
         if changed || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
             self.settle();
         }
@@ -144,6 +144,7 @@ impl Session {
             self.directors.search();
         }
         self.calls.end_pauses(at);
+        self.calls.end_recall();
         self.feeds.end_pauses(at);
         self.cx.cluster.end_avoidance(at);
         self.settle();
@@ -394,17 +395,15 @@ impl Session {
         };
         let asked_here = self.calls.is_sent_to(key, id);
         match result {
+            Ok(Response::Missing { .. }) if !asked_here => {}
+            Ok(Response::Missing { .. }) if self.calls.is_recalled(id) => self.calls.wait(key),
             Ok(Response::Missing { gaps }) => {
-                if asked_here {
-                    match self.on_missing(id, gaps) {
-                        AskNext::Here => {
-                            self.calls.repeat(self.cx.at, key);
-                            self.send(key);
-                        }
-                        AskNext::Elsewhere => self.calls.wait(key),
-                        AskNext::Later => self.calls.pause(self.cx.at, key),
-                    }
+                match self.on_missing(id, gaps) {
+                    AskNext::Elsewhere => return self.calls.wait(key),
+                    AskNext::Here => self.calls.repeat(self.cx.at, key),
+                    AskNext::Later => self.calls.pause(self.cx.at, key),
                 }
+                self.calls.recall(id);
             }
             Ok(response) if is_answer(body, &response) => {
                 if let (RequestBody::Write { id, op, .. }, Response::Written(written)) = (body, &response) {
@@ -522,6 +521,9 @@ impl Session {
             Advice::Never => {
                 self.feeds.end(key, &mut self.cx.out);
                 return self.cx.out.push(Output::FeedRefused { feed: key, error: refusal.into() });
+            }
+            Advice::Retry if self.feeds.begins_to_last(key) => {
+                self.cx.out.push(Output::Notice(Notice::FeedWaits { why: refusal.message }));
             }
             Advice::Retry => {}
             Advice::Elsewhere if refusal.code == ErrorCode::Behind => {

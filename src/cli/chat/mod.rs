@@ -219,7 +219,9 @@ impl Chat {
         match notice {
             Notice::Reconnecting => self.served_by = None,
             Notice::Moved { host, process } => self.served_by = Some((*host, *process)),
-            Notice::Missing { .. } => return vec![Effect::Print(escape(&notice_text(notice).1))],
+            Notice::Missing { .. } | Notice::FeedWaits { .. } => {
+                return vec![Effect::Print(escape(&notice_text(notice).1))];
+            }
         }
         Vec::new()
     }

@@ -102,6 +102,9 @@ pub(super) struct Calls {
     deadlines: BTreeSet<(Instant, CallKey)>,
     pauses: BTreeSet<(Instant, CallKey)>,
     last_own: u64,
+    /// A server that has calls with a token which it cannot satisfy. Until all of them are back, callers send nothing there: so they
+    /// keep their order.
+    recalled: Option<ConnId>,
 }
 
 impl Calls {
@@ -173,7 +176,7 @@ impl Calls {
             Route::Process(process) => {
                 cx.connect(process).filter(|id| cx.connections.get(*id).is_some_and(|conn| conn.is_open()))
             }
-            Route::Server => targets.server,
+            Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
         };
         let Some(id) = to else { return };
         call.state = CallState::Sent(id);
@@ -187,6 +190,25 @@ impl Calls {
         for key in waiting.collect::<Vec<_>>() {
             self.send(cx, key, targets);
         }
+    }
+
+    /// All calls that this server has will come back, and are then sent again.
+    pub(super) fn recall(&mut self, id: ConnId) {
+        self.recalled = Some(id);
+    }
+
+    pub(super) fn is_recalled(&self, id: ConnId) -> bool {
+        self.recalled == Some(id)
+    }
+
+    /// Says whether all of them have just become ready to go again.
+    pub(super) fn end_recall(&mut self) -> bool {
+        let holds_up = |id: ConnId, (key, call): (&CallKey, &Call)| match call.state {
+            CallState::Sent(to) => to == id && matches!(key, CallKey::Caller(_)),
+            CallState::Paused(_) => call.route == Route::Server,
+            CallState::Waiting => false,
+        };
+        self.recalled.take_if(|id| !self.all.iter().any(|call| holds_up(*id, call))).is_some()
     }
 
     /// The call goes to whoever becomes the server.

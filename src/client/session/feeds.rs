@@ -16,6 +16,8 @@ use crate::wire::client::{ClientFrame, Followed};
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 /// It doubles at most this many times, to 0.64 s.
 const REOPEN_DOUBLINGS_MAX: u32 = 5;
+/// So often a feed is opened again without a word.
+const QUIET_TRIES: u32 = 3;
 /// Posts and notifications remembered. A write that was lost with its host and repeated is another entry, but does the
 /// same. It comes soon after the first, if at all.
 const RECENT_MAX: usize = 4_096;
@@ -171,6 +173,11 @@ impl Feeds {
         feed.cursor.merge(cursor);
         feed.tries = 0;
         cx.out.push(Output::FeedItems { feed: key, items, cursor: feed.cursor.clone() });
+    }
+
+    /// Whether the feed has just failed so often in a row that people should know.
+    pub(super) fn begins_to_last(&self, key: FeedKey) -> bool {
+        self.all.get(&key).is_some_and(|feed| feed.tries == QUIET_TRIES)
     }
 
     /// The feed is opened again after a pause.

@@ -40,6 +40,11 @@ pub enum Notice {
         /// The first and the last entry of each gap.
         gaps: Vec<(EntryId, EntryId)>,
     },
+    /// The server has no room for a feed, which is silent until it has.
+    FeedWaits {
+        /// What the server said.
+        why: String,
+    },
 }
 
 /// What a caller asks.

@@ -5,6 +5,19 @@ use crate::service::query::{Notification, NotificationKind};
 use crate::time::Wall;
 
 #[test]
+fn people_are_told_once_that_a_feed_waits_for_room() {
+    let (mut rig, feed, mut told) = (Rig::served(|_| {}), FeedKey(9), Vec::new());
+    rig.input(want(feed, vector("h3", 1)));
+    for stream in 1..=5 {
+        let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "too many"));
+        told.extend(rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame }));
+        while !rig.due().iter().any(|output| matches!(output, Output::OpenFeed { .. })) {}
+    }
+    told.retain(|output| matches!(output, Output::Notice(_)));
+    assert_eq!(told, [Output::Notice(Notice::FeedWaits { why: "too many".into() })]);
+}
+
+#[test]
 fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
     let mut rig = Rig::served(|_| {});
     let (feed, since) = (FeedKey(9), vector("h3", 1));

@@ -9,6 +9,28 @@ fn served_by_a_host_cut_off(change: impl FnOnce(&mut SessionConfig)) -> Rig {
     rig
 }
 
+/// The server answers each of them when it has waited for its token.
+#[test]
+fn calls_keep_their_order_though_something_is_missing() {
+    let mut rig = Rig::served(|config| (config.via, config.token) = (Some(host("h3")), token("h3", 7)));
+    let missing = || Ok(Response::Missing { gaps: vec![(entry("h3", 6), entry("h3", 7))] });
+    rig.call(1, post_body("a"));
+    rig.call(2, post_body("b"));
+    let mut out = rig.respond(2, 1, token("h3", 5), missing());
+    out.extend(rig.call(3, post_body("c")));
+    out.extend(rig.respond(2, 2, token("h3", 5), missing()));
+    let again = |(number, id)| ask(2, number, rig.session.token().clone(), post_body(id));
+    assert_eq!(out[1..], [(3, "a"), (4, "b"), (5, "c")].map(again));
+}
+
+#[test]
+fn no_call_passes_one_that_waits_for_a_second_opinion() {
+    let mut rig = served_by_a_host_cut_off(|config| config.token = token("h4", 7));
+    rig.call(1, post_body("a"));
+    rig.respond(2, 1, token("h4", 5), Ok(Response::Missing { gaps: vec![(entry("h4", 6), entry("h4", 7))] }));
+    assert_eq!(rig.call(2, post_body("b")), []);
+}
+
 fn alone() -> Assignment {
     let mut told = assignment(("W5", 1));
     (told.hosts[1].serving, told.hosts[1].ready) = (None, false);

@@ -1,0 +1,93 @@
+//! Finds the post that a person names: among those that were shown, and then in the cluster.
+
+use super::Session;
+use crate::cli::failure::{Failure, Kind};
+use crate::cli::output::prefix;
+use crate::cli::posts::{self, KnownPost};
+use crate::cli::profile::Profile;
+use crate::cli::short_id::short_id;
+use crate::client::{PostId, PostList, Setting};
+use crate::error::ErrorCode;
+use crate::id::RequestId;
+use crate::time::Hlc;
+
+impl Session {
+    /// The post that a person means in this request. A retry means the same one, even if `last` has moved meanwhile.
+    pub(crate) async fn post_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
+        let Some(path) = self.0.profile.as_ref().map(Profile::last_path) else { return self.find_post(text).await };
+        let naming = posts::naming(request, text);
+        if let Some(post) = posts::meant(&path, &naming) {
+            return Ok(post);
+        }
+        self.find_post(text).await.inspect(|post| posts::note_meant(&path, &naming, post))
+    }
+
+    /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
+    pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
+        let text = text.trim();
+        let unknown = |message: String| Failure::new(Kind::Refused(ErrorCode::UnknownPost), message);
+        if let Some(made) = posts::clock_of_link(text) {
+            for list in [PostList::At(made), PostList::Marked(Setting::Remove)] {
+                let posts = self.timeline(list, posts::ASKED_MAX, None).await?.posts;
+                if let Some(post) = posts.iter().find(|post| [post.details.made, post.timestamp.hlc].contains(&made)) {
+                    return Ok(post.post_id());
+                }
+            }
+            return Err(unknown(format!("there is no post {text}: it was deleted, or is on a host that is down")));
+        }
+        let (shown, me) = (self.shown_posts(), self.0.profile.as_ref().map(|profile| profile.file.name.as_str()));
+        if text != "last"
+            && let Some(post) = posts::find(shown, text, me)?
+        {
+            return Ok(post);
+        }
+        let own = match &self.0.profile {
+            Some(_) => PostList::By(self.who_am_i().await?.name),
+            // Operators have no name. What they removed is theirs.
+            None => PostList::Marked(Setting::Remove),
+        };
+        if text == "last" {
+            // Operators may have removed it, or its host is down: an older post must not be taken for it, and perhaps be deleted.
+            let post = self.timeline(own, 1, None).await?.posts.pop();
+            let removed = match self.0.profile {
+                Some(_) => self.timeline(PostList::Marked(Setting::Remove), posts::ASKED_MAX, None).await?.posts,
+                None => Vec::new(),
+            };
+            let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.made);
+            if let Some(newer) = removed.iter().find(|removed| removed.details.made > made) {
+                let id = short_id(newer.id.as_str());
+                let message = format!("your last post, {id}, was removed by those who run this cluster");
+                return Err(unknown(message).hint("name the post that you mean by its id"));
+            }
+            let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
+            if let Some((at, newest)) = noted
+                && post.as_ref().is_none_or(|post| post.details.made < at && post.post_id() != newest)
+            {
+                let id = short_id(newest.request.as_str());
+                return Err(unknown(format!(
+                    "your last post, {id}, is not there: it was deleted, or is on a host that is down"
+                ))
+                .hint("name the post that you mean by its id"));
+            }
+            let done = if self.0.profile.is_some() { "posted" } else { "removed" };
+            return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
+        }
+        // People can delete what operators have removed.
+        for list in [own, PostList::Everybody, PostList::Marked(Setting::Remove)] {
+            let page = self.timeline(list, posts::ASKED_MAX, None).await?;
+            if let Some(post) = posts::find(page.posts.iter().map(KnownPost::from).collect(), text, me)? {
+                return Ok(post);
+            }
+        }
+        if let Some((name, id)) = text.split_once('/')
+            && let (Ok(author), Ok(request)) = (self.0.client.profile(Some(name.to_owned())).await, id.parse())
+        {
+            return Ok(PostId { author: author.user, request });
+        }
+        Err(unknown(format!(
+            "no recent post has the id {text}: `{}timeline` shows the ids; name an older post by its link on the page, or by NAME/ID with \
+             the whole id that --json shows",
+            prefix()
+        )))
+    }
+}
