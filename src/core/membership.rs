@@ -298,15 +298,16 @@ impl Membership {
             self.views.insert(view.record.host, view);
             return Changed::Yes;
         };
-        let newer = view.record.version > known.record.version;
-        let up = source == ViewSource::Itself || view.up;
-        // The same record from this host's relay may say that the host went down, or is back.
-        let judged = source == ViewSource::OwnRelay && view.record.version == known.record.version;
-        if !(newer || judged) {
+        // Only this host's relay notices silence. Its word counts, though the last record of that host may have come here.
+        if view.record.version <= known.record.version && source == ViewSource::Itself {
             return Changed::No;
         }
-        let changed = known.up != up || !steers_alike(&known.record, &view.record);
-        *known = HostView { record: view.record, up };
+        let up = source == ViewSource::Itself || view.up;
+        let mut changed = std::mem::replace(&mut known.up, up) != up;
+        if view.record.version >= known.record.version {
+            changed |= !steers_alike(&known.record, &view.record);
+            known.record = view.record;
+        }
         if changed { Changed::Yes } else { Changed::No }
     }
 
@@ -468,7 +469,19 @@ pub(crate) fn direct_order(topology: &Topology, host: HostId) -> Vec<ProcessId> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::testing::{at, id, pair};
+    use crate::core::testing::{at, id, pair, record};
+    use crate::time::Hlc;
+
+    /// Only the relay notices silence, and the last word of a host may have gone to another process.
+    #[test]
+    fn the_own_relay_says_whether_a_host_is_up_though_its_record_is_older() {
+        let (mut members, other) =
+            (Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono), "b".parse().unwrap());
+        let view = |version, up| HostView { record: HostRecord { version: Hlc(version), ..record(other, None) }, up };
+        members.on_view(view(2, true), ViewSource::Itself);
+        assert_eq!(members.on_view(view(1, false), ViewSource::OwnRelay), Changed::Yes);
+        assert_eq!(members.view(other), Some(&view(2, false)));
+    }
 
     #[test]
     fn a_drain_ends_with_the_process_that_was_drained() {
