@@ -273,6 +273,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         onInput=${onInput}
         onKeyDown=${onKeyDown}
         onSelect=${({ target }) => setCursor(target.selectionStart)}
+        onClick=${({ target }) => setCursor(target.selectionStart)}
         onPaste=${refuseFiles}
         onDrop=${refuseFiles}
       ></textarea>

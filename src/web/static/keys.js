@@ -134,7 +134,7 @@ const ACTS = {
 export function listen() {
   document.addEventListener("focusin", ({ target }) => (isLed = target.matches(":focus-visible")));
   document.addEventListener("keydown", (event) => {
-    const isWriting = event.target.matches?.("input, textarea, select") && event.key !== "Escape";
+    const isWriting = event.target.matches?.("input, textarea, select") && (event.key !== "Escape" || event.isComposing);
     if (isWriting || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
     // On a keyboard with other letters, the place of the key counts.
     const isLetter = /^\p{L}$/u.test(event.key);

@@ -33,6 +33,8 @@ export class List {
   #settling = 0;
   /** The page that was asked for last. */
   #reading = null;
+  /** Own posts that no stream and no page has told yet: something may be missing below them. */
+  #ahead = new Set();
 
   /** `keep` takes over an item as the service tells it, and returns its id. */
   constructor(path, keep = keepPost) {
@@ -99,10 +101,11 @@ export class List {
     if (!this.isBegun) this.more();
     // What is being read may have been answered before the latest came.
     await this.#reading;
-    const known = new Set([...this.state.value.ids, ...this.state.value.waiting]);
+    const known = new Set([...this.state.value.ids, ...this.state.value.waiting].filter((id) => !this.#ahead.has(id)));
     const page = await getPage(this.path).catch(() => null);
     if (!page) return;
     const read = page.answer.map(this.keep);
+    for (const id of read) this.#ahead.delete(id);
     // What follows the last post that was known is older, and comes with the next page: it moved up as another one went.
     const last = this.state.value.next ? read.findLastIndex((id) => known.has(id)) : read.length;
     const fresh = this.#unknown(read.slice(0, Math.max(last, 0)));
@@ -120,7 +123,7 @@ export class List {
       this.#change(mustWait ? { waiting: all, isApart } : { ids: all, waiting: [], isApart: false, next: page.next, error: null });
     } else {
       this.#dropGone(read, known);
-      const top = this.state.value.ids[0];
+      const top = this.state.value.ids.find((id) => known.has(id));
       for (const id of fresh.toReversed()) if (!isBefore(id, top)) this.add(id);
     }
   }
@@ -138,6 +141,8 @@ export class List {
   add(id, { isOwn = false } = {}) {
     const { ids } = this.state.value;
     // The stream may have told of one's own post already.
+    if (isOwn && !ids.includes(id)) this.#ahead.add(id);
+    else this.#ahead.delete(id);
     const waiting = this.state.value.waiting.filter((other) => !isOwn || other !== id);
     if (this.#unknown([id], { ids, waiting }).length === 0) return;
     if (!isOwn && (!this.#isAtTop || isHeld())) {

@@ -65,7 +65,8 @@ const isSeen = (list) => list.isShown && !document.hidden;
 
 function markRead(list) {
   unread.set(0);
-  const newest = list.state.value.ids[0];
+  const { ids, waiting } = list.state.value;
+  const newest = waiting[0] ?? ids[0];
   if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
 }
 

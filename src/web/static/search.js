@@ -53,6 +53,8 @@ export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
   useEffect(() => {
     if (!text) return setFound(null);
+    // Whoever comes back finds what was there.
+    if (found?.text === text) return;
     let isLate = false;
     get(`/api/v2/search?${query({ q: text, limit: PAGE })}`).then(
       (answer) => {

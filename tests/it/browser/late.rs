@@ -40,6 +40,22 @@ async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
     .await;
 }
 
+/// After a long time offline, one's own post may get through before the stream does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_own_post_does_not_hide_what_came_before_it() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        answer(&ann, "", "old");
+        let lists = "import(document.querySelector(\"[href$='/lists.js']\").href)";
+        let list = "window.list = new List('/api/v1/timelines/home?limit=2')";
+        ann.ask(&format!("return {lists}.then(({{ List }}) => ({list}).refresh())"));
+        let [_, missed, own] = ["first", "missed", "own"].map(|text| answer(&ann, "", text));
+        ann.ask(&format!("list.add('{own}', {{ isOwn: true }}); return list.refresh()"));
+        assert_eq!(ann.ask("list.reveal(); return list.state.value.ids"), json!([own, missed]));
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_deleted_is_not_counted_any_more() {
     in_browser(|driver, door| {
