@@ -16,6 +16,9 @@ use crate::id::{HostId, ProcessId};
 
 /// The content of the pid file of a process that was shut down.
 const LEFT: &str = "left";
+/// A text that is new at each boot, and the extension of its copy beside a pid file.
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+const BOOT: &str = "boot";
 /// Bytes of `/proc/PID/stat` that are read: up to field 22, after a command of at most 64 bytes.
 const STAT_BYTES: usize = 1_024;
 
@@ -44,7 +47,7 @@ impl OsProcess {
 /// What a pid file says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PidFile {
-    /// There is none, or it was written only in part.
+    /// There is none, or it was written only in part, or before the machine crashed.
     Missing,
     /// The process that wrote it. It may have died since.
     Process(OsProcess),
@@ -79,12 +82,24 @@ pub(super) fn read_pid_file(path: &Path) -> io::Result<PidFile> {
         let (Ok(pid), Ok(start)) = (pid.parse(), start.parse()) else { return None };
         Some(OsProcess { pid, start })
     });
-    Ok(process.map_or(PidFile::Missing, PidFile::Process))
+    Ok(process.filter(|_| !is_of_earlier_boot(path, text)).map_or(PidFile::Missing, PidFile::Process))
+}
+
+/// Whether the machine has crashed since a pid file was written. Small ones boot so alike that another process may have the same pid
+/// and start time. A file beside the pid file has its text, and in a second line the boot.
+fn is_of_earlier_boot(path: &Path, text: &str) -> bool {
+    let (Ok(noted), Ok(now)) = (fs::read_to_string(path.with_extension(BOOT)), fs::read_to_string(BOOT_ID)) else {
+        return false;
+    };
+    noted.split_once('\n').is_some_and(|(process, boot)| process == text && boot.len() == now.len() && boot != now)
 }
 
 /// Writes a process into its pid file.
 pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> {
-    replace(path, &format!("{} {}\n", process.pid, process.start))
+    let text = format!("{} {}\n", process.pid, process.start);
+    // If this fails, as on a full disk, the pid file is believed.
+    let _ = fs::read_to_string(BOOT_ID).and_then(|boot| fs::write(path.with_extension(BOOT), text.clone() + &boot));
+    replace(path, &text)
 }
 
 /// Writes the pid file of this process, and its folder.
@@ -228,6 +243,12 @@ mod tests {
         assert_eq!(ProcessHandle::open(me).unwrap().unwrap().state(), ProcessState::Running);
         let other = OsProcess { start: me.start + 1, ..me };
         assert!(ProcessHandle::open(other).unwrap().is_none(), "another process with the same pid");
+        let booted = |pid| fs::write(path.with_extension(BOOT), format!("{pid} {}\n{:036}\n", me.start, 0)).unwrap();
+        booted(me.pid + 1);
+        assert_eq!(read(), PidFile::Process(me), "of another process");
+        booted(me.pid);
+        assert_eq!(read(), PidFile::Missing, "the power has failed");
+        write_pid_file(&path, me).unwrap();
         write_left(&path).unwrap();
         assert_eq!(read(), PidFile::Left);
         overwrite(&path, &format!("{} {}\n", me.pid, me.start)).unwrap();
