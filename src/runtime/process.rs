@@ -264,14 +264,15 @@ async fn run(
 /// one thread hangs, the driver included.
 async fn tell_systemd() {
     let pause = sd_notify::watchdog_enabled().map(|patience| patience / 3);
-    let mut state = NotifyState::Ready;
+    // A process that has started again in its place has only what is left of the patience with its predecessor.
+    let mut states = &[NotifyState::Ready, NotifyState::Watchdog][..];
     loop {
-        if let Err(error) = sd_notify::notify(&[state]) {
+        if let Err(error) = sd_notify::notify(states) {
             tracing::warn!(%error, "systemd cannot be reached");
         }
         let Some(pause) = pause else { return };
         tokio::time::sleep(pause).await;
-        state = NotifyState::Watchdog;
+        states = &[NotifyState::Watchdog];
     }
 }
 

@@ -26,9 +26,9 @@ fn systemd_is_told_that_a_process_is_ready_and_lives_also_after_a_reload() {
     let journal = format!("JOURNAL_STREAM={}:{}", journal.dev(), journal.ino());
     let program = ["env", &format!("NOTIFY_SOCKET={}", path.display()), "WATCHDOG_USEC=90000", &journal, GAGGLE];
     let node = Up::node(&program.map(str::to_owned), &cluster.topology(), "W5", log.clone());
-    assert_eq!([next(), next(), next()], ["READY=1", "WATCHDOG=1", "WATCHDOG=1"]);
+    assert_eq!([next(), next(), next()], ["READY=1\nWATCHDOG=1", "WATCHDOG=1", "WATCHDOG=1"]);
     node.signal(Signal::USR1);
-    while next() != "READY=1" {}
+    while next() != "READY=1\nWATCHDOG=1" {}
     assert_eq!(next(), "WATCHDOG=1");
     node.signal(Signal::TERM);
     assert_eq!(node.wait(PATIENCE), Some(0));
