@@ -255,7 +255,7 @@ fn date_alarm(hosts: &[HostView]) -> Option<String> {
     let (by, next) = (days.abs(), "`timedatectl` on each machine shows if its clock is right");
     if days >= DATE_OFF_DAYS {
         Some(format!(
-            "new posts are dated {by} days ahead of most clocks: {next}. If all are, a wrong one has dated a post so, and no later post gets an earlier date. That ends in {by} days, or in a new cluster, with `gaggle export` and `gaggle import`"
+            "new posts may be dated {by} days ahead of most clocks: {next}. If all are, one was wrong. If a new post has the right date, stop all machines together and start them again. Else that ends in {by} days, or in a new cluster, with `gaggle export` and `gaggle import`"
         ))
     } else if days <= -DATE_OFF_DAYS {
         Some(format!(

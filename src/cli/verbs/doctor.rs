@@ -381,7 +381,7 @@ fn check_status(status: &ClusterStatus) -> Vec<Finding> {
         let off = ours.abs_diff(Duration::from_micros(newest));
         // The cluster's time never goes back, so it is wrong for as long as one host's clock was ahead. An alarm names that host, or says that it
         // takes days.
-        let told = ["the clock", "new posts are dated"];
+        let told = ["the clock", "new posts "];
         let is_told = status.alarms.iter().any(|alarm| told.iter().any(|begin| alarm.starts_with(begin)));
         if off <= CLOCK_OFF {
             findings.push(good("clock", "as the cluster's"));

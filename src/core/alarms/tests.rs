@@ -155,11 +155,11 @@ fn posts_with_a_wrong_date_are_told_of_unless_half_of_all_clocks_say_that_it_is_
         let hosts = ["a", "b", "c"].into_iter().zip(clocks).map(view).collect();
         alarms(&ClusterView { topology: &two_hosts(), hosts, director: None }, &[], [])
     };
-    let is_of_date = |alarms: &[String]| alarms.iter().any(|alarm| alarm.starts_with("new posts are dated"));
+    let is_of_date = |alarms: &[String]| alarms.iter().any(|alarm| alarm.starts_with("new posts "));
     for right in [&[20_000][..], &[20_000, 5_000], &[35_000, 20_000], &[5_000, 20_000, 35_000], &[20_000, 20_000, 1]] {
         assert!(!is_of_date(&of(right)), "{right:?}");
     }
-    let ahead = "new posts are dated 15000 days ahead of most clocks: ";
+    let ahead = "new posts may be dated 15000 days ahead of most clocks: ";
     let behind = "new posts are dated 60 days behind most clocks: ";
     for (clocks, alarm) in
         [(&[5_000][..], ahead), (&[5_000, 4_000], ahead), (&[20_000, 5_000, 5_000], ahead), (&[20_060], behind)]
