@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::{EntryId, Seq, VersionVector};
+use crate::id::{EntryId, Seq, UserId, VersionVector};
 use crate::service::entry::{Entry, Timestamp};
 use crate::service::feed_subscribers::Subscribers;
 use crate::service::found::Found;
@@ -83,22 +83,21 @@ impl<'a> TableReader<'a> {
     fn new(view: View<'a>, from: &'a VersionVector, entries_max: usize, subscribers: &Subscribers) -> Self {
         let mut reader = Self { view, from, entries: BTreeMap::new(), entries_max, extent: Extent::Whole };
         let mut followed: BTreeSet<Topic> = subscribers.homes.keys().copied().map(Topic::By).collect();
-        let settings = subscribers.homes.keys().flat_map(|user| [(user, Setting::Join), (user, Setting::FollowTag)]);
-        for (user, setting) in settings {
-            let prefix = [&user.0[..], &[setting as u8]].concat();
-            view.rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
-                if let Some((timestamp, row)) = set::parse_timestamp(key).zip(records::decode::<SetRow>(value)) {
-                    followed.extend(match &row.set.subject {
-                        Subject::Person(person) => Some(Topic::By(*person)),
-                        Subject::Tag(tag) => Some(Topic::Hashtag(tag.as_str().to_owned())),
-                        Subject::Oneself | Subject::Post(_) | Subject::Key(_) => None,
-                    });
-                    let subject = set::subject(setting, &row.set.subject);
-                    let entries = row.cause.entries;
-                    reader.take_all(Found { timestamp, author: *user, entries, kind: KindId::Set, subject });
-                }
-                Walk::On
-            });
+        for user in subscribers.homes.keys() {
+            for setting in [Setting::Join, Setting::FollowTag] {
+                followed.extend(reader.take_changes(*user, setting).into_iter().filter_map(|subject| match subject {
+                    Subject::Person(person) => Some(Topic::By(person)),
+                    Subject::Tag(tag) => Some(Topic::Hashtag(tag.as_str().to_owned())),
+                    Subject::Oneself | Subject::Post(_) | Subject::Key(_) => None,
+                }));
+            }
+            reader.take_changes(*user, Setting::Mute);
+        }
+        // The readers are among them.
+        for topic in &followed {
+            if let Topic::By(person) = topic {
+                reader.take_changes(*person, Setting::Block);
+            }
         }
         let lists = followed.into_iter().map(Some).chain(subscribers.lists(view.rows));
         let first = keys::timestamp_of(log::first_clock_after(view.rows, from));
@@ -113,6 +112,20 @@ impl<'a> TableReader<'a> {
             });
         }
         reader
+    }
+
+    /// Takes the new changes of a person's setting. Returns all that it was ever about.
+    fn take_changes(&mut self, author: UserId, setting: Setting) -> Vec<Subject> {
+        let (prefix, mut subjects) = ([&author.0[..], &[setting as u8]].concat(), Vec::new());
+        self.view.rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+            if let Some((timestamp, row)) = set::parse_timestamp(key).zip(records::decode::<SetRow>(value)) {
+                let (entries, subject) = (row.cause.entries, set::subject(setting, &row.set.subject));
+                self.take_all(Found { timestamp, author, entries, kind: KindId::Set, subject });
+                subjects.push(row.set.subject);
+            }
+            Walk::On
+        });
+        subjects
     }
 
     /// Takes the new ones among the entries that carry the request of an effect.

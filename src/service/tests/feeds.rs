@@ -187,6 +187,20 @@ fn posts_with_a_followed_hashtag_are_told_from_then_on() {
     assert_eq!(told(&host, &from, limits::FEED_ENTRIES_MAX)[0], [""; 0]);
 }
 
+#[test]
+fn a_feed_notices_a_block_and_its_end_also_without_the_log() {
+    let mut host = posts::three_people();
+    let from = host.store_state().vector;
+    for (value, text) in [(Value::Off, "before"), (Value::On, "meanwhile"), (Value::Off, "after")] {
+        drop(host.try_ask(2, &format!("block-{text}"), WriteOp::set_person(Setting::Block, "ann", value)));
+        host.say(2, text, None);
+    }
+    let logged = told(&host, &from, limits::FEED_ENTRIES_MAX);
+    host.write(Write::Truncate(host.store_state().vector));
+    assert_eq!(logged[0], ["before", "after"]);
+    assert_eq!(told(&host, &from, limits::FEED_ENTRIES_MAX), logged);
+}
+
 /// Whoever has left the author, or was shown the post by a boost that is undone, still has the text on the screen.
 #[test]
 fn a_delete_is_told_to_all_who_may_have_been_shown_the_post() {
