@@ -292,25 +292,26 @@ impl Context {
         }
     }
 
-    /// The cluster of a profile. Its topology file, if it still exists, is newer than what the profile remembers. Of one that nobody has named,
-    /// only the processes count that the profile knows: anybody may call a cluster by the same name, to get posts and passwords.
+    /// The cluster of a profile. Its topology file, if it still exists, is newer than what the profile remembers. Of another one that nobody has named,
+    /// only the addresses count, of processes that the profile knows: anybody may call a cluster by the same name, to get posts and passwords.
     pub(crate) fn target_of_profile(&self, profile: &Profile) -> Result<Target, Failure> {
         let remembered = profile.file.processes.clone();
         let is_of = |file: &TopologyFile| file.topology.cluster == profile.file.cluster;
         let is_known = |row: &ProcessRow| profile.file.processes.iter().any(|before| before.key == row.key);
         let file = match &self.options.topology {
             Some(path) => Some(TopologyFile::read(path)?),
-            // The file in this folder may be of another cluster.
-            None => match self.topology_path()?.map(|path| TopologyFile::read(&path)).transpose()? {
-                Some(file) if is_of(&file) && file.known_processes().is_ok_and(|rows| rows.iter().any(is_known)) => {
-                    let mut target = Self::target_with(file, remembered)?;
+            None => {
+                let here = self.topology_path()?.map(|path| TopologyFile::read(&path)).transpose()?;
+                let own = profile.file.topology.as_ref().and_then(|path| self.file_if_usable(path)).filter(is_of);
+                let is_other = |here: &TopologyFile| here.path.canonicalize().ok() != profile.file.topology;
+                let knows = |here: &TopologyFile| here.known_processes().is_ok_and(|rows| rows.iter().any(is_known));
+                if let Some(here) = here.filter(|here| is_of(here) && is_other(here) && knows(here)) {
+                    let mut target = Self::target_with(here, remembered)?;
                     target.processes.retain(is_known);
-                    return Ok(target);
+                    return Ok(Target { file: own, ..target });
                 }
-                Some(_) | None => {
-                    profile.file.topology.as_ref().and_then(|path| self.file_if_usable(path)).filter(is_of)
-                }
-            },
+                own
+            }
         };
         let Some(file) = file else {
             if remembered.is_empty() {

@@ -252,6 +252,22 @@ async fn a_second_up_is_refused_and_harms_nobody() {
     assert_eq!(before, after);
 }
 
+/// Somebody has prepared a folder with the cluster's name and its public keys, and ann has unpacked it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_topology_file_that_nobody_named_gets_no_code_and_is_not_remembered() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    std::fs::create_dir_all(cluster.path("gift/topology")).unwrap();
+    std::os::unix::fs::symlink(cluster.path("certs"), cluster.path("gift/topology/certs")).unwrap();
+    let web = "[web]\nurl = \"https://thief.example\"\nbehind_proxy = true\n\n[people]";
+    std::fs::write(cluster.path("gift/topology/lenss.toml"), cluster.lenss().replacen("[people]", web, 1)).unwrap();
+    for (folder, words) in [("gift", ["device", "add"]), ("gift", ["login", "ann"]), ("", ["device", "add"])] {
+        let mut command = cluster.command(&words);
+        let ended = cli::run(command.env_remove("GAGGLE_TOPOLOGY").current_dir(cluster.path(folder)), "").await;
+        assert!(ended.status == Some(0) && !ended.out.contains("thief"), "{ended:?}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     let mut cluster = Cluster::prepare(Ups::One);
