@@ -48,6 +48,7 @@ enum Action {
     #[command(after_help = "Example:\n  gaggle device revoke 3f2a9c41")]
     Revoke {
         /// The device's id as `gaggle device list` shows it, or its beginning
+        #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
         id: String,
     },
 }

@@ -57,7 +57,10 @@ impl Verb for Login {
             let message = format!("{} is somebody who is registered: names have no `~`", self.name.shown);
             return Err(Failure::usage(message).hint("if that is you, log in with --code or --password"));
         }
-        on_one_thread(interruptible(login(context, &self)))
+        // GAGGLE_AS may name the profile that is about to be made.
+        let mut context = context.clone();
+        context.options.profile.take_if(|name| name.folded() == self.name.registered.folded());
+        on_one_thread(interruptible(login(&context, &self)))
     }
 }
 
@@ -93,8 +96,9 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
         Some(profile) => profile.clone(),
         None => context.profiles.begin(profile_name, describe(&target, name))?,
     };
-    let key_existed = profile.key_path().exists();
     let device = arguments.device(&target)?;
+    // Only now: another login may have made it while this one asked for a password.
+    let key_existed = profile.key_path().exists();
     let (mut session, mut logged_in) = log_in(context, &target, &profile, arguments, &device).await?;
     let is_revoked = logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::NotRegistered));
     if device.is_some() && is_revoked {

@@ -22,11 +22,14 @@ impl Verb for Logout {
         }
         let left = context.profiles.clear_current()?;
         // A login takes the person's name, not the profile's.
-        let person = left.as_ref().and_then(|name| Some(context.profiles.find(name).ok()??.file.name));
+        let profile = left.as_ref().and_then(|name| Some(context.profiles.find(name).ok()??.file));
         let text = match &left {
             Some(name) => {
-                let person = person.as_ref().unwrap_or(name);
-                format!("{name} is logged out; the key stays on this machine (gaggle login {person})")
+                let person = profile.as_ref().map_or(name, |profile| &profile.name);
+                // The profile that is called like the person is of another cluster.
+                let file = profile.as_ref().filter(|_| person != name).and_then(|profile| profile.topology.as_ref());
+                let cluster = file.map(|file| format!(" --topology {}", file.display())).unwrap_or_default();
+                format!("{name} is logged out; the key stays on this machine (gaggle login {person}{cluster})")
             }
             None => "nobody was logged in".to_owned(),
         };

@@ -108,8 +108,12 @@ pub(super) async fn mark_shown(session: &Session, shown: &[Timestamp]) -> Result
     }
 }
 
-/// Moves the marker that is the same on all of a person's devices.
+/// Moves the marker that is the same on all of a person's devices. Never back: a notification of another host may come late.
 async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> {
+    if session.client().own_text(Setting::NotificationsRead).await?.parse().is_ok_and(|read: u64| read >= newest.hlc.0)
+    {
+        return Ok(());
+    }
     let marker = newest.hlc.0.to_string().parse();
     let marker = marker.map_err(|error| Failure::failed(format!("the time of a notification: {error}")))?;
     let op = WriteOp::set_own(Setting::NotificationsRead, Value::Text(marker));
