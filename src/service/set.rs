@@ -238,6 +238,21 @@ fn check_joinable(Asker { rows, user, held, rules, .. }: Asker<'_>, person: User
     Err(Refusal::new(code, message))
 }
 
+/// Whether a switch is stored though it stands so already.
+fn is_stored_anyway(Asker { rules, .. }: Asker<'_>, set: &Set) -> bool {
+    // A line that left no trace would be new to the next import, and undo later ones.
+    let is_import = rules.source == Source::Import;
+    // Apps take "nothing to do" as done, and so does whoever empties a text. But a host that is cut off may lack a change.
+    let may_lack = rules.is_cut_off && (rules.source == Source::Door || set.subject == Subject::Oneself);
+    match (&set.value, set.setting) {
+        // Since when it is on matters.
+        (Value::On, Setting::Join | Setting::FollowTag) => false,
+        // A boost or a like would be told again.
+        (Value::On, setting) => is_import || (may_lack && HIDING.contains(&setting)),
+        (Value::Off | Value::Text(_), _) => is_import || may_lack,
+    }
+}
+
 impl Kind for Set {
     type Request = Set<String>;
 
@@ -299,23 +314,16 @@ impl Kind for Set {
         let last = held.setting(user, set.setting, &set.subject).map(|(_, row)| row.set.value);
         // What was joined before is counted already. To count at each change would take long, while others wait.
         let (is_new, now) = (last.is_none(), last.unwrap_or(Value::Off));
-        // Apps take an undo as done if there is nothing to undo, and so does whoever empties a text. But a host that is cut off may lack
-        // what is to be undone.
-        let may_lack =
-            asker.rules.is_cut_off && (asker.rules.source == Source::Door || set.subject == Subject::Oneself);
-        // A line that left no trace would be new to the next import, and undo later ones.
-        let is_asked = asker.rules.source != Source::Import;
         let refuse = |code, message: String| Err(Refusal::new(code, message));
         let name = || set.subject_name(rows, user);
         match (&set.subject, &set.value, &now) {
             (Subject::Person(person), Value::On, _) if *person == user && !set.ends_account_of(user) => {
                 return refuse(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
             }
-            // Since when somebody is joined matters, and a boost is told again.
-            (_, Value::On, Value::On) if is_asked && !(may_lack && HIDING.contains(&set.setting)) => {
+            (_, Value::On, Value::On) if !is_stored_anyway(asker, &set) => {
                 return refuse(ErrorCode::AlreadyJoined, format!("you have {done} {} already: nothing to do", name()));
             }
-            (_, Value::Off, Value::Off) if is_asked && !may_lack => {
+            (_, Value::Off, Value::Off) if !is_stored_anyway(asker, &set) => {
                 return refuse(ErrorCode::NotJoined, format!("you have not {done} {}: nothing to undo", name()));
             }
             (Subject::Person(_) | Subject::Tag(_), Value::On | Value::Off, _)

@@ -49,7 +49,8 @@ impl Session {
                     Err(ClientError::Refused(refusal)) => refusal,
                     Err(error) => return Err(error.into()),
                 };
-                let changes_nothing = matches!(refusal.code, ErrorCode::NotJoined | ErrorCode::UnknownPost);
+                let changes_nothing =
+                    matches!(refusal.code, ErrorCode::AlreadyJoined | ErrorCode::NotJoined | ErrorCode::UnknownPost);
                 return if changes_nothing { Ok(Import::Idle) } else { Err(refusal.into()) };
             }
         })

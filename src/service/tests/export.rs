@@ -155,6 +155,16 @@ fn a_second_import_does_not_repeat_what_changed_nothing_at_the_first() {
 }
 
 #[test]
+fn an_import_leaves_the_date_of_a_join_that_is_there() {
+    let (mut there, mut here) = (posts::three_people(), posts::three_people());
+    here.post(2, "hello");
+    there.leave(1, "bob");
+    there.try_ask(1, "elsewhere", WriteOp::join("bob")).unwrap();
+    let refused = here.import(there.export(ExportCursor::default()).last().unwrap()).unwrap_err();
+    assert_eq!((refused.code, here.texts(1, PostList::Home)), (ErrorCode::AlreadyJoined, vec!["hello".into()]));
+}
+
+#[test]
 fn who_owns_a_contested_name_owns_it_after_an_import() {
     for (owner, other) in [(1, 2), (2, 1)] {
         let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
