@@ -126,6 +126,11 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
             return Err(if is_revoked { failure.hint(hint) } else { failure });
         }
     };
+    if target.file.is_none() && profile.file.topology.is_some() {
+        let message =
+            "this profile's topology file cannot be used: name another one with `gaggle login NAME --topology FILE`";
+        context.output.notice("topology-gone", message);
+    }
     profile.file = describe(&target, existing.as_ref().map_or(name, |existing| &existing.file.name));
     profile.file.director = session.client().director();
     profile.save()?;
