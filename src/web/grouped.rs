@@ -49,6 +49,11 @@ pub(super) fn number(one: &Notification) -> u64 {
     (one.timestamp.hlc.0 + NUMBER_STEP / 2).next_multiple_of(NUMBER_STEP)
 }
 
+/// Whether an app means this notification's [`number`]. JavaScript ends it with zeros.
+pub(super) fn has_number(one: &Notification, told: u64) -> bool {
+    number(one) == told || (told.is_multiple_of(100) && number(one).abs_diff(told) <= NUMBER_STEP / 2)
+}
+
 /// The part of the notifications in which a group is.
 fn place(key: &str) -> Option<Page> {
     let (kind, number) = key.rsplit_once('-')?;
@@ -69,8 +74,9 @@ pub(super) async fn list(caller: Caller, uri: Uri, params: Params) -> ApiResult 
     let key_of = |one: &Notification| if is_grouped(one) { key(one) } else { alone(one) };
     let (mut found, ends) = notifications::page(&caller, &params, key_of).await?;
     // Some apps go on before the number of their last group.
-    let told = found.iter().find(|one| Some(number(one)) == params.number("max_id")).map(key_of);
-    found.retain(|one| Some(key_of(one)) != told);
+    let is_told = |one: &&Notification| params.number("max_id").is_some_and(|before| has_number(one, before));
+    let told: BTreeSet<String> = found.iter().filter(is_told).map(key_of).collect();
+    found.retain(|one| !told.contains(&key_of(one)));
     let answer = results(&caller, &found, key_of).await?;
     Ok(page::with_links(caller::json(&answer)?, &caller, &uri, ends))
 }

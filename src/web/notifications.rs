@@ -135,8 +135,9 @@ pub(super) async fn read_one(caller: Caller, Path(id): Path<String>) -> ApiResul
     let clock = ids::clock(&id).ok_or_else(ApiError::not_found)?;
     let before = crate::client::first_of(Hlc(clock.0.saturating_add(1)));
     let found = caller.client.notifications(ReadOnes::Included, before).await?.0;
-    let is_it = |one: &&Notification| one.timestamp.hlc == clock || grouped::number(one) == clock.0;
-    let one = found.iter().find(is_it).ok_or_else(ApiError::not_found)?;
+    let one = found.first().filter(|one| one.timestamp.hlc == clock);
+    let one =
+        one.or_else(|| found.iter().find(|one| grouped::has_number(one, clock.0))).ok_or_else(ApiError::not_found)?;
     let people = caller.people(names([one])).await?;
     caller::json(&entities::notification(one, &people, &caller.base))
 }

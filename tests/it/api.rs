@@ -258,8 +258,11 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     let number = &groups[0]["most_recent_notification_id"];
     assert_eq!(ann.get(&format!("/api/v1/notifications/{number}"))["id"], single[0]["id"]);
     assert_eq!(single[0]["group_key"], groups[0]["group_key"]);
-    let older = ann.get(&format!("/api/v2/notifications?types[]=favourite&max_id={number}"));
-    assert_ne!(older["notification_groups"][0]["group_key"], groups[0]["group_key"], "the app has this group");
+    // The second is as JavaScript prints it.
+    for before in [number.to_string(), number.as_f64().unwrap().to_string()] {
+        let older = ann.get(&format!("/api/v2/notifications?types[]=favourite&max_id={before}"));
+        assert_ne!(older["notification_groups"][0]["group_key"], groups[0]["group_key"], "the app has this group");
+    }
 }
 
 /// Apps that read events without knowing the standard expect exactly two lines.
