@@ -25,7 +25,8 @@ async function find({ mark, word }) {
 
 /** What may stand at the cursor of a text area, and the keys that choose it. `change(text, cursor)` puts it there. */
 export function useCompletion(text, cursor, change) {
-  const at = wordAt(text, cursor);
+  // Not in the middle of a word.
+  const at = /\w/.test(text[cursor] ?? "") ? null : wordAt(text, cursor);
   const wanted = at ? at.mark + at.word : "";
   const [{ options, of }, setFound] = useState({ options: [], of: "" });
   const [marked, mark] = useState("");

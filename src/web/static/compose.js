@@ -274,6 +274,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         onKeyDown=${onKeyDown}
         onSelect=${({ target }) => setCursor(target.selectionStart)}
         onClick=${({ target }) => setCursor(target.selectionStart)}
+        onKeyUp=${({ target }) => setCursor(target.selectionStart)}
         onPaste=${refuseFiles}
         onDrop=${refuseFiles}
       ></textarea>

@@ -151,7 +151,9 @@ export class List {
       return;
     }
     this.arrived.add(id);
-    this.#change({ ...this.#cut([id, ...ids]), waiting });
+    // What the stream tells of the time offline stands below an own post that was faster.
+    const place = ids.findLastIndex((other) => this.#ahead.has(other) && isBefore(id, other)) + 1;
+    this.#change({ ...this.#cut([...ids.slice(0, place), id, ...ids.slice(place)]), waiting });
   }
 
   /** Shows what has waited for that, once it may move. */

@@ -53,8 +53,8 @@ export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
   useEffect(() => {
     if (!text) return setFound(null);
-    // Whoever comes back finds what was there.
-    if (found?.text === text) return;
+    // Whoever comes back to further pages keeps them.
+    if (found?.text === text && found.statuses.length > PAGE) return;
     let isLate = false;
     get(`/api/v2/search?${query({ q: text, limit: PAGE })}`).then(
       (answer) => {

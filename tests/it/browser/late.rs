@@ -52,6 +52,11 @@ async fn an_own_post_does_not_hide_what_came_before_it() {
         let [_, missed, own] = ["first", "missed", "own"].map(|text| answer(&ann, "", text));
         ann.ask(&format!("list.add('{own}', {{ isOwn: true }}); return list.refresh()"));
         assert_eq!(ann.ask("list.reveal(); return list.state.value.ids"), json!([own, missed]));
+
+        let [told, own] = ["told late", "own again"].map(|text| answer(&ann, "", text));
+        let add =
+            format!("list.isShown = true; list.add('{own}', {{ isOwn: true }}); list.add('{told}'); list.reveal()");
+        assert_eq!(ann.ask(&format!("{add}; return list.state.value.ids.slice(0, 2)")), json!([own, told]));
     })
     .await;
 }
