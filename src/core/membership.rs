@@ -77,8 +77,10 @@ pub(crate) enum Changed {
 /// Who tells of a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ViewSource {
-    /// A process of that host: it is up.
+    /// A process of that host, to this host's relay: it is up.
     Itself,
+    /// The same to another process. That would not notice when it falls silent, and so does not take it for up.
+    Overheard,
     /// This host's relay: it also says whether that host is up.
     OwnRelay,
 }
@@ -294,15 +296,20 @@ impl Membership {
         if view.record.host == self.host {
             return Changed::No;
         }
-        let Some(known) = self.views.get_mut(&view.record.host) else {
-            self.views.insert(view.record.host, view);
+        let known = self.views.get_mut(&view.record.host);
+        let up = match source {
+            ViewSource::Itself => true,
+            ViewSource::Overheard => known.as_ref().is_some_and(|known| known.up),
+            ViewSource::OwnRelay => view.up,
+        };
+        let Some(known) = known else {
+            self.views.insert(view.record.host, HostView { up, ..view });
             return Changed::Yes;
         };
-        // Only this host's relay notices silence. Its word counts, though the last record of that host may have come here.
-        if view.record.version <= known.record.version && source == ViewSource::Itself {
+        // The relay's word counts, though a newer record may have come here.
+        if view.record.version <= known.record.version && source != ViewSource::OwnRelay {
             return Changed::No;
         }
-        let up = source == ViewSource::Itself || view.up;
         let mut changed = std::mem::replace(&mut known.up, up) != up;
         if view.record.version >= known.record.version {
             changed |= !steers_alike(&known.record, &view.record);
@@ -478,9 +485,13 @@ mod tests {
         let (mut members, other) =
             (Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono), "b".parse().unwrap());
         let view = |version, up| HostView { record: HostRecord { version: Hlc(version), ..record(other, None) }, up };
-        members.on_view(view(2, true), ViewSource::Itself);
+        members.on_view(view(2, true), ViewSource::Overheard);
+        assert!(!members.is_up(other), "the relay may never hear it");
+        members.on_view(view(1, true), ViewSource::OwnRelay);
+        assert_eq!(members.view(other), Some(&view(2, true)));
         assert_eq!(members.on_view(view(1, false), ViewSource::OwnRelay), Changed::Yes);
-        assert_eq!(members.view(other), Some(&view(2, false)));
+        members.on_view(view(3, true), ViewSource::Overheard);
+        assert_eq!(members.view(other), Some(&view(3, false)));
     }
 
     #[test]

@@ -154,7 +154,8 @@ impl Node {
                     tracing::info!(%host, "can be reached");
                 }
             }
-            if self.members.on_view(view, ViewSource::Itself) == Changed::Yes {
+            let source = if self.relay.is_active() { ViewSource::Itself } else { ViewSource::Overheard };
+            if self.members.on_view(view, source) == Changed::Yes {
                 changed = Changed::Yes;
             }
         } else {
