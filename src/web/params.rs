@@ -13,6 +13,9 @@ use crate::web::error::{ApiError, FILES};
 /// Bytes of a name. The parts of a value repeat it, so a long one would take much memory.
 const NAME_BYTES_MAX: usize = 200;
 
+/// Different names in one request: a few bytes of JSON make one of hundreds.
+const NAMES_MAX: usize = 256;
+
 /// Names with their values, in the order in which they came.
 #[derive(Debug, Default)]
 pub(super) struct Params(BTreeMap<String, Vec<String>>);
@@ -28,7 +31,7 @@ impl<S: Send + Sync> FromRequest<S> for Params {
         if kind == "multipart/form-data" {
             let parts = Multipart::from_request(request, state).await.map_err(ApiError::unreadable)?;
             params.add_parts(parts).await?;
-            return Ok(params);
+            return params.checked();
         }
         let body = Bytes::from_request(request, state).await;
         let body = body.map_err(|error| ApiError::new(error.status(), error.body_text()))?;
@@ -37,13 +40,22 @@ impl<S: Send + Sync> FromRequest<S> for Params {
         } else {
             params.add_form(&body);
         }
-        Ok(params)
+        params.checked()
     }
 }
 
 impl Params {
+    fn checked(self) -> Result<Self, ApiError> {
+        match self.0.len() > NAMES_MAX {
+            true => Err(ApiError::unprocessable(format!("a request has up to {NAMES_MAX} parameters"))),
+            false => Ok(self),
+        }
+    }
+
     fn add(&mut self, name: &str, value: String) {
-        self.0.entry(name.trim_end_matches("[]").to_owned()).or_default().push(value);
+        if self.0.len() <= NAMES_MAX {
+            self.0.entry(name.trim_end_matches("[]").to_owned()).or_default().push(value);
+        }
     }
 
     fn add_form(&mut self, text: &[u8]) {
@@ -182,5 +194,8 @@ mod tests {
         let (long, parts) = ("k".repeat(10_000), r#"{"": 1}, "#.repeat(1_000));
         let params = read("application/json", &format!(r#"{{"{long}": [{parts}{{}}]}}"#)).await;
         assert_eq!(params.0.len(), 2, "only what the address says");
+        let many = Request::builder().header(CONTENT_TYPE, "application/json");
+        let many = many.body(Body::from(format!(r#"{{"k": [{parts}{{}}]}}"#))).unwrap();
+        assert!(Params::from_request(many, &()).await.is_err());
     }
 }

@@ -14,7 +14,7 @@ use crate::web::page::{self, Page};
 use crate::web::params::Params;
 use crate::web::{ids, instance, tags};
 
-/// Hashtags that one list may have besides its first.
+/// Hashtags that one list may have besides its first, and those that it may demand or leave out: each is compared with all of each post.
 const MORE_TAGS_MAX: usize = 4;
 
 /// One page of a list.
@@ -55,7 +55,7 @@ pub(super) async fn tag(caller: Caller, Path(tag): Path<String>, uri: Uri, param
     let fold = |name| params.list(name).iter().map(|tag| Hashtag::fold(tag));
     let (all, none): (Vec<_>, Vec<_>) = (fold("all").collect(), fold("none").collect());
     let any = params.list("any");
-    if any.len() > MORE_TAGS_MAX {
+    if any.len().max(all.len()).max(none.len()) > MORE_TAGS_MAX {
         return Err(ApiError::lacking("lists of so many hashtags"));
     }
     let tags: BTreeSet<String> = any.iter().chain([&tag]).map(|tag| Hashtag::fold(tag)).collect();
