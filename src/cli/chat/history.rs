@@ -57,7 +57,8 @@ impl History {
             Way::Up => self.at.unwrap_or(self.texts.len()).checked_sub(1)?,
             Way::Down => self.at? + 1,
         };
-        if self.at.is_none() {
+        // Somebody may have written over an old one.
+        if self.at.is_none_or(|at| self.draft.is_empty() && self.texts.get(at).is_some_and(|old| old != shown)) {
             shown.clone_into(&mut self.draft);
         }
         self.at = Some(at).filter(|at| *at < self.texts.len());
@@ -109,5 +110,7 @@ mod tests {
         assert_eq!(history.step(Way::Down, "one").as_deref(), Some("two"));
         assert_eq!(history.step(Way::Down, "two").as_deref(), Some("new"));
         assert_eq!(history.step(Way::Down, "new"), None);
+        assert_eq!(history.step(Way::Up, "").as_deref(), Some("two"));
+        assert_eq!(history.step(Way::Down, "over it").as_deref(), Some("over it"));
     }
 }

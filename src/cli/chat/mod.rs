@@ -376,7 +376,9 @@ impl Chat {
             }
             (Said::Post(text), Place::Chat) => {
                 effects.extend(self.post(text, now));
-                effects.extend(self.missed_slash(typed));
+                if effects.iter().any(|effect| matches!(effect, Effect::Post(..))) {
+                    effects.extend(self.missed_slash(typed));
+                }
             }
         }
         effects

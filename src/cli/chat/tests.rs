@@ -99,6 +99,8 @@ fn a_post_that_reads_like_a_command_has_a_hint() {
     for text in ["quit", "QUIT", "like last", "reply hello please"] {
         assert!(matches!(say(&mut chat, text).last(), Some(Effect::Print(_))), "{text}");
     }
+    let refused = say(&mut chat, &format!("reply last {}", "x".repeat(1_000)));
+    assert!(!format!("{refused:?}").contains("/delete last"), "that would be another post");
     for text in ["like that", "like last year", "join us", "/join bob", "join bob today", "hi bob"] {
         assert!(!matches!(say(&mut chat, text).last(), Some(Effect::Print(_))), "{text}");
     }

@@ -238,7 +238,9 @@ impl Prompt<'_> {
 
     fn handle_events(&mut self, events: Vec<Event>) -> Vec<Effect> {
         // Notifications count as read only after a key: the person may have been away.
-        if std::mem::take(&mut self.is_unseen) {
+        if events.iter().any(|event| matches!(event, Event::Key(_) | Event::Paste(_)))
+            && std::mem::take(&mut self.is_unseen)
+        {
             self.read_at = Some(Instant::now() + READ_AFTER);
         }
         let mut effects = Vec::new();
