@@ -94,13 +94,8 @@ impl Kind for Post {
         if let Some(post) = request.reply_to.as_ref().filter(|_| asker.rules.source != Source::Import) {
             set::check_welcome(asker, post)?;
         }
-        let refuse = |reason: String| Refusal::new(ErrorCode::BadRequest, reason);
-        request.check_length().map_err(|reason| refuse(reason.to_owned()))?;
-        if asker.rules.source != Source::Import && named(&request.text).nth(limits::POST_TOPICS_MAX).is_some() {
-            // The others would not hear of it.
-            let max = limits::POST_TOPICS_MAX;
-            return Err(refuse(format!("it names more than {max} people and hashtags: write several posts")));
-        }
+        request.check_length().map_err(|reason| Refusal::new(ErrorCode::BadRequest, reason))?;
+        check_named(asker, &request.text)?;
         Ok(request.clone())
     }
 
@@ -132,6 +127,16 @@ impl Kind for Post {
         topics.dedup();
         topics
     }
+}
+
+/// Refuses a text that names too many: the last ones would not hear of it.
+pub(super) fn check_named(asker: Asker<'_>, text: &PostText) -> Result<(), Refusal> {
+    let max = limits::POST_TOPICS_MAX;
+    if asker.rules.source != Source::Import && named(text).nth(max).is_some() {
+        let message = format!("it names more than {max} people and hashtags: write several posts");
+        return Err(Refusal::new(ErrorCode::BadRequest, message));
+    }
+    Ok(())
 }
 
 /// The people and hashtags that a text names.

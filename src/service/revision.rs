@@ -82,6 +82,7 @@ impl Kind for Revision {
         if let Some(text) = &request.text
             && let Some(row) = records::request(asker.rows, *author, id)
         {
+            post::check_named(asker, text)?;
             let edits = row.revisions.len();
             if edits >= limits::POST_EDITS_MAX {
                 let message = "which is the most: delete it and write a new one";

@@ -377,6 +377,14 @@ fn answers_below_a_muted_person_are_in_the_thread() {
 }
 
 #[test]
+fn an_edit_names_no_more_people_and_hashtags_than_a_post() {
+    let mut host = three_people();
+    let post = host.say(1, "hello", None);
+    let text = "#tag ".repeat(limits::POST_TOPICS_MAX + 1).parse().unwrap();
+    assert_eq!(host.try_ask(1, "e", WriteOp::edit(post, text)).unwrap_err().code, ErrorCode::BadRequest);
+}
+
+#[test]
 fn many_answers_do_not_push_the_first_post_out_of_its_thread() {
     let mut host = three_people();
     let first = host.say(2, "first", None);
