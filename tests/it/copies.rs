@@ -107,9 +107,11 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     for (name, tables) in [("ann", "gaggle_people"), ("bob", "gaggle_cursor, gaggle_people"), ("cat", "gaggle_people")]
     {
         cluster.gaggle(&["login", name, "--json"]).await.json();
-        while database.query_one("SELECT FROM gaggle_people WHERE name = 'ann'", &[]).await.is_err() {
-            assert!(Instant::now() < deadline, "ann is not mirrored when {name} has come");
-            sleep(LOOK).await;
+        for person in [name, "ann"] {
+            while database.query_one("SELECT FROM gaggle_people WHERE name = $1", &[&person]).await.is_err() {
+                assert!(Instant::now() < deadline, "{person} is not mirrored when {name} has come");
+                sleep(LOOK).await;
+            }
         }
         database.batch_execute(&format!("DROP TABLE {tables}")).await.unwrap();
     }
