@@ -2,7 +2,7 @@
 //! reads for it. One tracker owns all tasks, and one token ends them.
 //!
 //! Every channel is bounded. The task of a feed's stream gets a permit for the feed's channel before it hands a frame to
-//! the driver. So the driver never waits for a feed's reader, and a slow reader stalls only its own stream.
+//! the driver. So the driver never waits for a feed's reader, and a slow reader stalls only its own feed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -11,7 +11,7 @@ use crate::id::VersionVector;
 use crate::service::query::{FeedItem, LiveList};
 use crate::wire::client::Followed;
 
-/// Batches of items that wait for a feed's reader; then the feed's stream stands still.
+/// Batches of items that wait for a feed's reader; then the feed stands still.
 const FEED_BATCHES_MAX: usize = 4;
 
 /// A live feed. Dropping it closes it.

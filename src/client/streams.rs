@@ -1,8 +1,10 @@
 //! The tasks that read: one for each connection's request stream, one for each feed's stream.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -18,6 +20,9 @@ use crate::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 
 /// Frames that wait to be written: all that may be under way, twice over, for requests are asked again.
 const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;
+/// How long a feed's stream waits for a reader who is behind. Then it is closed, and another one goes on at the cursor later: what has
+/// arrived and is not read counts against the window of the whole connection, and a few such streams would stop all answers.
+const READER_PATIENCE: Duration = Duration::from_millis(25);
 
 /// What a connection is made of.
 #[derive(Debug)]
@@ -88,38 +93,54 @@ impl Following {
     /// Opens the stream, asks, and reads until the end or until nobody reads the feed.
     pub(super) async fn run(self, frame: ClientFrame) {
         let (feed, stream) = (self.feed, self.stream);
-        let input = match self.dropped.run_until_cancelled(self.read(frame)).await {
+        let follow = async {
+            if self.read(frame).await == End::ReaderIsBehind {
+                // Until it has taken all that came, or is gone.
+                drop(self.batches.reserve_many(self.batches.max_capacity()).await);
+            }
+        };
+        let input = match self.dropped.run_until_cancelled(follow).await {
             Some(()) => Input::FeedBroken { feed, stream },
             None => Input::FeedDropped { feed },
         };
         tell(&self.events, input).await;
     }
 
-    async fn read(&self, frame: ClientFrame) {
-        let Ok((send, receive)) = self.link.open_bi().await else { return };
+    async fn read(&self, frame: ClientFrame) -> End {
+        let Ok((send, receive)) = self.link.open_bi().await else { return End::Broken };
         // The sending half stays open for as long as we read: its end would tell that the feed is not wanted.
         let (frames, writer) = FrameWriter::new(send, 1);
         if frames.try_send(&frame).is_err() {
-            return;
+            return End::Broken;
         }
-        let writing = writer.run();
-        tokio::select! {
-            _ = writing => {}
-            () = self.forward(FrameReader::new(receive)) => {}
-        }
+        let end = tokio::select! {
+            _ = writer.run() => End::Broken,
+            end = self.forward(FrameReader::new(receive)) => end,
+        };
         drop(frames);
+        end
     }
 
-    async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>) {
+    async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>) -> End {
         while let Ok(Some(frame)) = reader.read::<FeedFrame>().await {
-            // Its reader is gone: `dropped` is about to say so.
-            let Ok(permit) = self.batches.clone().reserve_owned().await else { return };
+            // If its reader is gone, `dropped` is about to say so.
+            let Ok(Ok(permit)) = timeout(READER_PATIENCE, self.batches.clone().reserve_owned()).await else {
+                return End::ReaderIsBehind;
+            };
             let input = Input::FeedFrame { feed: self.feed, stream: self.stream, frame };
             if self.events.send(Event::Input { input, permit: Some(permit) }).await.is_err() {
-                return;
+                break;
             }
         }
+        End::Broken
     }
+}
+
+/// Why a feed's stream is not read any more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum End {
+    Broken,
+    ReaderIsBehind,
 }
 
 /// When the driver has ended, nobody need be told.

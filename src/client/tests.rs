@@ -42,7 +42,7 @@ fn shown(seq: u64) -> ShownPost {
         author: "bob".into(),
         timestamp: Timestamp { hlc: Hlc(seq), origin: origin() },
         seq: Seq(seq),
-        text: "x".into(),
+        text: "🪿".repeat(limits::POST_CHARS_MAX),
         cursor: vector(seq),
         details: Default::default(),
     }
@@ -273,6 +273,28 @@ async fn a_server_that_closes_is_replaced_and_nothing_is_lost() {
 #[tokio::test]
 async fn a_server_that_hangs_is_replaced_and_nothing_is_lost() {
     fail_over(Standby::Next, Server::hang).await;
+}
+
+/// A door has all its people on one connection, and what has arrived on it and is not read has a limit.
+#[tokio::test]
+async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
+    const POSTS: u64 = 300;
+    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let server = Server::start("A", &world, &tasks);
+    assign(&world, &server, &[&server], 1);
+    world.posts.store(POSTS, Ordering::Relaxed);
+    let client = Client::connect(options(&[&server])).await.unwrap();
+    let mut feeds = Vec::new();
+    for _ in 0..limits::CLIENT_FEEDS_MAX {
+        feeds.push(client.follow(LiveList::Home, VersionVector::new()).await);
+    }
+    // The first ones have filled the window by the time that the last one is read, and go on when they are read after all.
+    for place in [feeds.len() - 1, 0] {
+        for seq in 1..=POSTS {
+            assert_eq!(next_seq(&mut feeds[place]).await, Seq(seq));
+        }
+    }
+    server.end();
 }
 
 /// Whoever asks a door and hangs up has given up a call. While nobody serves, that may be thousands.
