@@ -241,8 +241,6 @@ impl Session {
     fn on_connect_failed(&mut self, id: ConnId, trouble: Trouble) {
         if let Some(process) = self.cx.process(id) {
             self.cx.cluster.on_unreachable(process);
-            self.cx.cluster.avoid(self.cx.at, process);
-            self.calls.on_unreachable(&mut self.cx, process, &trouble);
             self.on_disconnected(id, trouble);
         }
     }
@@ -250,6 +248,11 @@ impl Session {
     fn on_disconnected(&mut self, id: ConnId, trouble: Trouble) {
         let Some(process) = self.cx.process(id) else { return };
         tracing::debug!(%process, why = %trouble.why, "a connection ended");
+        // A process that has too many clients hangs up after the handshake: to dial again at once would only keep it busy.
+        if self.cx.host(id).is_none() {
+            self.cx.cluster.avoid(self.cx.at, process);
+            self.calls.on_unreachable(&mut self.cx, process, &trouble);
+        }
         self.trouble = Some((process, trouble));
         if self.server.is(id) {
             // The process is gone or leaving. If it comes back, somebody says so with a newer epoch.

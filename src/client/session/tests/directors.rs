@@ -163,3 +163,16 @@ fn everybody_is_asked_again_when_nobody_answered() {
     }
     assert_eq!((again, rig.ms), (vec![dial(5, "M1")], 200));
 }
+
+/// A process that has too many clients says so after the handshake.
+#[test]
+fn a_server_that_hangs_up_before_it_greets_gives_way_to_another_host() {
+    let mut rig = Rig::new(|_| {});
+    rig.input(Input::Start);
+    rig.input(Input::Connected { conn: ConnId(1) });
+    rig.hello(1, "M1");
+    let assigned = Ok(Response::Assigned(assignment(("W5", 1))));
+    assert_eq!(rig.respond(1, 1, SessionToken::default(), assigned), [dial(2, "W5")]);
+    rig.input(Input::Connected { conn: ConnId(2) });
+    assert_eq!(rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("busy") }), [dial(3, "W8")]);
+}
