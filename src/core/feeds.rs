@@ -40,12 +40,21 @@ struct Feed {
     awaits: Option<VersionVector>,
 }
 
+impl Feed {
+    /// The read that is under way for it, and whose it is.
+    fn into_read(self) -> Option<(ReadId, UserId)> {
+        if let State::Reading(read) = self.state { Some((read, self.subscription.user)) } else { None }
+    }
+}
+
 /// All feeds of a primary.
 #[derive(Debug)]
 pub(crate) struct Feeds {
     feeds: BTreeMap<FeedId, Feed>,
     /// Feeds that wait for what they have seen elsewhere, by the end of their patience.
     waiting: VecDeque<(Instant, FeedId)>,
+    /// Feeds that were closed during a read. They keep their places until it is done, or one person could queue reads without end.
+    closed: Vec<(ReadId, UserId)>,
     last_read: u64,
     readers: Readers,
 }
@@ -53,13 +62,18 @@ pub(crate) struct Feeds {
 impl Feeds {
     /// No feeds. No epoch is taken twice, so a late answer to a read is never taken for one of another epoch.
     pub(crate) fn new(epoch: Epoch, readers: Readers) -> Self {
-        Self { feeds: BTreeMap::new(), waiting: VecDeque::new(), last_read: epoch.0 << 32, readers }
+        Self { feeds: BTreeMap::new(), waiting: VecDeque::new(), closed: Vec::new(), last_read: epoch.0 << 32, readers }
     }
 
     /// Whether a person may have one more. How many a connection may have is counted where its streams are accepted.
     pub(crate) fn has_room(&self, user: UserId) -> bool {
-        self.feeds.len() < limits::FEEDS_MAX
-            && self.feeds.values().filter(|feed| feed.subscription.user == user).count() < limits::PERSON_FEEDS_MAX
+        let users =
+            self.feeds.values().map(|feed| feed.subscription.user).chain(self.closed.iter().map(|(_, user)| *user));
+        self.places() < limits::FEEDS_MAX && users.filter(|one| *one == user).count() < limits::PERSON_FEEDS_MAX
+    }
+
+    fn places(&self) -> usize {
+        self.feeds.len() + self.closed.len()
     }
 
     /// A feed begins after `since`; its client has seen what the token names.
@@ -73,7 +87,7 @@ impl Feeds {
     ) {
         let mut seen = token;
         seen.merge(&since);
-        let readers = if self.feeds.len() < limits::NAMELESS_FEEDS_MAX { self.readers } else { Readers::People };
+        let readers = if self.places() < limits::NAMELESS_FEEDS_MAX { self.readers } else { Readers::People };
         let subscription = Subscription { feed, user, list, readers };
         self.feeds.insert(feed, Feed { client, subscription, cursor: since, state: State::New, awaits: Some(seen) });
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
@@ -154,6 +168,7 @@ impl Feeds {
         seen: &SessionToken,
         out: &mut Outputs,
     ) {
+        self.closed.retain(|(of, _)| *of != read);
         let (steps, cursor) = match result {
             Ok(read) => read,
             Err(refusal) => {
@@ -197,7 +212,7 @@ impl Feeds {
 
     /// A feed is closed.
     pub(crate) fn on_closed(&mut self, feed: FeedId) {
-        self.feeds.remove(&feed);
+        self.closed.extend(self.feeds.remove(&feed).and_then(Feed::into_read));
     }
 
     pub(crate) fn has_any_of(&self, client: ClientId) -> bool {
@@ -206,7 +221,8 @@ impl Feeds {
 
     /// A client is gone.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
-        self.feeds.retain(|_, feed| feed.client != client);
+        let gone = self.feeds.extract_if(.., |_, feed| feed.client == client);
+        self.closed.extend(gone.filter_map(|(_, feed)| feed.into_read()));
     }
 
     /// The feeds go on elsewhere.

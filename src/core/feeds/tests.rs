@@ -126,3 +126,19 @@ fn who_has_no_name_cannot_take_all_places() {
     let last = feeds.iter().filter(|feed| feed.readers == Readers::People).map(|feed| feed.feed);
     assert_eq!(last.collect::<Vec<_>>(), [FeedId(places)]);
 }
+
+/// Each one that is opened queues a read, in front of those of everybody else.
+#[test]
+fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
+    let (mut feeds, shown) = (Feeds::new(Epoch(1), Readers::Everybody), held(1, 0));
+    let (user, mut reads) = (UserId::of(&PublicKey([1; 32])), Vec::new());
+    for number in (0..).take(limits::PERSON_FEEDS_MAX) {
+        let (feed, client) = (FeedId(number), ClientId(number));
+        feeds.open(at(0).mono, feed, (client, user, LiveList::Home), VersionVector::new(), VersionVector::new());
+        reads.extend(advance(&mut feeds, &shown));
+        if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
+    }
+    assert!(!feeds.has_room(user));
+    feeds.on_read(reads[0].0, Ok((Vec::new(), shown)), &SessionToken::default(), &mut Outputs::new());
+    assert!(feeds.has_room(user));
+}
