@@ -303,7 +303,9 @@ impl Connector {
         })?;
         let bulk = open_lane(&link, Lane::Bulk, &[]).await?;
         let (control, control_writer) = FrameWriter::new(control, limits::PEER_FRAMES_WAITING_MAX);
-        let (bulk, bulk_writer) = FrameWriter::new(bulk, limits::PEER_FRAMES_WAITING_MAX);
+        // QUIC makes room in steps of 156 KB, which on a thin line are many seconds apart. A dead peer ends the link by its silence.
+        let (bulk, bulk_writer) =
+            FrameWriter::with_wait(bulk, limits::PEER_FRAMES_WAITING_MAX, limits::REPLICATION_STALL_MAX);
         let lanes = Lanes { control, bulk, link, version, boot_id: hello.boot_id, serial };
         Ok(Opened { hello, lanes, control: control_writer, bulk: bulk_writer })
     }
