@@ -61,6 +61,11 @@ impl Place {
         RowsVersion(self.txn + 1, 0)
     }
 
+    /// Whether a journal of so many bytes reaches as far as this.
+    pub(super) fn is_within(&self, bytes: u64) -> bool {
+        self.end <= bytes
+    }
+
     /// The place after a record.
     pub(super) fn then(&self, rows: &[u8], newer: Newer) -> Self {
         let mut sum = [0; SUM_BYTES];
@@ -183,9 +188,14 @@ impl Journal {
         self.written().as_ref().map_or(0, |last| last.end)
     }
 
-    /// Whether the journal reaches as far as this.
-    pub(super) fn has_room(&self, next: &Place) -> bool {
-        next.end <= self.bytes
+    /// Its length.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The end is kept for those who take over. On a full disk the tables cannot take the journal in, and without an epoch nobody would serve.
+    pub(super) fn bytes_for_commits(&self) -> u64 {
+        self.bytes - self.bytes / 16
     }
 
     /// Writes the record between two places. If this fails, there is no such record.
@@ -268,7 +278,7 @@ mod tests {
         let mut newer = last.newer.clone();
         newer.add(&rows).unwrap();
         let next = last.then(&rows, newer);
-        assert!(journal.has_room(&next));
+        assert!(next.is_within(journal.bytes()));
         journal.append(&last, &next, &rows).unwrap();
         next
     }

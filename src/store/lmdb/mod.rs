@@ -102,10 +102,19 @@ impl LmdbStore {
         &self,
         batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
+        self.write_within(self.journal.bytes_for_commits(), batch)
+    }
+
+    /// The same, with the journal up to this place.
+    fn write_within<T>(
+        &self,
+        journal_end: u64,
+        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+    ) -> Result<(T, StoreDisk), StoreError> {
         if let Some(reason) = self.failed.get() {
             return Err(StoreError::Failed(format!("it failed earlier: {reason}")));
         }
-        self.transact(batch).inspect_err(|error| {
+        self.transact(journal_end, batch).inspect_err(|error| {
             self.history.clear();
             self.remember(error);
         })
@@ -113,6 +122,7 @@ impl LmdbStore {
 
     fn transact<T>(
         &self,
+        journal_end: u64,
         batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
         // The write lock, which no other process gets before the end.
@@ -142,7 +152,7 @@ impl LmdbStore {
                 self.journal.keep(last);
                 txn.abort();
             }
-            next if has_journal && self.journal.has_room(&next) => {
+            next if has_journal && next.is_within(journal_end) => {
                 history.push(version, next.version(), &record);
                 self.journal.append(&last, &next, &record).map_err(|error| self.classify(error.into()))?;
                 self.journal.sync(next).map_err(failed)?;
@@ -287,7 +297,8 @@ impl Store for LmdbStore {
         let lock = self.env.write_txn().map_err(|error| self.classify(error))?;
         self.journal.forget_failure();
         lock.abort();
-        let (store_state, disk) = self.write(|rows| Ok(commit::take_epoch(rows, writer)))?;
+        let (store_state, disk) =
+            self.write_within(self.journal.bytes(), |rows| Ok(commit::take_epoch(rows, writer)))?;
         Ok(StoreState { disk, ..store_state })
     }
 

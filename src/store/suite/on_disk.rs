@@ -116,6 +116,21 @@ fn a_full_map_refuses_batches_until_there_is_space() {
     store.put(Table::Posts, &[(b"again", &value)]).unwrap();
 }
 
+/// Without an epoch no process serves, and then nobody can read.
+#[test]
+fn a_full_store_has_room_for_successors() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    let mut keys = 0u32..;
+    for value in [64 << 10, 1 << 10, 1].map(|bytes| vec![7; bytes]) {
+        let full = keys.find_map(|key| store.put(Table::Posts, &[(&key.to_be_bytes(), &value)]).err());
+        assert!(matches!(full, Some(StoreError::Full(_))), "{full:?}");
+    }
+    for pid in 1..=10 {
+        store.take_epoch(&writer("W5", pid)).unwrap();
+    }
+}
+
 #[test]
 fn a_damaged_row_fails_the_transaction_and_is_noted_for_all_processes() {
     let folder = tempfile::tempdir().unwrap();
