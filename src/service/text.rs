@@ -26,7 +26,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     while let Some(char) = text[at..].chars().next() {
         let found = match char {
             _ if Hashtag::may_hold(before) && !needs_no_space(before) => None,
-            'h' => link(&text[at..]),
+            'h' | 'H' => link(&text[at..]),
             '@' => mention(&text[at..]),
             '#' => hashtag(&text[at..]),
             _ => None,
@@ -92,7 +92,9 @@ fn hashtag(text: &str) -> Option<(Part<'_>, usize)> {
 const AFTER_LINK: &str = "<>\"“”„«»…،؛؟।。、，；！？（）「」『』【】《》\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
 
 fn link(text: &str) -> Option<(Part<'_>, usize)> {
-    let scheme = ["https://", "http://"].into_iter().find(|scheme| text.starts_with(scheme))?;
+    // Phones begin a sentence with a capital.
+    let begins_with = |scheme: &&str| text.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme));
+    let scheme = ["https://", "http://"].into_iter().find(begins_with)?;
     let address = &text[..span(text, 0, |char| !char.is_whitespace() && !AFTER_LINK.contains(char))];
     // A mark at the end belongs to the sentence, and so does a bracket that began before the address.
     let trimmed = address.trim_end_matches(['.', ',', ';', ':', '!', '?', ')', '\'', '：']);
@@ -144,6 +146,7 @@ mod tests {
         let text = "詳しくはhttps://example.com/a。";
         assert_eq!(parts(text), [Part::Plain("詳しくは"), link, Part::Plain("。")]);
         assert_eq!(parts("https://example.com/a\u{202e}cod.txt")[0], link);
+        assert_eq!(parts("Https://example.com/a"), [Part::Link("Https://example.com/a")]);
         assert_eq!(parts("@ann@bob. @c@d.example")[..2], [Part::Mention("@ann"), Part::Mention("@bob")]);
         for text in ["xhttps://example.com/a", "é@ann", "ק#x"] {
             assert_eq!(parts(text), [Part::Plain(text)]);

@@ -42,7 +42,7 @@ function link(node, children) {
   if (node.classList.contains("mention") && url.origin === location.origin) {
     return h("a", { href: url.pathname, class: "mention", dir: isTag(url) ? "auto" : "ltr" }, children());
   }
-  const text = [...node.textContent.replace(/^https?:\/\/(www\.)?/, "")];
+  const text = [...node.textContent.replace(/^https?:\/\/(www\.)?/i, "")];
   const short = text.length > LINK_CHARS_MAX ? `${text.slice(0, LINK_CHARS_MAX - 1).join("")}…` : text.join("");
   // A link to a post of this service opens here.
   const elsewhere = url.origin === location.origin ? {} : { target: "_blank", rel: "nofollow noopener noreferrer" };
