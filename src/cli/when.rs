@@ -23,6 +23,8 @@ pub(crate) fn parse(text: &str, now: &Zoned) -> Option<Wall> {
             let date = || text.parse::<DateTime>().ok()?.to_zoned(zone()).ok();
             // People write 9:30 for 09:30, and 2026 is not 20:26.
             let whole = text.find(':').map(|colon| format!("{}{text}", if colon == 1 { "0" } else { "" }));
+            // A time of day has no offset: it would be dropped without a word.
+            let whole = whole.filter(|time| time.chars().all(|char| char.is_ascii_digit() || char == ':'));
             let time = || now.date().to_datetime(whole?.parse::<Time>().ok()?).to_zoned(zone()).ok();
             let span = || now.checked_sub(text.parse::<Span>().ok()?.abs()).ok();
             exact.or_else(date).or_else(time).or_else(span)
@@ -116,6 +118,8 @@ mod tests {
         for (text, expected) in [("23:30", "2026-12-16T21:30:00Z"), ("2026-12-18", "2026-12-17T22:00:00Z")] {
             assert_eq!(parse_start(text, &now).map(shown).as_deref(), Some(expected), "{text}");
         }
-        assert_eq!([utc("tomorrow-ish"), utc(""), utc("AQZsZW5zczMHCQ"), utc("2026")], [None, None, None, None]);
+        for text in ["tomorrow-ish", "", "AQZsZW5zczMHCQ", "2026", "09:00+00:00"] {
+            assert_eq!(utc(text), None, "{text}");
+        }
     }
 }
