@@ -8,6 +8,7 @@ use crate::cli::escape::escape;
 use crate::cli::short_id::with_short_ids;
 use crate::client::{ClientError, IdentityError};
 use crate::error::{ErrorCode, Refusal};
+use crate::id::RequestId;
 
 /// The kinds of failures that are not a server's refusal, with their names in `--json` and their exit statuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -206,8 +207,7 @@ impl From<ClientError> for Failure {
                 .hint("is the cluster up, and is this its topology file (--topology FILE)?"),
             ClientError::OutcomeUnknown { id, .. } => Self {
                 id: Some(id.as_str().to_owned()),
-                ..Self::new(Kind::OutcomeUnknown, message)
-                    .hint(format!("ask again with --id {id}: it has its effect once, however often"))
+                ..Self::new(Kind::OutcomeUnknown, message).hint(Retry::ById.hint(&id))
             },
             ClientError::Identity { process, .. } => Self::identity(message)
                 .hint(format!("check that the certs folder holds {process}'s present public key")),
@@ -216,6 +216,24 @@ impl From<ClientError> for Failure {
             }
             ClientError::Invalid(_) => Self::usage(message),
             ClientError::Socket(_) | ClientError::Closed => Self::failed(message),
+        }
+    }
+}
+
+/// How a write is asked for again whose outcome is not known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Retry {
+    /// With its id.
+    ById,
+    /// As it was.
+    Anew,
+}
+
+impl Retry {
+    pub(crate) fn hint(self, id: &RequestId) -> String {
+        match self {
+            Self::ById => format!("ask again with --id {id}: it has its effect once, however often"),
+            Self::Anew => "run the command again".to_owned(),
         }
     }
 }

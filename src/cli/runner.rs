@@ -117,12 +117,12 @@ pub(crate) fn as_person_quietly(
 
 /// An interrupted write may have had its effect: the person needs its id to find out.
 fn interrupted_writes(session: &Session) -> Failure {
-    let Some((first, count)) = session.unanswered() else { return Failure::interrupted() };
+    let Some((first, retry, count)) = session.unanswered() else { return Failure::interrupted() };
     let message = match count {
         1 => format!("interrupted: the outcome of the request {first} is unknown"),
         _ => format!("interrupted: the outcome of {count} requests is unknown, {first} first"),
     };
-    let mut failure = Failure::new(Kind::Interrupted, message).hint(format!("ask again with --id {first}"));
+    let mut failure = Failure::new(Kind::Interrupted, message).hint(retry.hint(&first));
     failure.id = Some(first.as_str().to_owned());
     failure
 }

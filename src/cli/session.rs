@@ -4,7 +4,7 @@
 mod copies;
 mod find;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 
 use crate::cli::context::{Context, Target};
 use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
+use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::output::{Output, Paint};
 use crate::cli::posts::{self, KnownPost};
 use crate::cli::profile::Profile;
@@ -71,7 +71,7 @@ struct Inner {
     /// The hosts of the cluster: what `--ack all` means.
     hosts: u32,
     /// Writes without an answer. A plain mutex: held for one insertion, never across an await.
-    pending: Mutex<BTreeSet<RequestId>>,
+    pending: Mutex<BTreeMap<RequestId, Retry>>,
     /// The last posts that were shown: more than the profile keeps. A plain mutex, too.
     shown: Mutex<VecDeque<PostId>>,
 }
@@ -241,7 +241,7 @@ impl Session {
             warned: AtomicBool::new(false),
             tells_source: AtomicBool::new(false),
             hosts: u32::try_from(hosts).unwrap_or(u32::MAX),
-            pending: Mutex::new(BTreeSet::new()),
+            pending: Mutex::new(BTreeMap::new()),
             shown: Mutex::new(VecDeque::new()),
         })))
     }
@@ -264,7 +264,7 @@ impl Session {
     /// Registers the name, perhaps with an invite, or confirms it.
     pub(crate) async fn login(&self, name: &UserName, invite: Option<&str>) -> Result<Account, Failure> {
         let invite = invite.map(read_code).transpose()?;
-        let answer = self.log_in(name.as_str(), WriteOp::register_with(name.clone(), invite)).await?;
+        let answer = self.write_anew(WriteOp::register_with(name.clone(), invite), None).await?;
         if answer.lacks_copies() {
             let message = "not all hosts can be reached: if somebody took this name there before, yours gets a suffix";
             self.0.output.notice("few-copies", message);
@@ -283,15 +283,8 @@ impl Session {
             self.0.output.notice("logged-in", message);
             return Ok(account);
         }
-        self.log_in(name, op).await?;
+        self.write_anew(op, None).await?;
         self.who_am_i().await
-    }
-
-    async fn log_in(&self, name: &str, op: WriteOp) -> Result<Acknowledged, Failure> {
-        self.write(self.new_id(), op, None).await.map_err(|failure| {
-            let unknown = failure.kind == Kind::OutcomeUnknown;
-            if unknown { failure.hint(format!("log in again: gaggle login {name}")) } else { failure }
-        })
     }
 
     fn account(&self, name: String, user: UserId) -> Account {
@@ -310,6 +303,22 @@ impl Session {
         op: WriteOp,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
+        self.write_with(Retry::ById, id, op, ack).await
+    }
+
+    /// Writes for a command that has no `--id`, because it may as well be run twice.
+    pub(crate) async fn write_anew(&self, op: WriteOp, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
+        self.write_with(Retry::Anew, self.new_id(), op, ack).await
+    }
+
+    /// Either of them.
+    pub(crate) async fn write_with(
+        &self,
+        retry: Retry,
+        id: RequestId,
+        op: WriteOp,
+        ack: Option<AckLevel>,
+    ) -> Result<Acknowledged, Failure> {
         // Nobody asked for the marker of what was read.
         let is_marker = matches!(&op, WriteOp::Set(set) if set.setting == Setting::NotificationsRead);
         if let Some(profile) = &self.0.profile
@@ -321,10 +330,12 @@ impl Session {
         let is_post = matches!(op, WriteOp::Post(_));
         let deleted =
             if let WriteOp::Revision(Revision { post, text: None, .. }) = &op { Some(post.clone()) } else { None };
-        self.pending(|pending| pending.insert(id.clone()));
+        self.pending(|pending| pending.insert(id.clone(), retry));
         let result = self.0.client.write(op).id(id.clone()).ack(ack).await;
         self.pending(|pending| pending.remove(&id));
-        let written = result?;
+        let written = result.map_err(Failure::from).map_err(|failure| {
+            if failure.kind == Kind::OutcomeUnknown { failure.hint(retry.hint(&id)) } else { failure }
+        })?;
         if let Some(profile) = &self.0.profile {
             let (path, post) = (profile.newest_path(), PostId { author: written.accepted.user, request: id });
             if is_post {
@@ -350,13 +361,13 @@ impl Session {
         spawn(async move { session.write(id, op, ack).await })
     }
 
-    fn pending<T>(&self, change: impl FnOnce(&mut BTreeSet<RequestId>) -> T) -> T {
+    fn pending<T>(&self, change: impl FnOnce(&mut BTreeMap<RequestId, Retry>) -> T) -> T {
         change(&mut self.0.pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The first write that has no answer yet, and how many there are.
-    pub(crate) fn unanswered(&self) -> Option<(RequestId, usize)> {
-        self.pending(|pending| pending.first().cloned().map(|first| (first, pending.len())))
+    /// The first write that has no answer yet, how to ask for it again, and how many there are.
+    pub(crate) fn unanswered(&self) -> Option<(RequestId, Retry, usize)> {
+        self.pending(|pending| pending.first_key_value().map(|(id, retry)| (id.clone(), *retry, pending.len())))
     }
 
     /// Who the profile's owner is.

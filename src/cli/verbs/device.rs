@@ -95,7 +95,7 @@ pub(crate) async fn offer_code(session: &Session) -> Result<(String, Wall), Fail
     let code = new_code(3)?;
     let until = session.client().time_in(CODE);
     let op = WriteOp::offer_code(&code, until).map_err(|error| Failure::failed(error.to_string()))?;
-    session.write(session.new_id(), op, None).await?;
+    session.write_anew(op, None).await?;
     Ok((code, until))
 }
 
@@ -147,7 +147,7 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
     let is_this = device.key == this_key(context)?;
     let id = device.key.to_string();
     let (value, text) = (json!({"id": id}), format!("revoked {}", &id[..SHORT_CHARS]));
-    match session.write(session.new_id(), WriteOp::revoke_device(device.key), Some(AckLevel::All)).await {
+    match session.write_anew(WriteOp::revoke_device(device.key), Some(AckLevel::All)).await {
         // The answer to an earlier attempt was lost.
         Err(failure) if is_this && failure.kind == Kind::Refused(ErrorCode::NotRegistered) => {
             context.output.print(value, &text)

@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
+use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::output::rfc3339;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
@@ -59,7 +59,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         None => (None, None),
     };
     let (id, op) = (used.unwrap_or_else(|| session.new_id()), WriteOp::end_invite(person, code.as_str()));
-    let ended = session.write(id, op, Some(AckLevel::All)).await;
+    let ended = session.write_with(Retry::Anew, id, op, Some(AckLevel::All)).await;
     let ended = ended.map_err(|failure| {
         let message = format!("{text} lets nobody in: compare it with what `gaggle invite` printed");
         if failure.kind == Kind::Refused(ErrorCode::NotJoined) { Failure { message, ..failure } } else { failure }
@@ -84,9 +84,8 @@ async fn invite_back(
     let (person, code) = (find(session, name).await?, new_code(4)?);
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);
-    let write = async |op: Result<WriteOp, InvalidName>| {
-        session.write(session.new_id(), op.map_err(invalid)?, Some(AckLevel::All)).await
-    };
+    let write =
+        async |op: Result<WriteOp, InvalidName>| session.write_anew(op.map_err(invalid)?, Some(AckLevel::All)).await;
     // Somebody else may be logged in, and know the password.
     let shut_out = write(WriteOp::shut_out(person)).await?;
     let mut invited = write(WriteOp::invite_back(person, &code, until)).await?;
@@ -115,7 +114,7 @@ async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str
     let text = new_code(4)?;
     let op = WriteOp::invite(&text, until).map_err(invalid)?;
     // Whoever is invited may ask any host.
-    session.write(session.new_id(), op, Some(AckLevel::All)).await?;
+    session.write_anew(op, Some(AckLevel::All)).await?;
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
     let words = format!("one person may register, within {span}:\n{link}  gaggle login NAME --invite {text}");

@@ -150,7 +150,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
 async fn name_device(session: &Session, key: UserId) {
     let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     if let Ok(name) = format!("gaggle on {}", machine.trim()).parse() {
-        let _ = session.write(session.new_id(), WriteOp::name_device(key, name), None).await;
+        let _ = session.write_anew(WriteOp::name_device(key, name), None).await;
     }
 }
 

@@ -117,7 +117,7 @@ async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> 
     let marker = newest.hlc.0.to_string().parse();
     let marker = marker.map_err(|error| Failure::failed(format!("the time of a notification: {error}")))?;
     let op = WriteOp::set_own(Setting::NotificationsRead, Value::Text(marker));
-    session.write(session.new_id(), op, None).await.map(drop)
+    session.write_anew(op, None).await.map(drop)
 }
 
 fn print(output: Output, session: &Session, notification: &Notification, reading: Reading) -> Result<(), Failure> {

@@ -27,7 +27,7 @@ impl Verb for Password {
             let registered = UserName::of_shown(&name).map_err(invalid)?;
             let proof = stretch_password(&context.profile()?.file.cluster, &registered, &password)?;
             let op = WriteOp::set_password(proof.as_str()).map_err(invalid)?;
-            let answer = session.write(session.new_id(), op, None).await?;
+            let answer = session.write_anew(op, None).await?;
             answer.print(
                 context.output,
                 json!({"name": name}),

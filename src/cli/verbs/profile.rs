@@ -50,7 +50,7 @@ impl PersonVerb for ShowProfile {
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
             for op in ops {
-                match session.write(session.new_id(), op, None).await {
+                match session.write_anew(op, None).await {
                     Err(failure) if failure.kind != Kind::Refused(ErrorCode::NotJoined) => return Err(failure),
                     Ok(_) | Err(_) => {}
                 }
