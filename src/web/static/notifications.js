@@ -66,7 +66,8 @@ const isSeen = (list) => list.isShown && !document.hidden;
 function markRead(list) {
   unread.set(0);
   const { ids, waiting } = list.state.value;
-  const newest = waiting[0] ?? ids[0];
+  // What was done behind a split comes late, and is not the newest.
+  const newest = [...waiting, ...ids].reduce((one, other) => (isBefore(one, other) ? other : one), waiting[0] ?? ids[0]);
   if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
 }
 
