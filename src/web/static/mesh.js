@@ -173,6 +173,17 @@ function Host({ host, rate, spot: [x, y], card }) {
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium" });
 
+const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part));
+
+/** What is known of a silent host is old, and its disk may be gone. */
+function copiesOf(hosts) {
+  const [first, ...others] = hosts.filter((host) => host.up);
+  if (!first) return "";
+  if ([first, ...others].some((host) => host.lag > 0)) return "Copies are being brought in step.";
+  if (others.some((host) => host.digest !== first.digest)) return "Copies differ at the moment.";
+  return `${others.length > 0 ? `${others.length + 1} identical copies` : "One copy"} of ${first.entries.toLocaleString()} entries.`;
+}
+
 export function Mesh() {
   const { status, events, rates } = useMesh();
   const board = useRef();
@@ -186,15 +197,11 @@ export function Mesh() {
   const card = cardOf(hosts);
   const { height, spots } = places(hosts.length, width, card);
   const up = hosts.filter((host) => host.up && host.serving).length;
-  const isSame = hosts.every((host) => host.lag === 0 && host.digest === hosts[0].digest);
-  const copies = isSame
-    ? `${hosts.length} identical copies of ${hosts[0]?.entries.toLocaleString()} entries.`
-    : "Copies are being brought in step.";
   return html`
     <${Top} title="Mesh" />
     <div class="mesh">
-      <p class="summary" role="status">${status && html`<b>${up} of ${hosts.length} hosts serve.</b> ${copies}`}</p>
-      ${status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${alarm}</p>`)}
+      <p class="summary" role="status">${status && html`<b>${up} of ${hosts.length} hosts serve.</b> ${copiesOf(hosts)}`}</p>
+      ${status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${withCode(alarm)}</p>`)}
       <div class="board" ref=${board} style=${{ height: `${height}px` }}>
         ${
           width > 0 &&
