@@ -1,6 +1,6 @@
 // Search: people, hashtags and posts.
 
-import { html, useEffect, useRef } from "./vendor/preact-htm.js";
+import { html, useEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
 import { icon } from "./icons.js";
 import { useAnswer } from "./lists.js";
@@ -12,7 +12,7 @@ import { go } from "./router.js";
 const PAUSE = 200;
 
 /** The field. Enter leads to the page with all that is found. */
-export function SearchField({ text = "", isLive = false }) {
+export function SearchField({ text = "", isLive = false, onRepeat }) {
   const field = useRef();
   const timer = useRef();
   // The address may have changed, but never while somebody types.
@@ -24,7 +24,8 @@ export function SearchField({ text = "", isLive = false }) {
   const submit = (event) => {
     event.preventDefault();
     clearTimeout(timer.current);
-    search();
+    if (onRepeat && field.current.value.trim() === text) onRepeat();
+    else search();
   };
   const onInput = () => {
     if (!isLive) return;
@@ -51,10 +52,11 @@ const PAGE = 30;
 
 export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
+  const [repeats, setRepeats] = useState(0);
   useEffect(() => {
     if (!text) return setFound(null);
     // Whoever comes back to further pages keeps them.
-    if (found?.text === text && found.statuses.length > PAGE) return;
+    if (repeats === 0 && found?.text === text && found.statuses.length > PAGE) return;
     let isLate = false;
     get(`/api/v2/search?${query({ q: text, limit: PAGE })}`).then(
       (answer) => {
@@ -63,10 +65,10 @@ export function Search({ text }) {
         answer.statuses.forEach(keepPost);
         setFound({ ...answer, text, hasMore: answer.statuses.length === PAGE });
       },
-      () => isLate || setFound({ accounts: [], statuses: [], hashtags: [] }),
+      ({ message }) => isLate || setFound({ accounts: [], statuses: [], hashtags: [], error: message }),
     );
     return () => (isLate = true);
-  }, [text]);
+  }, [text, repeats]);
   const { accounts = [], statuses = [], hashtags = [] } = found ?? {};
   const more = async () => {
     const older = await get(`/api/v2/search?${query({ q: found.text, type: "statuses", limit: PAGE, max_id: statuses.at(-1).id })}`);
@@ -80,7 +82,7 @@ export function Search({ text }) {
   return html`
     <header class="top">
       <h1 tabindex="-1" class="spoken">Search</h1>
-      <${SearchField} text=${text} isLive />
+      <${SearchField} text=${text} isLive onRepeat=${() => setRepeats(repeats + 1)} />
     </header>
     ${
       !text &&
@@ -90,7 +92,7 @@ export function Search({ text }) {
       </div>`
     }
     <p class="spoken" role="status">${found && !isEmpty && `${accounts.length + hashtags.length + statuses.length} found`}</p>
-    ${isEmpty && html`<div class="empty" role="status">Nothing has “${text}” in it.</div>`}
+    ${isEmpty && html`<div class="empty" role="status">${found.error ?? `Nothing has “${text}” in it.`}</div>`}
     ${
       accounts.length > 0 &&
       html`<section>

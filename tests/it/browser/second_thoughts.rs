@@ -54,6 +54,15 @@ fn check_mute(ann: &Page, bob: &Page, door: &str) {
     assert_eq!(read_home(), json!(true));
 }
 
+/// Enter looks again for the same words.
+fn check_search(ann: &Page, door: &str) {
+    ann.open(&format!("{door}/search?q=kettle"));
+    ann.wait_until("document.querySelector('main').innerText.includes('Nothing has')");
+    answer(ann, "", "kettle");
+    ann.write("main [name=q]", "\u{e007}");
+    ann.wait_until("document.querySelector('main article')");
+}
+
 /// The second click of two does not act on what has taken the place of the first one's button.
 fn check_double_click(ann: &Page) {
     ann.click("[data-action=write]");
@@ -72,6 +81,7 @@ async fn what_is_left_or_taken_back_leaves_no_trace() {
         check_hashtag(&ann, door);
         check_double_click(&ann);
         check_mute(&ann, &bob, door);
+        check_search(&ann, door);
     })
     .await;
 }
