@@ -178,8 +178,12 @@ function Connection() {
   const isSaid = useLasting(!isFine || !isOpen);
   const isWaiting = useOutbox().some((item) => !item.refusal);
   const kept = useSignal(leaving) ? " You will be logged out then." : isWaiting ? " What you did is kept and will be sent." : "";
+  // Behind a proxy, a door cannot tell that it was asked at another address. There, nothing is live.
+  useEffect(() => void (isSaid && findService()), [isSaid]);
+  const home = new URL(useSignal(service)?.configuration.urls.about ?? location).origin;
+  const moved = home !== location.origin && html`<p>This service is at <a href=${home}>${home}</a></p>`;
   return html`<div class="connection" role="status">
-    ${isSaid && html`<p><span class="busy" aria-hidden="true"></span> Reconnecting…${kept}</p>`}
+    ${moved || (isSaid && html`<p><span class="busy" aria-hidden="true"></span> Reconnecting…${kept}</p>`)}
   </div>`;
 }
 
