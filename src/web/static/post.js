@@ -213,7 +213,7 @@ function draw({ outer, status, place, isPinned }) {
     <header>
       <a class="name" href="/@${account.acct}">${nameOf(account)}</a>
       <span class="acct">@${account.acct}</span>
-      ${!isMain && status.edited_at && html`<${Edited} status=${status} />`}
+      ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
     </header>
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
