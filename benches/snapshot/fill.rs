@@ -16,8 +16,8 @@ use crate::{Arguments, text};
 /// Entries in one commit.
 const BATCH: u64 = 20_000;
 /// When the first was made, in microseconds since 1970, and how much later each next one: a day of posts.
-pub(crate) const FIRST: u64 = 1_780_000_000_000_000;
-pub(crate) const STEP: u64 = 86_400;
+const FIRST: u64 = 1_780_000_000_000_000;
+const STEP: u64 = 86_400;
 
 /// Whose entries they all are.
 pub(crate) fn origin() -> Origin {
