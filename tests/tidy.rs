@@ -14,7 +14,7 @@ const FUNCTION_LINES_MAX: usize = 70;
 /// Words that every room may import.
 const PLAIN: &[&str] = &["budget", "convert", "id", "time", "limits", "topology", "error"];
 /// Where `unsafe` is allowed, each block with its reason.
-const UNSAFE_ALLOWED: &[&str] = &["src/store/lmdb/env.rs", "src/runtime/process.rs"];
+const UNSAFE_ALLOWED: &[&str] = &["src/store/lmdb/env.rs"];
 
 /// Each room, and the rooms that it may import besides the plain words and itself.
 const ROOMS: &[(&str, &[&str])] = &[

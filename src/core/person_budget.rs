@@ -5,14 +5,11 @@
 //! through, and is refused then.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use crate::budget::Budget;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PublicKey, UserId};
-use crate::time::Instant;
-
-const DAY: Duration = Duration::from_secs(24 * 3_600);
+use crate::time::{DAY, Instant};
 
 /// The budgets of a primary. They begin anew with each.
 #[derive(Debug)]
