@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use gaggle::client::Identity;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
+use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli, skip};
 
 #[path = "../chaos/clock.rs"]
 #[expect(dead_code, reason = "the other tests with wrong clocks need more")]
@@ -56,7 +56,7 @@ async fn every_host_tells_what_is_wrong_with_another_one() {
         clock::set(&file, 0);
         cluster.wait("healthy", Status::is_healthy).await;
     } else {
-        eprintln!("SKIPPED: no clock can be wrong, because libfaketime is not installed");
+        skip("no clock can be wrong, because libfaketime is not installed");
     }
 
     cluster.kill_host("lenss4").await;
@@ -71,7 +71,7 @@ async fn every_host_tells_what_is_wrong_with_another_one() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn where_the_clock_is_behind_people_write_and_let_others_in() {
     if clock::library().is_none() {
-        return eprintln!("SKIPPED: no clock can be wrong, because libfaketime is not installed");
+        return skip("no clock can be wrong, because libfaketime is not installed");
     }
     let cluster = Cluster::start(Ups::One).await;
     let file = cluster.path("clock");

@@ -14,7 +14,7 @@ use ureq::Agent;
 
 use crate::harness::cluster::signal;
 use crate::harness::status::Host;
-use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups};
+use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups, skip};
 
 mod drafts;
 mod late;
@@ -39,7 +39,7 @@ impl Driver {
         let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
         command.env("TMPDIR", folder.path());
         let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
-            eprintln!("skipped: chromedriver is not installed");
+            skip("chromedriver is not installed");
             return None;
         };
         let lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);

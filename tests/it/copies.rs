@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::harness::cli;
 use crate::harness::cluster::signal;
 use crate::harness::status::Process;
-use crate::harness::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id};
+use crate::harness::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id, skip};
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -93,7 +93,7 @@ fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     let Some(postgres) = Postgres::start().await else {
-        return eprintln!("SKIPPED: this machine has no PostgreSQL");
+        return skip("this machine has no PostgreSQL");
     };
     let (cluster, database) = (Cluster::start(Ups::One).await, postgres.client().await);
     database.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
@@ -120,7 +120,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_has_everything_once_whoever_is_killed() {
     let Some(mut postgres) = Postgres::start().await else {
-        return eprintln!("SKIPPED: this machine has no PostgreSQL");
+        return skip("this machine has no PostgreSQL");
     };
     let cluster = Cluster::start(Ups::One).await;
     let (ann, bob) = (Person::login(&cluster, "ann").await, Person::login(&cluster, "bob").await);

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use tokio::time::Instant;
 
 use crate::harness::cluster::signal;
-use crate::harness::{Cluster, Load, Person, Status, Ups, new_request_id};
+use crate::harness::{Cluster, Load, Person, Status, Ups, new_request_id, skip};
 
 const PEOPLE: usize = 16;
 
@@ -33,6 +33,27 @@ async fn lose(host: &'static str, meanwhile: impl AsyncFn(&Cluster)) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_serving_host_is_lost_and_comes_back() {
     lose("lenss3", async |_| {}).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn people_go_on_with_one_process_of_ten() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let load = Load::start(&cluster, PEOPLE).await;
+    let status = cluster.wait("healthy", |status| status.is_healthy()).await;
+    for host in ["lenss1", "lenss4"] {
+        cluster.kill_host(host).await;
+    }
+    cluster.signal_up("lenss3", Signal::STOP);
+    for worker in ["W5", "W6"] {
+        signal(status.process(worker).pid, Signal::KILL);
+    }
+    cluster.wait("served by a connector", |status| status.host("lenss3").serving.as_deref() == Some("W7")).await;
+    load.wait_for_posts(10 * PEOPLE).await;
+    cluster.signal_up("lenss3", Signal::CONT);
+    cluster.start_host("lenss1");
+    cluster.start_host("lenss4");
+    cluster.wait("back", |status| status.is_healthy()).await;
+    load.finish(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -147,7 +168,7 @@ async fn everything_is_killed_while_people_post_and_nothing_acknowledged_is_lost
 async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_is_lost() {
     let mut cluster = Cluster::prepare(Ups::One);
     if let Err(why) = cluster.give_disk().await {
-        println!("SKIPPED: this machine gives no disk of its own: {why}");
+        skip(&format!("this machine gives no disk of its own: {why}"));
         return;
     }
     cluster.start_again().await;

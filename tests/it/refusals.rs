@@ -7,7 +7,7 @@ use gaggle::client::{ClientError, Identity};
 use gaggle::error::ErrorCode;
 use serde_json::Value;
 
-use crate::harness::{Cluster, Person, Status, Ups, cli};
+use crate::harness::{Cluster, Person, Status, Ups, cli, skip};
 
 /// Runs a command that must fail so: its exit status, its error's name, and a part of its message.
 async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {
@@ -272,7 +272,7 @@ async fn a_topology_file_that_nobody_named_gets_no_code_and_is_not_remembered() 
 async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     let mut cluster = Cluster::prepare(Ups::One);
     if let Err(why) = cluster.give_small_disk("lenss3", "256m").await {
-        return eprintln!("SKIPPED: no disk can be filled, because this machine does not let us mount one: {why}");
+        return skip(&format!("no disk can be filled, because this machine does not let us mount one: {why}"));
     }
     cluster.start_again().await;
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();

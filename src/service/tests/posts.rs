@@ -142,6 +142,7 @@ fn a_post_that_two_hosts_took_has_one_clock_and_is_found_by_its_id() {
     let found = |list| second.texts(1, list);
     assert_eq!(found(PostList::At(kept.hlc)), ["once"]);
     assert_eq!(found(PostList::At(told.hlc)), ["once"], "apps know it by this clock");
+    assert_eq!(found(PostList::By("bob".into())), ["once"]);
     let id = PostId { author: told.user, request: "twice".parse().unwrap() };
     assert_eq!(found(PostList::Versions(id)), ["once"]);
 }

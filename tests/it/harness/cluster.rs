@@ -297,6 +297,11 @@ impl Cluster {
         }
     }
 
+    /// Signals the `up` of a host. While that is stopped, it starts nobody again.
+    pub(crate) fn signal_up(&self, host: &str, signal: Signal) {
+        self.ups[host].signal(signal);
+    }
+
     pub(crate) async fn pids_of(&self, host: &str) -> Vec<i32> {
         let status = self.wait("known pids", |status| status.host(host).processes.iter().all(runs)).await;
         status.host(host).processes.iter().map(|process| process.pid).collect()

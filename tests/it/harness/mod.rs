@@ -12,6 +12,7 @@ pub(crate) mod postgres;
 pub(crate) mod status;
 pub(crate) mod store;
 
+use std::io::Write as _;
 use std::time::Duration;
 
 pub(crate) use app::App;
@@ -28,6 +29,13 @@ pub(crate) use status::Status;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 /// The pause between two looks at a condition.
 pub(crate) const LOOK: Duration = Duration::from_millis(50);
+
+/// Says that a test is left out. Cargo would hide what `eprintln!` prints in a test that passes.
+#[expect(clippy::explicit_write, reason = "see above")]
+pub(crate) fn skip(why: &str) {
+    let test = std::thread::current();
+    writeln!(std::io::stderr(), "SKIPPED {}: {why}", test.name().unwrap_or_default()).unwrap();
+}
 
 /// An id as a client makes it.
 pub(crate) fn new_request_id() -> gaggle::id::RequestId {

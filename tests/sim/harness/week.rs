@@ -107,6 +107,8 @@ const BUSY: (u64, u64) = (100_000, 400_000);
 const BUSY_FOR: u64 = 3_000_000;
 /// The cluster must be healthy within this.
 const HEALTHY_WITHIN: u64 = 60_000_000;
+/// Nobody may wait longer for an answer.
+const WAIT_MAX: u64 = 3_000_000;
 /// It is healthy if it stays so for this long: some alarms come only after seconds.
 const STAYS_HEALTHY: u64 = 8_000_000;
 const LOOK_EVERY: u64 = 100_000;
@@ -187,6 +189,9 @@ impl World {
             self.judge(Err(Breach { promise: Promise::P8, what }));
         }
         let (longest_wait, over_budget) = (self.counts.longest_wait, self.counts.over_budget);
+        if longest_wait > WAIT_MAX {
+            self.fail(format!("{}: somebody waited for {longest_wait} us", case.name()));
+        }
         Lived { name: case.name(), lasted: ended - begun, healthy_after, longest_wait, over_budget, alarm }
     }
 
