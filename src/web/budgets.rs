@@ -1,10 +1,11 @@
 //! What one address or one person may use of a door, so that nobody's haste costs others their share. This machine's own address is
 //! no exception.
 
+use std::collections::BTreeMap;
 use std::future::{Ready, ready};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use axum::Extension;
@@ -15,6 +16,7 @@ use axum::middleware::AddExtension;
 use axum_server::accept::Accept;
 use futures_util::future::Either;
 use tokio::net::TcpStream;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 use tower::Layer;
 
@@ -32,6 +34,10 @@ const CONNECTIONS_MAX: usize = 32_768;
 const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
 /// Requests of one person or address that have no answer yet. All people of a door share the calls to a server.
 const UNDER_WAY_MAX: usize = 192;
+/// So many of them are reads that are worked on. The others wait: all answers of a door are made on one thread.
+const TURNS_MAX: usize = 4;
+/// What it costs to open a stream at a cursor, in items: the server sends some ahead, whether they are taken or not.
+pub(super) const CATCH_UP_ITEMS: u64 = 100;
 
 /// An answer counts with each so many bytes until it is sent: 32 MiB of an address, and 256 MiB of all. Most are smaller.
 pub(super) const ANSWER_PART_BYTES: usize = 128 << 10;
@@ -67,6 +73,9 @@ pub(super) struct Budgets {
     /// Attempts to set a password, or to end the account, with one token: whoever guesses in a stolen browser must not stop the owner
     /// elsewhere.
     new_passwords: Mutex<Budget<PublicKey>>,
+    /// Items of the streams of a person or address: 2,000 at once, then 1,000 a second.
+    items: Mutex<Budget<Payer>>,
+    turns: Mutex<BTreeMap<Payer, Weak<Semaphore>>>,
     streams: Arc<Places<Payer>>,
     under_way: Arc<Places<Payer>>,
     answers: Arc<Places<IpAddr>>,
@@ -83,16 +92,21 @@ impl Budgets {
             apps: budget(registrations_per_hour, 3_600),
             logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
             new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
-            streams: Places::new(usize::MAX, STREAMS_MAX),
+            items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
+            turns: Mutex::default(),
+            streams: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
             under_way: Places::new(usize::MAX, UNDER_WAY_MAX),
             answers: Places::new(ALL_ANSWER_PARTS_MAX, ANSWER_PARTS_MAX),
         }
     }
 
+    fn now(&self) -> crate::time::Instant {
+        crate::time::Instant::default() + self.start.elapsed()
+    }
+
     /// Takes one from a budget, or says when to come back.
     fn take<K: Ord>(&self, budget: &Mutex<Budget<K>>, user: K) -> ApiResult<()> {
-        let now = crate::time::Instant::default() + self.start.elapsed();
-        let taken = budget.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, 1);
+        let taken = budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), user, 1);
         taken.map_err(|wait| ApiError::too_many(wait.as_secs() + 1))
     }
 
@@ -113,6 +127,27 @@ impl Budgets {
     /// The same without counting it.
     pub(super) fn place(&self, payer: Payer) -> ApiResult<Place<Payer>> {
         self.under_way.take(payer).ok_or_else(|| ApiError::too_many(1))
+    }
+
+    /// Waits until a read may be worked on, which it is for as long as this is held.
+    pub(super) async fn turn(&self, payer: Payer) -> Option<OwnedSemaphorePermit> {
+        let turns = {
+            let mut all = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
+            all.retain(|_, turns| turns.strong_count() > 0);
+            let turns = all.get(&payer).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(TURNS_MAX)));
+            all.insert(payer, Arc::downgrade(&turns));
+            turns
+        };
+        turns.acquire_owned().await.ok()
+    }
+
+    /// Waits until a stream may take so many more items. All feeds of a door come over the connection that has its answers.
+    pub(super) async fn items(&self, payer: Payer, count: u64) {
+        let take = || self.items.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), payer, count);
+        // Whoever gives up meanwhile has used nothing, and so leaves no debts.
+        while let Err(wait) = take() {
+            tokio::time::sleep(wait).await;
+        }
     }
 
     /// A new name.
@@ -204,6 +239,8 @@ pub(super) fn address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
+
     use super::*;
 
     #[test]
@@ -214,6 +251,30 @@ mod tests {
         assert!(taken >= 1_000, "{taken}");
         assert!(budgets.request(Payer::Address(addr(2))).is_ok());
         assert!(budgets.request(Payer::person(UserId([1; 16]))).is_ok());
+    }
+
+    #[tokio::test]
+    async fn who_reads_much_waits_alone() {
+        let (budgets, [ann, bob]) = (Budgets::new(300), [1, 2].map(|byte| Payer::Person([byte; 16])));
+        let mut turns: Vec<_> = (0..100).map_while(|_| budgets.turn(ann).now_or_never()).collect();
+        assert_eq!(turns.len(), TURNS_MAX);
+        assert!(budgets.turn(bob).now_or_never().is_some());
+        turns.pop();
+        assert!(budgets.turn(ann).now_or_never().is_some());
+
+        let taken = (0..1_000).filter_map(|_| budgets.items(ann, 2_000).now_or_never()).count();
+        assert!((1..100).contains(&taken), "{taken}");
+        assert!(budgets.items(bob, 2_000).now_or_never().is_some());
+        tokio::time::timeout(Duration::from_secs(60), budgets.items(ann, 1)).await.expect("no debts");
+    }
+
+    /// The client library would keep one more waiting, and its app would hear nothing.
+    #[test]
+    fn a_stream_too_many_for_the_door_is_refused() {
+        let budgets = Budgets::new(300);
+        let payers = (0..10_000_u128).map(|number| Payer::Person(number.to_be_bytes()));
+        let streams: Vec<_> = payers.map_while(|payer| budgets.stream(payer).ok()).collect();
+        assert_eq!(streams.len(), limits::DOOR_FEEDS_MAX);
     }
 
     #[test]

@@ -10,6 +10,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use serde_json::Value;
+use tokio::sync::OwnedSemaphorePermit;
 
 use crate::client::{Client, Place, Profile, ShownPost, token_key};
 use crate::topology::Readers;
@@ -40,7 +41,13 @@ pub(super) struct Caller {
     /// Whose budget the request is taken from.
     pub(super) payer: Payer,
     me: Option<Arc<Profile>>,
-    _place: Option<Arc<Place<Payer>>>,
+    _share: Option<Arc<Share>>,
+}
+
+/// What a request holds until it is answered.
+struct Share {
+    _place: Place<Payer>,
+    _turn: Option<OwnedSemaphorePermit>,
 }
 
 /// Somebody who is not let in yet.
@@ -89,15 +96,10 @@ impl FromRequestParts<Arc<Door>> for Caller {
             }
             // The door's own name is that of operators. Each address is somebody, with feeds and searches of its own.
             let nobody = token_key(&format!("nobody at {addr}"));
-            return Ok(Self {
-                door: Arc::clone(door),
-                base,
-                client: door.client().on_behalf_of(nobody),
-                token: None,
-                payer: stranger,
-                me: None,
-                _place: Some(Arc::new(place)),
-            });
+            let client = door.client().on_behalf_of(nobody);
+            let caller =
+                Self { door: Arc::clone(door), base, client, token: None, payer: stranger, me: None, _share: None };
+            return Ok(caller.in_turn(place, &parts.method).await);
         };
         let is_allowed = match parts.uri.path() {
             // An app may always ask whose token it has.
@@ -119,14 +121,20 @@ impl FromRequestParts<Arc<Door>> for Caller {
         if shown.is_some_and(|id| caller.me.as_ref().is_none_or(|me| ids::of_person(me.user) != id)) {
             return Err(ApiError::new(StatusCode::CONFLICT, "somebody else has logged in here"));
         }
-        Ok(Self { _place: Some(Arc::new(place)), ..caller })
+        Ok(caller.in_turn(place, &parts.method).await)
     }
 }
 
 impl Caller {
+    /// The same when the request may be worked on. Writes take no turns: they mostly wait, for their copies.
+    async fn in_turn(self, _place: Place<Payer>, method: &Method) -> Self {
+        let _turn = if method.is_safe() { self.door.budgets.turn(self.payer).await } else { None };
+        Self { _share: Some(Arc::new(Share { _place, _turn })), ..self }
+    }
+
     /// The same once the request was answered: what goes on, such as a stream, has places of its own.
     pub(super) fn answered(self) -> Self {
-        Self { _place: None, ..self }
+        Self { _share: None, ..self }
     }
 
     /// The person whom a token lets in that somebody shows.
@@ -142,7 +150,7 @@ impl Caller {
         let client = door.client().on_behalf_of(token.key());
         let me = door.person_of(&client, &token).await?;
         let payer = Payer::person(me.user);
-        Ok(Self { door, base, client, token: Some(token), payer, me: Some(me), _place: None })
+        Ok(Self { door, base, client, token: Some(token), payer, me: Some(me), _share: None })
     }
 
     /// The person. Whoever has no token is asked for one.

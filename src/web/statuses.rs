@@ -268,11 +268,10 @@ pub(super) async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult
     }
     descendants.sort_by_cached_key(|post| ways.remove(&post.post_id()));
     let people = caller.people(entities::names(ancestors.iter().chain(&descendants))).await?;
-    let statuses = |posts: &[ShownPost]| -> ApiResult<Vec<Json>> {
-        let statuses = posts.iter().filter_map(|post| entities::status(post, &people, &caller.base));
-        statuses.map(|status| serde_json::to_value(status).map_err(entities::failed)).collect()
-    };
-    caller::json(&json!({"ancestors": statuses(&ancestors)?, "descendants": statuses(&descendants)?}))
+    let parts = [("ancestors", &ancestors), ("descendants", &descendants)].map(|(name, posts)| {
+        (name, posts.iter().filter_map(|post| entities::status(post, &people, &caller.base)).collect::<Vec<_>>())
+    });
+    caller::json(&BTreeMap::from(parts))
 }
 
 /// `GET /api/v1/statuses/:id/history` and its like.

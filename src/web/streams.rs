@@ -25,6 +25,7 @@ use tokio::time::{Instant, timeout};
 use crate::client::{Feed, FeedItem, LiveList, Place, ShownPost};
 use crate::convert;
 use crate::id::Hashtag;
+use crate::web::budgets::CATCH_UP_ITEMS;
 use crate::web::caller::Caller;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::{entities, ids};
@@ -97,8 +98,11 @@ impl Wanted {
             caller.me()?;
         }
         let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
-            // To begin now would hide a gap.
-            Some(since) => convert::from_text(since).ok_or_else(|| ApiError::unprocessable("`since` is no cursor"))?,
+            Some(since) => {
+                caller.door.budgets.items(caller.payer, CATCH_UP_ITEMS).await;
+                // To begin now would hide a gap.
+                convert::from_text(since).ok_or_else(|| ApiError::unprocessable("`since` is no cursor"))?
+            }
             None => caller.client.now().await?,
         };
         Ok(caller.client.follow(list, since).await)
@@ -115,6 +119,7 @@ async fn next(caller: &Caller, wanted: &Wanted, feed: &mut Feed) -> Option<Event
                 return None;
             }
         };
+        caller.door.budgets.items(caller.payer, 1).await;
         if let FeedItem::Post(post) | FeedItem::Edited(post) = &item
             && !wanted.tells(post)
         {
@@ -169,13 +174,13 @@ pub(super) async fn events(
     headers: HeaderMap,
 ) -> ApiResult {
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
-    let place = caller.door.budgets.stream(caller.payer)?;
+    let (place, caller) = (caller.door.budgets.stream(caller.payer)?, caller.answered());
     let wanted = Wanted { stream: path.replace('/', ":"), since: last.or(query.since.clone()), ..query };
     let feed = wanted.open(&caller).await?;
     // Many apps expect two lines and nothing else. Those that speak the standard, such as browsers, say so.
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let has_ids = wanted.since.is_some() || accepted.contains("text/event-stream");
-    let (begin, caller) = (convert::to_text(feed.cursor()), caller.answered());
+    let begin = convert::to_text(feed.cursor());
     let events =
         stream::unfold((caller, wanted, feed, has_ids, place), async |(caller, wanted, mut feed, has_ids, place)| {
             let Event { kind, payload, cursor } = next(&caller, &wanted, &mut feed).await?;
