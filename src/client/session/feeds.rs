@@ -73,22 +73,22 @@ impl Told {
 #[derive(Debug, Default)]
 struct Recent {
     order: VecDeque<Told>,
-    /// With the time of a notification, and the stream that brought it.
-    told: BTreeMap<Told, (Wall, StreamId)>,
+    /// With the time of a notification, and the connection that brought it.
+    told: BTreeMap<Told, (Wall, ConnId)>,
 }
 
 impl Recent {
     /// Remembers the item; says whether it is new.
-    fn insert(&mut self, item: &FeedItem, stream: StreamId) -> bool {
+    fn insert(&mut self, item: &FeedItem, conn: ConnId) -> bool {
         let Some(told) = Told::of(item) else { return true };
         let at = if let FeedItem::Notification { notification, .. } = item {
             notification.timestamp.hlc.wall()
         } else {
             Wall(0)
         };
-        let before = self.told.insert(told.clone(), (at, stream));
+        let before = self.told.insert(told.clone(), (at, conn));
         // Operators may take a removal back, and the post may go again.
-        let is_gone_again = |on: StreamId| matches!(told, Told::Delete(_)) && on == stream;
+        let is_gone_again = |on: ConnId| matches!(told, Told::Delete(_)) && on == conn;
         if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DONE_AGAIN) && !is_gone_again(on)) {
             return false;
         }
@@ -96,7 +96,7 @@ impl Recent {
         if let (FeedItem::Post(post), Told::Post(_)) = (item, &told)
             && post.details.edited.is_some()
         {
-            self.insert(&FeedItem::Edited(post.clone()), stream);
+            self.insert(&FeedItem::Edited(post.clone()), conn);
         }
         if before.is_none() {
             self.order.push_back(told);
@@ -166,10 +166,10 @@ impl Feeds {
     /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
     /// before the join arrived here, is told late.
     pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<FeedItem>, cursor: &VersionVector) {
-        let Some(feed @ &mut Feed { state: FeedState::Open { stream, .. }, .. }) = self.all.get_mut(&key) else {
+        let Some(feed @ &mut Feed { state: FeedState::Open { conn, .. }, .. }) = self.all.get_mut(&key) else {
             return;
         };
-        let items = items.into_iter().filter(|item| feed.recent.insert(item, stream)).collect();
+        let items = items.into_iter().filter(|item| feed.recent.insert(item, conn)).collect();
         feed.cursor.merge(cursor);
         feed.tries = 0;
         cx.out.push(Output::FeedItems { feed: key, items, cursor: feed.cursor.clone() });

@@ -67,9 +67,13 @@ fn a_delete_is_told_once_whatever_entry_brings_it() {
         vec![FeedItem::Deleted { post, made: Hlc(2), cursor }]
     };
     // The same server tells it again only if operators had removed the post, and took that back.
-    for (stream, seq, told) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5))] {
+    for (stream, seq, told) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5)), (3, 6, gone(6))] {
         if seq == 4 {
-            rig.input(Input::FeedBroken { feed, stream: StreamId(1) });
+            rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("gone") });
+            rig.input(Input::Connected { conn: ConnId(3) });
+            rig.hello(3, "W8");
+        } else if seq == 6 {
+            rig.input(Input::FeedBroken { feed, stream: StreamId(2) });
             rig.ms += 100;
             rig.session.handle_timeout(rig.now(), &mut Vec::new());
         }
