@@ -209,8 +209,12 @@ pub(super) async fn set_markers(caller: Caller, params: Params) -> ApiResult {
     for (name, setting) in MARKERS {
         if let Some(id) = params.filled(&format!("{name}[last_read_id]")) {
             let read = ids::clock(id).ok_or_else(|| ApiError::unprocessable("last_read_id is no id"))?;
+            let before = clock_of(&caller.client, setting).await?;
+            // A device that has slept knows less than the others. But a place in the future was a mistake, and must not stay.
+            let is_kept = setting == Setting::NotificationsRead && before.wall() <= caller.client.time();
+            let read = if is_kept { read.max(before) } else { read };
             // Each change is kept, and apps tell the same place again and again.
-            if read != clock_of(&caller.client, setting).await? {
+            if read != before {
                 set_text(&caller.client, setting, &ids::of_clock(read)).await?;
             }
             found.insert(name.to_owned(), marker(read));

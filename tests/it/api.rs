@@ -425,6 +425,18 @@ fn check_refusals(ann: &App) {
     }
 }
 
+/// A device that has slept does not make unread what was read on another. One's place in the timeline may go back.
+fn check_markers(ann: &App) {
+    let [old, new] = ["old", "new"].map(|text| ann.post(text)["id"].clone());
+    let ahead = json!(i64::MAX.to_string());
+    for (set, notifications) in [(&ahead, &ahead), (&new, &new), (&old, &new)] {
+        let marker = json!({"last_read_id": set});
+        ann.call("POST", "/api/v1/markers", "", &json!({"home": marker, "notifications": marker}));
+        let found = ann.get("/api/v1/markers?timeline[]=home&timeline[]=notifications");
+        assert_eq!([&found["home"]["last_read_id"], &found["notifications"]["last_read_id"]], [set, notifications]);
+    }
+}
+
 /// The picture is read to its end, though it is refused: else apps tell of a broken connection.
 fn check_files(ann: &App) {
     let picture =
@@ -466,6 +478,7 @@ async fn answers_are_as_apps_expect_them() {
         check_files(&ann);
         check_repeated(&ann, &bob);
         check_crowd(&ann, &bob);
+        check_markers(&ann);
         check_capitals(doors);
     });
 }
