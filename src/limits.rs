@@ -167,6 +167,8 @@ pub const SOCKET_BUFFER_BYTES: usize = 4 << 20;
 
 /// Bytes of entries in one batch message: enough to share a sync, and still quick to apply.
 pub const BATCH_BYTES_MAX: usize = 512 << 10;
+/// The same, and those of a part of a snapshot, while the line is thin or not yet known.
+pub const BATCH_BYTES_MIN: usize = 16 << 10;
 /// Bytes of new entries that a primary hands to its relay. It reads more than that in the log.
 pub const MADE_BYTES_MAX: usize = 64 << 10;
 /// Batch messages that one host has not acknowledged yet. The sender waits. Those that forward other hosts' entries may

@@ -306,6 +306,8 @@ pub enum Output {
         read: ReadId,
         /// Where it begins.
         at: Vec<u8>,
+        /// It ends after so many bytes.
+        bytes_max: usize,
     },
     /// Read the digests of the log after these places; answered by `DigestsRead`.
     ReadDigests {

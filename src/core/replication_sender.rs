@@ -13,12 +13,14 @@
 //!
 //! Two relays of one host do no harm: they only send twice. Everything in flight is bounded.
 
+mod pace;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use self::pace::Pace;
 use crate::core::io::{Output, Outputs, ReadId};
 use crate::id::{HostId, Origin, ProcessId, Seq, VersionVector};
 use crate::limits;
@@ -42,6 +44,9 @@ struct Stream {
     sent: VersionVector,
     /// When each batch was sent that is not acknowledged, and its last entries.
     in_flight: VecDeque<(Instant, VersionVector)>,
+    /// When each part of a snapshot was sent that is not acknowledged.
+    parts_in_flight: VecDeque<Instant>,
+    pace: Pace,
     /// Other origins' entries that the receiver lacked when last looked.
     foreign_mark: Option<(Instant, VersionVector)>,
     /// Digests were sent up to here.
@@ -70,8 +75,8 @@ enum State {
     Streaming,
     /// The log no longer has what is lacked, before these places; the receiver may want a snapshot.
     Offering { cut: VersionVector },
-    /// Parts flow: the next begins at this key, and so many are not acknowledged. Without a key, all are sent.
-    Snapshot { at: Option<Vec<u8>>, in_flight: usize },
+    /// Parts flow: the next begins at this key. Without a key, all are sent.
+    Snapshot { at: Option<Vec<u8>> },
 }
 
 /// A relay's streams to all other hosts.
@@ -189,10 +194,10 @@ impl ReplicationSender {
             ReceiverMessage::Closed => stream.state = State::Closed,
             ReceiverMessage::SnapshotRequest(at) => {
                 if matches!(stream.state, State::Offering { .. }) {
-                    stream.state = State::Snapshot { at: Some(at), in_flight: 0 };
+                    stream.state = State::Snapshot { at: Some(at) };
                 }
             }
-            ReceiverMessage::SnapshotPartHeld => stream.on_part_held(),
+            ReceiverMessage::SnapshotPartHeld => stream.on_part_held(now),
         }
         self.pump(now, host, out);
         self.streams.get(&host).filter(|_| held).map(|stream| (host, &stream.held))
@@ -204,13 +209,14 @@ impl ReplicationSender {
         let without_primary: Vec<HostId> =
             self.streams.iter().filter(|(_, stream)| stream.to.is_none()).map(|(host, _)| *host).collect();
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading.is_none()) else { return };
-        if let State::Snapshot { at: Some(at), in_flight } = &stream.state
-            && *in_flight < limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX
+        if let State::Snapshot { at: Some(at) } = &stream.state
+            && stream.parts_in_flight.len() < limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX
         {
             let read = ReadId(self.ids.next());
             stream.reading = Some(read);
             self.reads.insert(read, host);
-            out.push(Output::ReadSnapshot { read, at: at.clone() });
+            let bytes_max = stream.pace.bytes().min(limits::SNAPSHOT_BYTES_MAX);
+            out.push(Output::ReadSnapshot { read, at: at.clone(), bytes_max });
         }
         if stream.state != State::Streaming || stream.is_crowded() {
             return;
@@ -234,7 +240,7 @@ impl ReplicationSender {
         let read = ReadId(self.ids.next());
         stream.reading = Some(read);
         self.reads.insert(read, host);
-        out.push(Output::ReadLog { read, after, bytes_max: limits::BATCH_BYTES_MAX });
+        out.push(Output::ReadLog { read, after, bytes_max: stream.pace.bytes() });
     }
 
     /// The log was read: send it.
@@ -278,11 +284,11 @@ impl ReplicationSender {
         self.committed.merge(&vector);
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
         stream.reading = None;
-        let State::Snapshot { at, in_flight } = &mut stream.state else { return };
-        *in_flight += 1;
-        if *in_flight == 1 {
+        let State::Snapshot { at } = &mut stream.state else { return };
+        if stream.parts_in_flight.is_empty() {
             stream.timer_from = now;
         }
+        stream.parts_in_flight.push_back(now);
         let begins = std::mem::replace(at, chunk.next.clone()).unwrap_or_default();
         let part = Part { at: begins, bytes: chunk.bytes, next: chunk.next, vector };
         stream.send(SenderMessage::SnapshotPart(part), out);
@@ -375,6 +381,8 @@ impl Stream {
             held: VersionVector::new(),
             sent: VersionVector::new(),
             in_flight: VecDeque::new(),
+            parts_in_flight: VecDeque::new(),
+            pace: Pace::new(),
             foreign_mark: None,
             digests_sent: VersionVector::new(),
             digests_reading: None,
@@ -443,8 +451,12 @@ impl Stream {
         self.sent.merge(&vector);
         self.held = vector;
         let acknowledged = self.in_flight.iter().rfind(|(_, last)| self.held.covers(last)).map(|(sent_at, _)| *sent_at);
+        let was_full = self.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
         self.in_flight.retain(|(_, last)| !self.held.covers(last));
         if let Some(sent_at) = acknowledged {
+            if was_full {
+                self.pace.on_acknowledged(now.since(sent_at));
+            }
             self.wait_like(now.since(sent_at));
             self.progress_at = now;
             if self.in_flight.is_empty() {
@@ -454,10 +466,12 @@ impl Stream {
     }
 
     /// The receiver has stored a part of the snapshot.
-    fn on_part_held(&mut self) {
-        let State::Snapshot { at, in_flight } = &mut self.state else { return };
-        *in_flight = in_flight.saturating_sub(1);
-        if at.is_none() && *in_flight == 0 {
+    fn on_part_held(&mut self, now: Instant) {
+        let State::Snapshot { at } = &self.state else { return };
+        if let Some(sent_at) = self.parts_in_flight.pop_front() {
+            self.pace.on_acknowledged(now.since(sent_at));
+        }
+        if at.is_none() && self.parts_in_flight.is_empty() {
             // Next it says what it holds now.
             self.state = State::Opening;
         }
@@ -529,9 +543,7 @@ impl Stream {
             State::Opening => now >= self.timer_from + self.answer_wait,
             State::Streaming => self.stands_still(now),
             State::Offering { .. } => false,
-            State::Snapshot { in_flight, .. } => {
-                *in_flight > 0 && now >= self.timer_from + limits::SNAPSHOT_ACK_SILENCE
-            }
+            State::Snapshot { .. } => self.due().is_some_and(|at| now >= at),
         }
     }
 
@@ -550,8 +562,8 @@ impl Stream {
                 silence.into_iter().chain(unsent.map(|(at, _)| *at + self.answer_wait)).min()
             }
             State::Offering { .. } => Some(self.timer_from + limits::SNAPSHOT_TIMEOUT),
-            State::Snapshot { in_flight, .. } => {
-                (*in_flight > 0).then(|| self.timer_from + limits::SNAPSHOT_ACK_SILENCE)
+            State::Snapshot { .. } => {
+                (!self.parts_in_flight.is_empty()).then(|| self.timer_from + limits::SNAPSHOT_ACK_SILENCE)
             }
         }
     }

@@ -317,9 +317,9 @@ impl Driver {
             Output::ReadStoreState { asker } => {
                 self.read(|rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
             }
-            Output::ReadSnapshot { read, at } => self.read(|rows| Input::SnapshotRead {
+            Output::ReadSnapshot { read, at, bytes_max } => self.read(|rows| Input::SnapshotRead {
                 read,
-                chunk: snapshot::read_chunk(rows, &at, limits::SNAPSHOT_BYTES_MAX),
+                chunk: snapshot::read_chunk(rows, &at, bytes_max),
                 store_state: commit::store_state(rows),
             }),
             Output::ReadDigests { read, after } => {

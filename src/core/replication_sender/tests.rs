@@ -59,7 +59,12 @@ impl Rig {
 
     fn read_log(&self, after: u64) -> Output {
         let after = vec![(origin(), Seq(after))];
-        Output::ReadLog { read: self.last(), after, bytes_max: limits::BATCH_BYTES_MAX }
+        Output::ReadLog { read: self.last(), after, bytes_max: self.bytes() }
+    }
+
+    /// The size of the next message.
+    fn bytes(&self) -> usize {
+        self.sender.streams.values().next().unwrap().pace.bytes()
     }
 
     fn hears(&mut self, message: ReceiverMessage) -> Outputs {
@@ -101,7 +106,7 @@ impl Rig {
     }
 
     fn read_tables(&self, at: Vec<u8>) -> Output {
-        Output::ReadSnapshot { read: self.last(), at }
+        Output::ReadSnapshot { read: self.last(), at, bytes_max: self.bytes() }
     }
 }
 
@@ -237,7 +242,7 @@ fn no_timeout_is_due_for_entries_that_may_not_be_forwarded_yet() {
     let mut out = Outputs::new();
     rig.sender.handle_timeout(rig.now, &mut out);
     let after = vec![(c, Seq::ZERO)];
-    assert_eq!(out, [Output::ReadLog { read: rig.last(), after, bytes_max: limits::BATCH_BYTES_MAX }]);
+    assert_eq!(out, [Output::ReadLog { read: rig.last(), after, bytes_max: limits::BATCH_BYTES_MIN }]);
     rig.sent_batch(EntryBatch { origin: c, from: Seq(1), entries: vec![vec![0]] });
     commit(&mut rig, d);
     assert!(rig.sender.poll_timeout() > Some(rig.now));
@@ -258,7 +263,7 @@ fn the_last_entries_of_a_host_are_passed_on_as_soon_as_nobody_serves_there() {
     sender.on_serving(BEGUN, c, None, &mut out);
     sender.pump_all(BEGUN, &mut out);
     let (read, after) = (ReadId(sender.ids.0), vec![(last, Seq::ZERO)]);
-    assert_eq!(out, [Output::ReadLog { read, after, bytes_max: limits::BATCH_BYTES_MAX }]);
+    assert_eq!(out, [Output::ReadLog { read, after, bytes_max: limits::BATCH_BYTES_MIN }]);
 }
 
 #[test]
@@ -409,5 +414,17 @@ fn what_is_forwarded_beyond_the_bound_brings_along_what_it_may_depend_on() {
     rig.now = rig.now + limits::FORWARD_AFTER;
     rig.sender.handle_timeout(rig.now, &mut out);
     let after = vec![(origin(), Seq(last - 1)), (other, Seq::ZERO)];
-    assert_eq!(out, [Output::ReadLog { read: rig.last(), after, bytes_max: limits::BATCH_BYTES_MAX }]);
+    assert_eq!(out, [Output::ReadLog { read: rig.last(), after, bytes_max: limits::BATCH_BYTES_MIN }]);
+}
+
+#[test]
+fn parts_grow_while_they_are_acknowledged_quickly() {
+    let mut rig = Rig::offering(LONG);
+    rig.wanted(key(0));
+    for (number, (waited, steps)) in [(0, 2), (0, 3), (0, 4), (2, 2), (2, 1), (2, 1)].into_iter().enumerate() {
+        rig.tables_read(Some(key(number + 1)));
+        rig.now = rig.now + Duration::from_secs(waited);
+        rig.part_held();
+        assert_eq!(rig.bytes(), steps * limits::BATCH_BYTES_MIN, "{number}");
+    }
 }

@@ -414,7 +414,7 @@ impl World {
             Output::ReadStoreState { asker } => {
                 Input::StoreStateRead { asker: *asker, store_state: commit::store_state(rows) }
             }
-            Output::ReadSnapshot { read, at } => Input::SnapshotRead {
+            Output::ReadSnapshot { read, at, .. } => Input::SnapshotRead {
                 read: *read,
                 chunk: snapshot::read_chunk(rows, at, SNAPSHOT_BYTES),
                 store_state: commit::store_state(rows),
