@@ -67,6 +67,7 @@ pub(super) fn start(
         servers: options.servers.iter().map(|server| (server.id, server.addr)).collect(),
         director: options.director,
         via: options.via,
+        near: options.near,
         token: options.token,
         standby: options.standby,
         standby_after: STANDBY_AFTER + spread(STANDBY_SPREAD),

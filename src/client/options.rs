@@ -41,6 +41,7 @@ pub struct ClientOptions {
     pub(crate) identity: Option<Identity>,
     pub(crate) director: Option<ProcessId>,
     pub(crate) via: Option<HostId>,
+    pub(crate) near: Option<HostId>,
     pub(crate) token: SessionToken,
     pub(crate) timeout: Duration,
     pub(crate) standby: Standby,
@@ -56,6 +57,7 @@ impl ClientOptions {
             identity: None,
             director: None,
             via: None,
+            near: None,
             token: SessionToken::default(),
             timeout: TIMEOUT,
             standby: Standby::None,
@@ -119,6 +121,13 @@ impl ClientOptions {
     #[must_use]
     pub fn via(mut self, host: impl Into<Option<HostId>>) -> Self {
         self.via = host.into();
+        self
+    }
+
+    /// Begins with this host if it is ready, instead of the one with the fewest clients. Others serve if it fails.
+    #[must_use]
+    pub fn near(mut self, host: impl Into<Option<HostId>>) -> Self {
+        self.near = host.into();
         self
     }
 

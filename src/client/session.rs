@@ -89,7 +89,7 @@ impl Session {
             login: config.login,
             cx: Context::new(Cluster::new(&config.servers, config.via)),
             directors: Directors::new(servers),
-            server: Server::new(config.standby, config.standby_after),
+            server: Server::new(config.near, config.standby, config.standby_after),
             calls: Calls::default(),
             feeds: Feeds::default(),
             seen: Seen::new(config.token),
@@ -108,6 +108,7 @@ impl Session {
             }
             Input::ConnectFailed { conn, trouble } => self.on_connect_failed(conn, trouble),
             Input::Frame { conn, frame } => self.on_frame(conn, frame),
+            Input::Receiving { conn } => self.cx.connections.on_heard(self.cx.at, conn),
             Input::Disconnected { conn, trouble } => self.on_disconnected(conn, trouble),
             Input::Servers { servers } => {
                 self.cx.cluster.set_servers(&servers);

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -23,6 +23,8 @@ const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;
 /// How long a feed's stream waits for a reader who is behind. Then it is closed, and another one goes on at the cursor later: what has
 /// arrived and is not read counts against the window of the whole connection, and a few such streams would stop all answers.
 const READER_PATIENCE: Duration = Duration::from_millis(25);
+/// So often the session is told that a long answer is still arriving.
+const PARTS_TOLD: Duration = Duration::from_millis(50);
 
 /// What a connection is made of.
 #[derive(Debug)]
@@ -59,8 +61,16 @@ impl Connection {
             return;
         }
         let mut reader = FrameReader::new(receive);
+        let mut told_at = Instant::now();
+        let mut on_part = || {
+            if told_at.elapsed() >= PARTS_TOLD {
+                told_at = Instant::now();
+                // The next part says the same.
+                let _ = events.try_send(Event::Input { input: Input::Receiving { conn }, permit: None });
+            }
+        };
         let trouble = loop {
-            match reader.read::<ServerFrame>().await {
+            match reader.read_in_parts::<ServerFrame>(&mut on_part).await {
                 Ok(Some(frame)) => tell(&events, Input::Frame { conn, frame }).await,
                 Ok(None) => break network("it ended the stream".to_owned()),
                 Err(error) => break read_trouble(&link, &error),

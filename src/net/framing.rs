@@ -97,9 +97,20 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// The next frame, or `None` if the stream has ended after the last one. Cancel-safe: the bytes of an incomplete
     /// frame stay in the buffer.
     pub async fn read<T: DeserializeOwned>(&mut self) -> Result<Option<T>, ReadError> {
+        self.read_in_parts(|| ()).await
+    }
+
+    /// As [`Self::read`]. `on_part` is called whenever a part of the frame is there, and the rest is waited for.
+    pub async fn read_in_parts<T: DeserializeOwned>(
+        &mut self,
+        mut on_part: impl FnMut(),
+    ) -> Result<Option<T>, ReadError> {
         loop {
             if let Some(message) = self.take()? {
                 return Ok(Some(message));
+            }
+            if !self.undecoded().is_empty() {
+                on_part();
             }
             self.make_room();
             match self.stream.read_buf(&mut self.buffer).await {

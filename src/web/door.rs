@@ -25,7 +25,7 @@ use crate::client::{
     Standby,
 };
 use crate::id::{ProcessId, PublicKey};
-use crate::topology::{Topology, Web};
+use crate::topology::{Role, Topology, Web};
 use crate::web::budgets::{Budgets, Connections, Payer};
 use crate::web::certificate::Certificate;
 use crate::web::error::{ApiError, ApiResult};
@@ -166,7 +166,10 @@ async fn try_connect(options: &DoorOptions) -> Result<(Client, Vec<ServerAddr>),
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
     let servers = ClientOptions::from_topology(&options.file)?;
     let known = servers.servers().to_vec();
-    Ok((Client::connect(servers.identity(identity).standby(Standby::Next)).await?, known))
+    // What is read on this machine crosses no line. A host without workers only keeps a copy.
+    let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));
+    let near = own.filter(|host| host.processes.iter().any(|process| process.role == Role::Worker)).map(|host| host.id);
+    Ok((Client::connect(servers.identity(identity).near(near).standby(Standby::Next)).await?, known))
 }
 
 /// Tells the client the keys that are new: at the first start of a cluster, the first door opens before all processes have one.

@@ -77,6 +77,8 @@ pub(crate) struct SessionConfig {
     pub(crate) director: Option<ProcessId>,
     /// Use this host only.
     pub(crate) via: Option<HostId>,
+    /// Begin with this host, if it is ready.
+    pub(crate) near: Option<HostId>,
     /// What has been seen in earlier sessions.
     pub(crate) token: SessionToken,
     pub(crate) standby: Standby,
@@ -116,6 +118,8 @@ pub(crate) enum Input {
     Disconnected { conn: ConnId, trouble: Trouble },
     /// A frame came on the request stream.
     Frame { conn: ConnId, frame: ServerFrame },
+    /// A part of one came. Over a thin line the whole may take seconds, and the answer to a probe waits behind it.
+    Receiving { conn: ConnId },
     /// These processes may be connected to from now on, and no others.
     Servers { servers: Vec<(ProcessId, SocketAddr)> },
     /// A caller asks, and gives up at the deadline.

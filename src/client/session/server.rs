@@ -28,6 +28,8 @@ pub(super) struct Server {
     current: Option<ConnId>,
     /// The last server; outlives its connection.
     last: Option<(HostId, ProcessId)>,
+    /// The host to begin with.
+    near: Option<HostId>,
     candidates: BTreeSet<ConnId>,
     loss: LossNotice,
     keep_standby: Standby,
@@ -38,10 +40,11 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) fn new(keep_standby: Standby, standby_after: Duration) -> Self {
+    pub(super) fn new(near: Option<HostId>, keep_standby: Standby, standby_after: Duration) -> Self {
         Self {
             current: None,
             last: None,
+            near,
             candidates: BTreeSet::new(),
             loss: LossNotice::Untold,
             keep_standby,
@@ -95,7 +98,7 @@ impl Server {
             return self.switch_to(cx, id);
         }
         let silent = self.current.and_then(|id| cx.connections.get(id)).filter(|conn| !conn.is_trusted());
-        let process = cx.cluster.choose(self.last_host(), silent.map(|conn| conn.process()))?;
+        let process = cx.cluster.choose(self.last_host().or(self.near), silent.map(|conn| conn.process()))?;
         if self.candidates.len() >= CANDIDATES_MAX {
             // Whoever has greeted is out of the race: another process serves in its place by now, or it would have won.
             self.candidates.retain(|id| cx.host(*id).is_none());

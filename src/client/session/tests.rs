@@ -105,6 +105,7 @@ impl Rig {
             servers: PROCESSES.iter().map(|(name, _, port)| (id(name), addr(*port))).collect(),
             director: None,
             via: None,
+            near: None,
             token: SessionToken::default(),
             standby: Standby::None,
             standby_after: Duration::ZERO,

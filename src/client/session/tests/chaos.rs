@@ -58,6 +58,7 @@ impl World {
             servers: NAMES.iter().map(|(name, _)| (id(name), addr(1))).collect(),
             director: None,
             via: None,
+            near: None,
             token: SessionToken::default(),
             standby,
             standby_after: Duration::from_millis(seed % 5 * 100),

@@ -66,3 +66,27 @@ fn a_far_server_that_the_director_does_not_reach_is_kept_as_long_as_it_answers()
     rig.frame(1, ServerFrame::Assigned(cut_off()));
     assert_eq!(told_while_the_way_takes(&mut rig, 250, (6, 11)), []);
 }
+
+#[test]
+fn a_server_whose_answer_is_arriving_is_not_silent() {
+    let mut rig = Rig::served(|_| {});
+    rig.call(1, post_body("a"));
+    for _ in 0..40 {
+        rig.ms += 100;
+        assert_eq!(rig.input(Input::Receiving { conn: ConnId(2) }), []);
+        assert!(rig.session.poll_timeout().unwrap().as_micros() > (rig.ms + 100) * 1_000);
+    }
+}
+
+#[test]
+fn a_client_begins_with_the_host_that_is_near_if_that_is_ready() {
+    for (ready, server) in [(true, "W8"), (false, "W5")] {
+        let mut rig = Rig::new(|config| config.near = Some(host("h4")));
+        rig.input(Input::Start);
+        rig.input(Input::Connected { conn: ConnId(1) });
+        rig.hello(1, "M1");
+        let mut told = assignment(("W5", 1));
+        told.hosts[1].ready = ready;
+        assert_eq!(rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(told))), [dial(2, server)]);
+    }
+}
