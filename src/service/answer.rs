@@ -55,7 +55,7 @@ fn answer_in(view: View<'_>, readers: Readers, query: &Query) -> QueryResult {
             let profile = people::profile(view, whom).ok_or_else(people::not_registered)?;
             Ok(Answer::People { people: vec![profile], next: None })
         }
-        Question::Devices => Ok(Answer::Devices(device::devices(rows, user))),
+        Question::Devices => Ok(Answer::Devices(device::listed(rows, user))),
         Question::People { text, after } => Ok(people::search(view, text, after)),
         Question::Notifications { read, before, limit } => Ok(notifications::read(view, user, *read, *before, *limit)),
         Question::Profiles(names) => {

@@ -170,6 +170,17 @@ pub(super) fn devices(rows: &dyn Rows, user: UserId) -> Vec<Device> {
     first.into_iter().chain(others).filter(|device| device.added > end).collect()
 }
 
+/// As many of them as one answer holds, the oldest first: whoever has stolen one can add thousands.
+pub(super) fn listed(rows: &dyn Rows, user: UserId) -> Vec<Device> {
+    let (mut devices, mut bytes) = (devices(rows, user), 0);
+    devices.sort_by_key(|device| device.added);
+    let fits = |device: &Device| {
+        bytes += size_of::<Device>() + device.name.len();
+        bytes <= limits::ANSWER_BYTES_MAX
+    };
+    devices.into_iter().take_while(fits).collect()
+}
+
 /// Whether a key is among them.
 fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
     let added = match set::last(rows, user, Setting::Device, &Subject::Key(key)) {

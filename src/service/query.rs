@@ -184,7 +184,8 @@ impl Question {
             Self::List { part, .. } => *part == ListPart::JoinedBy,
             // Somebody may have made thousands of them.
             Self::Notifications { before, .. } => before.is_some(),
-            Self::WhoAmI | Self::Profile(_) | Self::Devices => false,
+            Self::Devices => true,
+            Self::WhoAmI | Self::Profile(_) => false,
             Self::Profiles(_) | Self::Relations(_) | Self::Own(_) | Self::App(_) => false,
             Self::Hashtags(_) | Self::FollowedTags | Self::Totals => false,
         }

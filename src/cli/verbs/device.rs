@@ -44,7 +44,7 @@ enum Action {
     /// List your devices
     #[command(after_help = "Example:\n  gaggle device list")]
     List,
-    /// Shut a device out, at once and for good
+    /// Shut a device out, at once and for good. If it was stolen, change the password, too
     #[command(after_help = "Example:\n  gaggle device revoke 3f2a9c41")]
     Revoke {
         /// The device's id as `gaggle device list` shows it, or its beginning
@@ -123,9 +123,7 @@ fn this_key(context: &Context) -> Result<UserId, Failure> {
 
 async fn list(context: &Context, session: &Session) -> Result<(), Failure> {
     let this = this_key(context)?;
-    let mut devices = session.client().devices().await?;
-    devices.sort_by_key(|device| device.added);
-    for device in devices {
+    for device in session.client().devices().await? {
         let (id, added, is_this) = (device.key.to_string(), device.added.wall(), device.key == this);
         let name = if device.name.is_empty() { String::new() } else { format!("  {}", escape(&device.name)) };
         let mark = if is_this { "  (this one)" } else { "" };

@@ -191,3 +191,26 @@ fn whoever_has_got_a_name_at_a_front_door_has_a_password() {
     let log_in = WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap());
     assert_eq!(host.ask(3, log_in).user, user(2));
 }
+
+/// An answer that is too long for a frame would end the connection, and a door has one for all its people.
+#[test]
+fn a_list_of_devices_has_a_limit() {
+    let mut host = two_devices();
+    host.ask(1, WriteOp::set_password("a stretched password").unwrap());
+    let name: crate::id::PostText = "🪿".repeat(100).parse().unwrap();
+    for number in 0..2_700_u16 {
+        let key = crate::id::PublicKey(blake3::hash(&number.to_le_bytes()).into());
+        host.try_ask_by(
+            key,
+            &format!("in-{number}"),
+            WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap()),
+        )
+        .unwrap();
+        host.ask(1, WriteOp::name_device(crate::id::UserId::of(&key), name.clone()));
+    }
+    let Ok(Answer::Devices(devices)) = host.read(&Query { user: user(1), question: Question::Devices }) else {
+        panic!()
+    };
+    assert!(crate::service::records::encode(&devices).len() <= crate::limits::ANSWER_BYTES_MAX);
+    assert_eq!([devices[0].key, devices[1].key], [user(1), user(2)]);
+}
