@@ -1,8 +1,9 @@
 //! What each person may have stored in a day.
 //!
 //! Only the store knows whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
-//! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets one write
-//! through, and is refused then.
+//! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets its first
+//! writes through, so that the owner can still log in and shut a thief out. Whoever has used two days' budgets in that way is refused by the
+//! store, with every key.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +18,19 @@ pub(crate) struct PersonBudget {
     bytes: Budget<UserId>,
     /// Keys whose person has none left, and until when.
     refused: BTreeMap<PublicKey, Instant>,
+    /// People who have used the next day's, too, and until when.
+    in_debt: BTreeMap<UserId, Instant>,
 }
 
 impl PersonBudget {
     pub(crate) fn new(bytes_per_day: u64) -> Self {
-        Self { bytes: Budget::new(bytes_per_day, DAY), refused: BTreeMap::new() }
+        Self { bytes: Budget::new(bytes_per_day, DAY), refused: BTreeMap::new(), in_debt: BTreeMap::new() }
     }
 
     /// Refuses the next write of a key whose person has used too much.
     pub(crate) fn check(&mut self, now: Instant, key: &PublicKey) -> Result<(), Refusal> {
         self.refused.retain(|_, until| *until > now);
+        self.in_debt.retain(|_, until| *until > now);
         let Some(until) = self.refused.get(key) else { return Ok(()) };
         let message = format!(
             "you have written as much as one person may in a day: try again in {} s, or ask who runs this cluster for more",
@@ -39,7 +43,13 @@ impl PersonBudget {
     pub(crate) fn charge(&mut self, now: Instant, (user, key): (UserId, PublicKey), bytes: u64) {
         if let Err(wait) = self.bytes.charge(now, user, bytes) {
             self.refused.insert(key, now + wait);
+            self.in_debt.extend(wait.checked_sub(DAY).map(|wait| (user, now + wait)));
         }
+    }
+
+    /// Whom the store is to refuse.
+    pub(crate) fn in_debt(&self) -> Vec<UserId> {
+        self.in_debt.keys().copied().collect()
     }
 }
 
@@ -65,5 +75,9 @@ mod tests {
         }
         assert_eq!(budget.check(at(0), &keys[2]), Ok(()));
         assert_eq!(budget.check(at(8_641), &keys[0]), Ok(()), "a tenth of the day later there is a tenth more");
+        assert_eq!(budget.in_debt(), []);
+        budget.charge(at(8_641), (ann, keys[0]), 1_000);
+        assert_eq!(budget.in_debt(), [ann]);
+        assert!(budget.check(at(8_641 + 17_280), &keys[0]).is_err() && budget.in_debt().is_empty());
     }
 }

@@ -200,7 +200,8 @@ impl Primary {
                 let level = op.ack_level(ack.unwrap_or(self.settings.level));
                 let bytes = limits::ENTRY_COST + u64::try_from(convert::encode(&op).len()).unwrap_or(u64::MAX);
                 let source = if named.is_some() { Source::Door } else { Source::Person };
-                let rules = NameRules { source, is_cut_off, ..self.settings.names.clone() };
+                let rules =
+                    NameRules { source, is_cut_off, in_debt: self.budget.in_debt(), ..self.settings.names.clone() };
                 let write = WriteRequest { key, id, op, rules };
                 return self.write(AtStore { client, number, level, key, bytes }, write, out);
             }

@@ -105,6 +105,11 @@ pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteReq
         return Err(people::not_registered());
     }
     let payload = request.op.admit(asker)?;
+    if rules.in_debt.contains(&user) && !request.op.revokes() {
+        let message =
+            "you have written far more than one person may in a day: try again tomorrow, or ask who runs this cluster";
+        return Err(Refusal::new(ErrorCode::OverBudget, message));
+    }
     payload.check_version(context.version)?;
     let hlc = context.hlc.tick_at(context.wall, context.next.origin);
     let (request, after) = (request.id.clone(), VersionVector::new());

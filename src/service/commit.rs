@@ -9,14 +9,14 @@ use crate::convert::to_usize;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use crate::limits;
-use crate::service::admission::{self, Admission, AdmissionContext, AdmissionResult, WriteRequest};
+use crate::service::admission::{self, Admission, AdmissionContext, AdmissionResult, Source, WriteRequest};
 use crate::service::digest::Digested;
 use crate::service::entry::{Entry, EntryError};
 use crate::service::kind::Payload;
 use crate::service::log_digest::RunningSums;
 use crate::service::meta::Meta;
 pub use crate::service::meta::{StoreDisk, StoreState, WriterMark, epoch, forget_origin, take_epoch, version, writer};
-use crate::service::rows::{Rows, RowsMut, Table};
+use crate::service::rows::{Limited, Rows, RowsMut, Table};
 use crate::service::snapshot::{Cursor, Part};
 use crate::service::trim::{RetentionLimits, Trim};
 use crate::service::{keys, merge, snapshot, trim};
@@ -169,7 +169,8 @@ pub fn commit_in_blocks(
         return Err(Fenced { newest: before.epoch });
     }
     let (rows, sums) = (Digested::new(rows), RunningSums::new(block));
-    let mut commit = Commit { rows, meta: before.clone(), wall, proved: BTreeMap::new(), made: None, sums, block };
+    let mut commit =
+        Commit { rows, meta: before.clone(), wall, proved: BTreeMap::new(), made: None, sums, block, wasted: 0 };
     let outcomes = writes.iter().map(|(id, write)| (*id, commit.write(write))).collect();
     let Commit { rows: mut digested, meta: mut after, proved, made, sums, .. } = commit;
     let changed = digested.changed_posts();
@@ -203,6 +204,8 @@ struct Commit<'a> {
     made: Option<EntryBatch>,
     sums: RunningSums,
     block: u64,
+    /// Rows that were looked at for requests that were refused.
+    wasted: usize,
 }
 
 impl Commit<'_> {
@@ -235,7 +238,15 @@ impl Commit<'_> {
         let next = EntryId { origin, seq: self.meta.vector.get(origin).next() };
         let Meta { hlc, trim, version, vector: held, .. } = &self.meta;
         let context = AdmissionContext { next, hlc: *hlc, wall: self.wall, trim: *trim, held, version: *version };
-        match admission::admit(&self.rows, &context, request)? {
+        // A refusal is charged to nobody, and may take thousands of looks. Once there were some of those, only quick requests are taken.
+        let is_wary = self.wasted > limits::REFUSED_ROWS_MAX && request.rules.source != Source::Import;
+        let looks = if is_wary { limits::QUICK_ADMISSION_ROWS } else { usize::MAX };
+        let rows = Limited::new(&self.rows, looks);
+        let admission = admission::admit(&rows, &context, request);
+        if rows.is_spent() {
+            return Err(Refusal::new(ErrorCode::Busy, "this host has too much to do: try again in a moment"));
+        }
+        match admission.inspect_err(|_| self.wasted += looks - rows.left())? {
             Admission::Known(accepted) => Ok(accepted),
             Admission::New(entry) => {
                 let entry = self.make(entry).map_err(|error| Refusal::new(ErrorCode::BadRequest, error.to_string()))?;

@@ -66,6 +66,11 @@ impl WriteOp {
         matches!(self, Self::Set(set) if concerns(set) && matches!(set.value, Value::Text(_)))
     }
 
+    /// Whether it ends a key.
+    pub(super) fn revokes(&self) -> bool {
+        matches!(self, Self::Set(Set { setting: Setting::Device, value: Value::Off, .. }))
+    }
+
     /// The id that this request must have, if the client may not choose one.
     pub fn fixed_id(&self) -> Option<RequestId> {
         match self {

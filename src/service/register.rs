@@ -45,6 +45,8 @@ pub struct NameRules {
     pub source: Source,
     /// Whether another host is not heard: it may hold entries that this one lacks.
     pub is_cut_off: bool,
+    /// People who have stored far more than they may.
+    pub in_debt: Vec<UserId>,
 }
 
 /// Where a request comes from.

@@ -125,6 +125,9 @@ pub trait Rows {
     }
 }
 
+/// A look at a long row, such as that of a post with all its edits, counts once more for each so many bytes.
+const LOOK_BYTES: usize = 1 << 10;
+
 /// Rows that end after so many looks: for an answer that is only wanted if it is quick.
 pub struct Limited<'a> {
     rows: &'a dyn Rows,
@@ -142,27 +145,42 @@ impl<'a> Limited<'a> {
         self.left.get() == 0
     }
 
-    fn look(&self) -> bool {
-        self.left.set(self.left.get().saturating_sub(1));
+    /// How many looks are left.
+    pub(super) fn left(&self) -> usize {
+        self.left.get()
+    }
+
+    fn count(&self, looks: usize) -> bool {
+        self.left.set(self.left.get().saturating_sub(looks));
         !self.is_spent()
+    }
+
+    fn look(&self) -> bool {
+        self.count(1)
+    }
+
+    fn look_at(&self, value: &[u8]) -> bool {
+        self.count(1 + value.len() / LOOK_BYTES)
     }
 }
 
 impl Rows for Limited<'_> {
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
-        if self.look() { self.rows.get(table, key) } else { None }
+        if self.look() { self.rows.get(table, key).filter(|value| self.count(value.len() / LOOK_BYTES)) } else { None }
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
         if self.look() {
-            let visit = &mut |key: &[u8], value: &[u8]| if self.look() { visit(key, value) } else { Walk::Stop };
+            let visit =
+                &mut |key: &[u8], value: &[u8]| if self.look_at(value) { visit(key, value) } else { Walk::Stop };
             self.rows.ascend(table, from, to, visit);
         }
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
         if self.look() {
-            let visit = &mut |key: &[u8], value: &[u8]| if self.look() { visit(key, value) } else { Walk::Stop };
+            let visit =
+                &mut |key: &[u8], value: &[u8]| if self.look_at(value) { visit(key, value) } else { Walk::Stop };
             self.rows.descend(table, from, to, visit);
         }
     }

@@ -214,3 +214,39 @@ fn a_list_of_devices_has_a_limit() {
     assert!(crate::service::records::encode(&devices).len() <= crate::limits::ANSWER_BYTES_MAX);
     assert_eq!([devices[0].key, devices[1].key], [user(1), user(2)]);
 }
+
+/// Somebody with a long history can ask for one refusal thousands of times in one commit, while all others wait.
+#[test]
+fn costly_refusals_do_not_fill_a_commit() {
+    let mut host = two_devices();
+    for number in 0..200_u16 {
+        let (code, key) = (number.to_string(), crate::id::PublicKey(blake3::hash(&number.to_le_bytes()).into()));
+        host.ask(1, WriteOp::offer_code(&code, Wall(host.wall.0 + MINUTE)).unwrap());
+        let op = WriteOp::add_device("ann", code.parse().unwrap());
+        host.try_ask_by(key, op.fixed_id().unwrap().as_str(), op).unwrap();
+        host.ask(1, WriteOp::revoke_device(UserId::of(&key)));
+    }
+    host.ask(1, WriteOp::revoke_device(user(2)));
+    let ops =
+        std::iter::repeat_n(WriteOp::revoke_device(user(1)), 1_000).chain([WriteOp::post("hello".parse().unwrap())]);
+    let write =
+        |op| Write::Request(WriteRequest { key: key(1), id: "x".parse().unwrap(), op, rules: Default::default() });
+    let outcomes = host.commit(ops.map(write).collect()).outcomes;
+    let code =
+        |at: usize| if let WriteOutcome::Request(Err(refusal)) = &outcomes[at].1 { Some(refusal.code) } else { None };
+    assert_eq!([0, 200, 1_000].map(code), [Some(ErrorCode::Oneself), Some(ErrorCode::Busy), None]);
+}
+
+/// Each new key gets its first writes through, and one can have a new key every second.
+#[test]
+fn who_is_far_over_the_budget_can_only_revoke() {
+    let mut host = two_devices();
+    host.ask(1, WriteOp::set_password("a stretched password").unwrap());
+    host.rules.in_debt = vec![user(1)];
+    let log_in = WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap());
+    for (key, op) in [(2, WriteOp::post("more".parse().unwrap())), (3, log_in)] {
+        assert_eq!(refused(host.try_ask(key, "a", op)), ErrorCode::OverBudget);
+    }
+    host.ask(1, WriteOp::revoke_device(user(2)));
+    host.register(4, "bob");
+}
