@@ -36,8 +36,6 @@ const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
 const UNDER_WAY_MAX: usize = 192;
 /// So many of them are reads that are worked on. The others wait: all answers of a door are made on one thread.
 const TURNS_MAX: usize = 4;
-/// What it costs to open a stream at a cursor, in items: the server sends some ahead, whether they are taken or not.
-pub(super) const CATCH_UP_ITEMS: u64 = 100;
 
 /// An answer counts with each so many bytes until it is sent: 32 MiB of an address, and 256 MiB of all. Most are smaller.
 pub(super) const ANSWER_PART_BYTES: usize = 128 << 10;
@@ -75,6 +73,8 @@ pub(super) struct Budgets {
     new_passwords: Mutex<Budget<PublicKey>>,
     /// Items of the streams of a person or address: 2,000 at once, then 1,000 a second.
     items: Mutex<Budget<Payer>>,
+    /// Streams that they open at a cursor: 40 at once, then 10 a second. The server sends some items ahead, whether they are taken or not.
+    catch_ups: Mutex<Budget<Payer>>,
     turns: Mutex<BTreeMap<Payer, Weak<Semaphore>>>,
     streams: Arc<Places<Payer>>,
     under_way: Arc<Places<Payer>>,
@@ -93,6 +93,7 @@ impl Budgets {
             logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
             new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
             items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
+            catch_ups: Mutex::new(Budget::new(40, Duration::from_secs(4))),
             turns: Mutex::default(),
             streams: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
             under_way: Places::new(usize::MAX, UNDER_WAY_MAX),
@@ -141,10 +142,19 @@ impl Budgets {
         turns.acquire_owned().await.ok()
     }
 
-    /// Waits until a stream may take so many more items. All feeds of a door come over the connection that has its answers.
-    pub(super) async fn items(&self, payer: Payer, count: u64) {
-        let take = || self.items.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), payer, count);
-        // Whoever gives up meanwhile has used nothing, and so leaves no debts.
+    /// Waits until a stream may take another item. All feeds of a door come over the connection that has its answers.
+    pub(super) async fn item(&self, payer: Payer) {
+        self.wait_for(&self.items, payer).await;
+    }
+
+    /// Waits until a stream may begin at a cursor.
+    pub(super) async fn catch_up(&self, payer: Payer) {
+        self.wait_for(&self.catch_ups, payer).await;
+    }
+
+    /// Whoever gives up meanwhile has used nothing, and so leaves no debts.
+    async fn wait_for(&self, budget: &Mutex<Budget<Payer>>, payer: Payer) {
+        let take = || budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), payer, 1);
         while let Err(wait) = take() {
             tokio::time::sleep(wait).await;
         }
@@ -262,10 +272,10 @@ mod tests {
         turns.pop();
         assert!(budgets.turn(ann).now_or_never().is_some());
 
-        let taken = (0..1_000).filter_map(|_| budgets.items(ann, 2_000).now_or_never()).count();
-        assert!((1..100).contains(&taken), "{taken}");
-        assert!(budgets.items(bob, 2_000).now_or_never().is_some());
-        tokio::time::timeout(Duration::from_secs(60), budgets.items(ann, 1)).await.expect("no debts");
+        let opened = (0..10_000).filter_map(|_| budgets.catch_up(ann).now_or_never()).count();
+        assert!((40..1_000).contains(&opened), "{opened}");
+        assert!(budgets.catch_up(bob).now_or_never().is_some());
+        tokio::time::timeout(Duration::from_secs(60), budgets.catch_up(ann)).await.expect("no debts");
     }
 
     /// The client library would keep one more waiting, and its app would hear nothing.

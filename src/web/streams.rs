@@ -25,7 +25,6 @@ use tokio::time::{Instant, timeout};
 use crate::client::{Feed, FeedItem, LiveList, Place, ShownPost};
 use crate::convert;
 use crate::id::Hashtag;
-use crate::web::budgets::CATCH_UP_ITEMS;
 use crate::web::caller::Caller;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::{entities, ids};
@@ -99,7 +98,7 @@ impl Wanted {
         }
         let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
             Some(since) => {
-                caller.door.budgets.items(caller.payer, CATCH_UP_ITEMS).await;
+                caller.door.budgets.catch_up(caller.payer).await;
                 // To begin now would hide a gap.
                 convert::from_text(since).ok_or_else(|| ApiError::unprocessable("`since` is no cursor"))?
             }
@@ -119,7 +118,7 @@ async fn next(caller: &Caller, wanted: &Wanted, feed: &mut Feed) -> Option<Event
                 return None;
             }
         };
-        caller.door.budgets.items(caller.payer, 1).await;
+        caller.door.budgets.item(caller.payer).await;
         if let FeedItem::Post(post) | FeedItem::Edited(post) = &item
             && !wanted.tells(post)
         {
