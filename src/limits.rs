@@ -156,7 +156,7 @@ pub const INPUTS_WAITING_MAX: usize = 4_096;
 pub const CLIENT_INPUTS_WAITING_MAX: usize = 32;
 /// Writes that wait for the store or for acknowledgements, in one process. One more is refused with `Busy`.
 pub const WRITES_WAITING_MAX: usize = 65_536;
-/// Rows that one commit looks at for requests that it refuses. Then it refuses with `Busy` whatever needs more than `QUICK_ADMISSION_ROWS`.
+/// Rows that one commit looks at for refused requests of one person. Then it refuses with `Busy` those of them that need more than `QUICK_ADMISSION_ROWS`.
 pub const REFUSED_ROWS_MAX: usize = 50_000;
 /// Enough for a post, a like or a login.
 pub const QUICK_ADMISSION_ROWS: usize = 100;

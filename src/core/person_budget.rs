@@ -3,7 +3,7 @@
 //! Only the store knows whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
 //! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets its first
 //! writes through, so that the owner can still log in and shut a thief out. Whoever has used two days' budgets in that way is refused by the
-//! store, with every key.
+//! store, with every key, but for revocations and the code of an operator.
 
 use std::collections::BTreeMap;
 

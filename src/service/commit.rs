@@ -19,7 +19,7 @@ pub use crate::service::meta::{StoreDisk, StoreState, WriterMark, epoch, forget_
 use crate::service::rows::{Limited, Rows, RowsMut, Table};
 use crate::service::snapshot::{Cursor, Part};
 use crate::service::trim::{RetentionLimits, Trim};
-use crate::service::{keys, merge, snapshot, trim};
+use crate::service::{device, keys, merge, names, snapshot, trim};
 use crate::time::{Hlc, Wall};
 use serde::{Deserialize, Serialize};
 
@@ -169,8 +169,16 @@ pub fn commit_in_blocks(
         return Err(Fenced { newest: before.epoch });
     }
     let (rows, sums) = (Digested::new(rows), RunningSums::new(block));
-    let mut commit =
-        Commit { rows, meta: before.clone(), wall, proved: BTreeMap::new(), made: None, sums, block, wasted: 0 };
+    let mut commit = Commit {
+        rows,
+        meta: before.clone(),
+        wall,
+        proved: BTreeMap::new(),
+        made: None,
+        sums,
+        block,
+        wasted: BTreeMap::new(),
+    };
     let outcomes = writes.iter().map(|(id, write)| (*id, commit.write(write))).collect();
     let Commit { rows: mut digested, meta: mut after, proved, made, sums, .. } = commit;
     let changed = digested.changed_posts();
@@ -204,8 +212,8 @@ struct Commit<'a> {
     made: Option<EntryBatch>,
     sums: RunningSums,
     block: u64,
-    /// Rows that were looked at for requests that were refused.
-    wasted: usize,
+    /// Rows that were looked at for requests that were refused, by person. Keys without a name count as one.
+    wasted: BTreeMap<Option<UserId>, usize>,
 }
 
 impl Commit<'_> {
@@ -238,15 +246,23 @@ impl Commit<'_> {
         let next = EntryId { origin, seq: self.meta.vector.get(origin).next() };
         let Meta { hlc, trim, version, vector: held, .. } = &self.meta;
         let context = AdmissionContext { next, hlc: *hlc, wall: self.wall, trim: *trim, held, version: *version };
-        // A refusal is charged to nobody, and may take thousands of looks. Once there were some of those, only quick requests are taken.
-        let is_wary = self.wasted > limits::REFUSED_ROWS_MAX && request.rules.source != Source::Import;
+        // A refusal is free, and may take thousands of looks. Of whoever had some of those, only quick requests are taken.
+        let person = || {
+            let person = device::speaker(&self.rows, UserId::of(&request.key)).ok();
+            person.filter(|person| names::registration(&self.rows, *person).is_some())
+        };
+        let is_wary = !self.wasted.is_empty() && self.wasted.get(&person()) > Some(&limits::REFUSED_ROWS_MAX);
         let looks = if is_wary { limits::QUICK_ADMISSION_ROWS } else { usize::MAX };
         let rows = Limited::new(&self.rows, looks);
         let admission = admission::admit(&rows, &context, request);
         if rows.is_spent() {
             return Err(Refusal::new(ErrorCode::Busy, "this host has too much to do: try again in a moment"));
         }
-        match admission.inspect_err(|_| self.wasted += looks - rows.left())? {
+        let looked = looks - rows.left();
+        if admission.is_err() && looked > limits::QUICK_ADMISSION_ROWS && request.rules.source != Source::Import {
+            *self.wasted.entry(person()).or_default() += looked;
+        }
+        match admission? {
             Admission::Known(accepted) => Ok(accepted),
             Admission::New(entry) => {
                 let entry = self.make(entry).map_err(|error| Refusal::new(ErrorCode::BadRequest, error.to_string()))?;

@@ -231,10 +231,22 @@ fn costly_refusals_do_not_fill_a_commit() {
         std::iter::repeat_n(WriteOp::revoke_device(user(1)), 1_000).chain([WriteOp::post("hello".parse().unwrap())]);
     let write =
         |op| Write::Request(WriteRequest { key: key(1), id: "x".parse().unwrap(), op, rules: Default::default() });
-    let outcomes = host.commit(ops.map(write).collect()).outcomes;
+    // Somebody else needs as many looks.
+    host.register(3, "bob");
+    let tag = |number: usize| {
+        WriteOp::Set(Set {
+            setting: Setting::FollowTag,
+            subject: Subject::Tag(format!("t{number}").parse().unwrap()),
+            value: Value::On,
+        })
+    };
+    (0..200).for_each(|number| drop(host.ask(3, tag(number))));
+    let other =
+        Write::Request(WriteRequest { key: key(3), id: "y".parse().unwrap(), op: tag(200), rules: Default::default() });
+    let outcomes = host.commit(ops.map(write).chain([other]).collect()).outcomes;
     let code =
         |at: usize| if let WriteOutcome::Request(Err(refusal)) = &outcomes[at].1 { Some(refusal.code) } else { None };
-    assert_eq!([0, 200, 1_000].map(code), [Some(ErrorCode::Oneself), Some(ErrorCode::Busy), None]);
+    assert_eq!([0, 200, 1_000, 1_001].map(code), [Some(ErrorCode::Oneself), Some(ErrorCode::Busy), None, None]);
 }
 
 /// Each new key gets its first writes through, and one can have a new key every second.
