@@ -144,7 +144,8 @@ impl ReplicaProgress {
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector) {
         // It answers again, also if its entries have proved all of this before.
         self.late.retain(|late, entry| *late != host || !vector.holds(*entry));
-        if host == self.me || self.others.get(&host) == Some(vector) {
+        // A relay that has not started again yet may tell of a host that was removed.
+        if host == self.me || !self.hosts.contains(&host) || self.others.get(&host) == Some(vector) {
             return;
         }
         self.others.insert(host, vector.clone());
@@ -199,6 +200,15 @@ mod tests {
 
     fn three() -> ReplicaProgress {
         ReplicaProgress::new(host("a"), ["a", "b", "c"].map(host).to_vec(), AckLevel::Peer, VersionVector::new())
+    }
+
+    /// It would count as a copy, and no log would be cut beyond what it held.
+    #[test]
+    fn a_host_that_was_removed_holds_nothing() {
+        let (mut progress, own) = (three(), entry("a", 1));
+        progress.on_committed(&vector(&[own]));
+        progress.on_held(host("gone"), &vector(&[own]));
+        assert_eq!(progress.count(own), 1);
     }
 
     #[test]
