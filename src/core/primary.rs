@@ -294,7 +294,8 @@ impl Primary {
             return;
         }
         let ahead = &self.store_state.unheld;
-        let is_lost = !ahead.is_empty() && self.progress.is_lost(ahead);
+        // A sweep makes lost deletes again, as entries of this host's log.
+        let is_lost = !ahead.is_empty() && self.store_state.origin.is_some() && self.progress.is_lost(ahead);
         // The last room of a disk is for what makes more.
         let is_index_due = self.store_state.is_index_due && self.is_writable();
         let step = if is_lost { Some(Write::Sweep) } else { is_index_due.then_some(Write::Index) };

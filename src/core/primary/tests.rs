@@ -226,6 +226,19 @@ fn what_a_snapshot_told_is_taken_out_step_by_step_once_nobody_has_it() {
     assert_eq!(sweeps(&out).len(), 1);
 }
 
+/// After a restore, the others say what they hold before the new incarnation begins.
+#[test]
+fn nothing_is_taken_out_before_the_host_has_a_log() {
+    let other: HostId = "b".parse().unwrap();
+    let unheld = [(Origin { host: other, incarnation: 1 }, Seq(2))].into_iter().collect();
+    let restored = StoreState { unheld, ..store_state(1, None) };
+    let (mut primary, mut out) = (alone_but_for(&[other], restored.clone()), Outputs::new());
+    primary.on_held(other, &VersionVector::new(), &mut out);
+    assert_eq!(sweeps(&out), []);
+    primary.on_committed(at(2), committed(Vec::new(), StoreState { origin: Some(origin()), ..restored }), &mut out);
+    assert_eq!(sweeps(&out).len(), 1);
+}
+
 /// A request to write, as client and number 1.
 fn write(primary: &mut Primary, client: u64, op: WriteOp) -> Outputs {
     let body = RequestBody::Write { id: format!("r{client}").parse().unwrap(), op, ack: None };
