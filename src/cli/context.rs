@@ -424,8 +424,8 @@ impl Context {
         if in_file || target.processes.iter().any(|process| process.host == via) {
             return Ok(Some(via));
         }
-        Err(Failure::usage(format!("the cluster {} has no host {via}", target.cluster))
-            .hint("`gaggle status` shows the hosts"))
+        Err(Failure::usage(format!("this machine knows no host {via} of the cluster {}", target.cluster))
+            .hint("`gaggle status` shows the hosts; for a new one, copy the topology file and its public keys here"))
     }
 }
 
