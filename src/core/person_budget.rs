@@ -2,8 +2,8 @@
 //!
 //! Only the store knows whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
 //! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets its first
-//! writes through, so that the owner can still log in and shut a thief out. Whoever has used two days' budgets in that way is refused by the
-//! store, with every key, but for revocations and the code of an operator.
+//! writes through, so that the owner can still log in. Whoever has used two days' budgets in that way is refused by the store, with every key.
+//! Revocations always pass.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ impl PersonBudget {
     }
 
     /// Whom the store is to refuse.
-    pub(crate) fn in_debt(&self) -> Vec<UserId> {
+    pub(crate) fn in_debt(&self) -> Box<[UserId]> {
         self.in_debt.keys().copied().collect()
     }
 }
@@ -75,9 +75,9 @@ mod tests {
         }
         assert_eq!(budget.check(at(0), &keys[2]), Ok(()));
         assert_eq!(budget.check(at(8_641), &keys[0]), Ok(()), "a tenth of the day later there is a tenth more");
-        assert_eq!(budget.in_debt(), []);
+        assert_eq!(*budget.in_debt(), []);
         budget.charge(at(8_641), (ann, keys[0]), 1_000);
-        assert_eq!(budget.in_debt(), [ann]);
+        assert_eq!(*budget.in_debt(), [ann]);
         assert!(budget.check(at(8_641 + 17_280), &keys[0]).is_err() && budget.in_debt().is_empty());
     }
 }

@@ -162,8 +162,7 @@ impl Primary {
     /// A person asks.
     pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
         let (client, number) = (request.client, request.request.number);
-        let is_import = matches!(request.request.body, RequestBody::Import { .. });
-        let is_write = is_import || matches!(request.request.body, RequestBody::Write { .. });
+        let is_write = matches!(request.request.body, RequestBody::Write { .. } | RequestBody::Import { .. });
         // A probe skips the queue. Otherwise the client would take this server for dead.
         let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
         if !is_write && !is_probe {
@@ -171,7 +170,8 @@ impl Primary {
             request.request.token.vector.merge(&self.unshown);
         }
         let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
-        let within_budget = if is_write && !is_import { self.budget.check(now.mono, &request.key) } else { Ok(()) };
+        let is_counted = matches!(&request.request.body, RequestBody::Write { op, .. } if !op.revokes());
+        let within_budget = if is_counted { self.budget.check(now.mono, &request.key) } else { Ok(()) };
         if let Err(refusal) = within_budget {
             self.refuse(client, number, refusal, out);
         } else if !self.is_writable() && self.needs_room(&request.request.body) {

@@ -105,8 +105,8 @@ pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteReq
         return Err(people::not_registered());
     }
     let payload = request.op.admit(asker)?;
-    if rules.in_debt.contains(&user) && !device::is_rescue(asker, user, &request.op) {
-        let message = "you have written far more than one person may in a day: ask who runs this cluster";
+    if rules.in_debt.contains(&user) && !request.op.revokes() {
+        let message = "you have written far more than one person may in a day: wait some days, or ask who runs this cluster to restart it";
         return Err(Refusal::new(ErrorCode::OverBudget, message));
     }
     payload.check_version(context.version)?;

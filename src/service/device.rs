@@ -66,6 +66,11 @@ impl WriteOp {
         matches!(self, Self::Set(set) if concerns(set) && matches!(set.value, Value::Text(_)))
     }
 
+    /// Whether it ends a key. No budget refuses that: a thief may have used it up.
+    pub(crate) fn revokes(&self) -> bool {
+        matches!(self, Self::Set(Set { setting: Setting::Device, value: Value::Off, .. }))
+    }
+
     /// The id that this request must have, if the client may not choose one.
     pub fn fixed_id(&self) -> Option<RequestId> {
         match self {
@@ -252,16 +257,6 @@ pub(super) fn admit(asker: Asker<'_>, request: &Set<String>) -> Result<Set, Refu
             Ok(Set { setting: Setting::Device, subject: Subject::Key(*key), value: Value::Off })
         }
         (_, _) => refuse(ErrorCode::BadRequest, "a device is added by a code and revoked by its id"),
-    }
-}
-
-/// Whether a request helps against a thief, and cannot be repeated without end: it ends a key, or shows the code of an operator.
-pub(super) fn is_rescue(asker: Asker<'_>, person: UserId, op: &WriteOp) -> bool {
-    let WriteOp::Set(Set { setting: Setting::Device, value, .. }) = op else { return false };
-    match value {
-        Value::Off => true,
-        Value::Text(code) => operators::have_invited_back(asker, person, code.as_str()),
-        Value::On => false,
     }
 }
 

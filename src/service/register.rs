@@ -40,13 +40,13 @@ pub struct NameRules {
     /// Who may register.
     pub registration: Registration,
     /// The cluster's name, which no person may have.
-    pub cluster: String,
+    pub cluster: Box<str>,
     /// Where the request comes from.
     pub source: Source,
     /// Whether another host is not heard: it may hold entries that this one lacks.
     pub is_cut_off: bool,
     /// People who have stored far more than they may.
-    pub in_debt: Vec<UserId>,
+    pub in_debt: Box<[UserId]>,
 }
 
 /// Where a request comes from.

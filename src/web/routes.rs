@@ -65,9 +65,9 @@ fn letting_in() -> Router<Arc<Door>> {
         .route("/oauth/authorize", get(oauth::ask).post(oauth::grant))
         .route("/oauth/token", post(oauth::token))
         .route("/oauth/revoke", post(oauth::revoke))
-        .route("/login", post(oauth::enter).get(oauth::enter_by_link))
-        .route("/signup", post(oauth::enter).get(files::page))
-        .route("/logout", post(oauth::leave))
+        .route("/login", post(oauth::browser::enter).get(oauth::browser::enter_by_link))
+        .route("/signup", post(oauth::browser::enter).get(files::page))
+        .route("/logout", post(oauth::browser::leave))
 }
 
 fn reading() -> Router<Arc<Door>> {

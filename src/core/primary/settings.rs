@@ -35,7 +35,7 @@ impl PrimarySettings {
             bytes_per_day: topology.budgets.bytes_per_day,
             names: NameRules {
                 registration: topology.registration,
-                cluster: topology.cluster.clone(),
+                cluster: topology.cluster.as_str().into(),
                 ..NameRules::default()
             },
             readers: topology.readers,

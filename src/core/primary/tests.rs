@@ -301,6 +301,8 @@ fn a_repeated_write_is_not_charged_again() {
     assert!(store(1, 4));
     assert!((2..9).all(|client| store(client, 4)), "they are one post");
     assert!(store(9, 5) && !store(10, 6), "a second post takes the rest");
+    let revoked = write(&mut primary, 11, WriteOp::revoke_device(UserId([2; 16])));
+    assert!(matches!(revoked[..], [Output::Persist { .. }]), "a thief may have used it");
 }
 
 /// Somebody else got the same name at a host that had not heard of it yet.

@@ -254,7 +254,7 @@ fn costly_refusals_do_not_fill_a_commit() {
 fn who_is_far_over_the_budget_can_only_revoke() {
     let mut host = two_devices();
     host.ask(1, WriteOp::set_password("a stretched password").unwrap());
-    host.rules.in_debt = vec![user(1)];
+    host.rules.in_debt = [user(1)].into();
     let log_in = WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap());
     for (key, op) in [(2, WriteOp::post("more".parse().unwrap())), (3, log_in)] {
         assert_eq!(refused(host.try_ask(key, "a", op)), ErrorCode::OverBudget);

@@ -86,10 +86,7 @@ fn who_has_lost_everything_gets_a_code_from_an_operator() {
     let until = Wall(host.wall.0 + MINUTE);
     host.operate(WriteOp::invite_back(ann, "abcd", until).unwrap());
     assert_eq!(refused(host.add_device(2, "ann", "abce")), ErrorCode::WrongCode);
-    // A thief may have used all of her budget.
-    host.rules.in_debt = vec![ann];
     assert_eq!(host.add_device(2, "ann", "abcd").unwrap().user, ann);
-    host.rules.in_debt.clear();
     assert_eq!(refused(host.add_device(3, "ann", "abcd")), ErrorCode::WrongCode, "it is for one device");
     assert_eq!(refused(host.add_device(3, "ann", "ABCD")), ErrorCode::WrongCode, "however it is written");
     let used = WriteOp::add_device("ann", "abcd".parse().unwrap()).fixed_id().unwrap();
