@@ -204,7 +204,7 @@ impl Output {
     /// Tells somebody at a terminal what others need not know.
     pub(crate) fn aside(self, text: &str) {
         if !self.is_json() && std::io::stderr().is_terminal() {
-            let _ = writeln!(std::io::stderr().lock(), "{}", self.paint(Paint::Dim, &escape(text)));
+            self.error_line(Value::Null, &self.paint(Paint::Dim, &escape(text)));
         }
     }
 
