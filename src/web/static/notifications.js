@@ -33,7 +33,9 @@ function keep(notification) {
 
 /** Reads how many are unread, from the moment on at which the stream begins. */
 export async function countUnread() {
-  const list = listAt(ALL, keep);
+  const [list, mentions] = [listAt(ALL, keep), listAt(MENTIONS, keep)];
+  // After a long sleep, the stream does not tell what was missed.
+  if (mentions.isBegun) mentions.refresh();
   const [{ notifications: marker }] = await Promise.all([get("/api/v1/markers?timeline[]=notifications"), list.refresh()]);
   const last = marker?.last_read_id || "0";
   const { ids, waiting } = list.state.value;
