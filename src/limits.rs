@@ -186,7 +186,7 @@ pub const BATCH_PARTS_WAITING_MAX: usize = 2 * BATCHES_IN_FLIGHT_MAX * BATCH_PAR
 /// Bytes of rows in one part of a snapshot. The driver reads them itself, which takes half a millisecond.
 pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
 /// Parts of a snapshot (2 MiB) that are sent and not yet on the receiver's disk. The receiver merges all that have
-/// arrived in one commit, so this bounds how long it holds the write lock: 30 ms, at 3 us a row. Fewer would need more
+/// arrived in one commit, so this bounds how long it holds the write lock: 0.2 s, at 17 us a row. Fewer would need more
 /// syncs.
 pub const SNAPSHOT_PARTS_IN_FLIGHT_MAX: usize = 16;
 /// Bytes of the key at which a snapshot resumes. Our longest keys, a user and a request id, are shorter, so a peer that
