@@ -1,7 +1,7 @@
 //! People: profiles, who follows whom, mutes and blocks.
 
 use axum::extract::Path;
-use axum::http::Uri;
+use axum::http::{HeaderMap, Uri};
 use serde_json::Value as Json;
 
 use crate::client::{Client, PostList, Profile, Question, Related, Setting, Value, WriteOp};
@@ -57,8 +57,19 @@ pub(super) async fn lookup(caller: Caller, params: Params) -> ApiResult {
 }
 
 /// `GET /api/v1/accounts/verify_credentials`
-pub(super) async fn verify(caller: Caller) -> ApiResult {
+pub(super) async fn verify(caller: Caller, headers: HeaderMap) -> ApiResult {
     caller.me()?;
+    let mut response = own(&caller).await?;
+    // The page asks this whenever it is opened. A cookie ends after a year, and somebody without a password has nothing else.
+    if let Some(token) = caller.token.as_ref().filter(|token| caller::cookie(&headers).as_deref() == Some(token.text()))
+    {
+        caller::set_cookie(&mut response, &caller.base, Some(token));
+    }
+    Ok(response)
+}
+
+/// The caller's own account, as it is now.
+async fn own(caller: &Caller) -> ApiResult {
     caller::json(&entities::own_account(&caller.client.profile(None).await?, &caller.base))
 }
 
@@ -226,7 +237,7 @@ pub(super) async fn update(caller: Caller, params: Params) -> ApiResult {
         statuses::switch(&caller.client, op).await?;
     }
     caller.door.forget(&me.name);
-    verify(caller).await
+    own(&caller).await
 }
 
 fn preferences(params: &Params, before: Preferences) -> ApiResult<Preferences> {

@@ -343,6 +343,22 @@ fn log_in(who: &App) -> String {
     cookie.split(';').next().unwrap().to_owned()
 }
 
+/// Who uses the page stays logged in. An app's token becomes no cookie.
+fn check_cookie(ann: &App) {
+    let (address, cookie) = (format!("http://{}/api/v1/accounts/verify_credentials", ann.doors[0]), log_in(ann));
+    let renewed = |name, value: &str| {
+        ureq::get(&address).header(name, value).call().unwrap().headers().get("set-cookie").cloned()
+    };
+    assert!(
+        renewed("cookie", &cookie)
+            .unwrap()
+            .to_str()
+            .unwrap()
+            .starts_with(&format!("{cookie}; Path=/; Max-Age=31536000"))
+    );
+    assert_eq!(renewed("authorization", &format!("Bearer {}", ann.token)), None);
+}
+
 /// Nobody looks like lena by a capital i, least of all where people log in.
 fn check_capitals(doors: Vec<String>) {
     let iena = App::register(doors, "Iena");
@@ -469,6 +485,7 @@ async fn answers_are_as_apps_expect_them() {
         check_stream(&ann);
         check_doors(&ann);
         check_service(&ann);
+        check_cookie(&carl);
         check_access(&ann);
         check_scopes(&ann);
         check_muted(&ann, [&bob, &carl]);
