@@ -70,6 +70,10 @@ pub fn advance(
             Err(refusal) => ended.push(FeedStep { feed: of.feed, items: Err(refusal) }),
         }
     }
+    if going.is_empty() && !ended.is_empty() {
+        // Anybody can make keys, and must not have the log read for nothing.
+        return (ended, from.clone());
+    }
     let (steps, reached) = advance_by(limits::FEED_ENTRIES_MAX, rows, from, high_watermark, &going);
     (ended.into_iter().chain(steps).collect(), reached)
 }
