@@ -29,6 +29,8 @@ use crate::{convert, limits};
 /// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
 /// longer than a second is refused, so that the client tries elsewhere.
 const HANDSHAKES_VERIFIED_MAX: usize = 16 * limits::HANDSHAKES_MAX;
+/// Of these, from one address: it may begin handshakes and finish none.
+const ADDRESS_HANDSHAKES_MAX: usize = HANDSHAKES_VERIFIED_MAX / 4;
 /// Connections between processes, in both directions. They do not count as clients.
 const PEER_LINKS_MAX: usize = 2 * limits::HOSTS_MAX * limits::HOST_PROCESSES_MAX;
 /// Established connections that wait for [`NodeEndpoint::accept`].
@@ -295,6 +297,7 @@ fn dial_error(addr: SocketAddr, error: ConnectionError) -> DialError {
 /// Accepts connections. Each handshake has its own task, so none waits for another.
 async fn accept_all(endpoint: Endpoint, accepted: mpsc::Sender<Link>, expected: Arc<OnceLock<BTreeSet<SocketAddr>>>) {
     let clients = Places::new(limits::CLIENTS_MAX, limits::ADDRESS_CLIENTS_MAX);
+    let verified = Places::new(HANDSHAKES_VERIFIED_MAX, ADDRESS_HANDSHAKES_MAX);
     let mut handshakes = JoinSet::new();
     loop {
         let incoming = tokio::select! {
@@ -308,14 +311,22 @@ async fn accept_all(endpoint: Endpoint, accepted: mpsc::Sender<Link>, expected: 
             free_clients: clients.free(),
         };
         let addr = incoming.remote_address();
-        let source = match (incoming.may_retry(), expected.get().is_some_and(|expected| expected.contains(&addr))) {
-            (true, _) => Source::Unverified,
-            (false, false) => Source::Verified,
-            (false, true) => Source::Peer,
+        let is_peer = expected.get().is_some_and(|expected| expected.contains(&addr));
+        let (source, place) = match (incoming.may_retry(), is_peer) {
+            (true, _) => (Source::Unverified, None),
+            (false, true) => (Source::Peer, None),
+            (false, false) => match verified.take(convert::network(addr.ip())) {
+                Some(place) => (Source::Verified, Some(place)),
+                None => (Source::OverShare, None),
+            },
         };
         match decide(load, source) {
             Decision::Accept => {
-                handshakes.spawn(shake_hands(incoming, Arc::clone(&clients), accepted.clone()));
+                let handshake = shake_hands(incoming, Arc::clone(&clients), accepted.clone());
+                handshakes.spawn(async move {
+                    handshake.await;
+                    drop(place);
+                });
             }
             // This cannot fail: only unverified addresses get a Retry.
             Decision::Retry => drop(incoming.retry()),
@@ -340,6 +351,8 @@ pub(crate) enum Source {
     Unverified,
     /// It has answered a Retry.
     Verified,
+    /// It has answered a Retry, and has as many handshakes under way as one address may.
+    OverShare,
     /// It has answered a Retry, and is the address of another process.
     Peer,
 }
@@ -360,6 +373,7 @@ pub(crate) fn decide(load: Load, source: Source) -> Decision {
     match source {
         Source::Unverified if busy || full => Decision::Retry,
         Source::Verified if full => Decision::Refuse,
+        Source::OverShare => Decision::Refuse,
         Source::Unverified | Source::Verified | Source::Peer => Decision::Accept,
     }
 }

@@ -189,6 +189,7 @@ fn processes_are_accepted_when_clients_are_not() {
     let refused = [Decision::Retry, Decision::Refuse, Decision::Accept];
     assert_eq!(sources.map(|source| decide(flood, source)), refused);
     assert_eq!(sources.map(|source| decide(full, source)), refused);
+    assert_eq!(decide(crowd, Source::OverShare), Decision::Refuse);
 }
 
 #[tokio::test]
