@@ -3,7 +3,7 @@
 //! A conversion of our own value cannot fail. If one does, the process ends with the reason: an empty or wrong value in
 //! its place would be stored and sent to other hosts. Bytes from outside may be anything, so [`decode`] gives an error.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use data_encoding::BASE64URL_NOPAD;
 use serde::de::DeserializeOwned;
@@ -46,10 +46,11 @@ pub(crate) mod byte_strings {
     }
 }
 
-/// Whom an address is counted for: everybody has 2^64 addresses of an IPv6 network.
+/// Whom an address is counted for: everybody has 2^64 addresses of an IPv6 network, and each user of this machine all of 127.0.0.0/8.
 pub fn network(addr: IpAddr) -> IpAddr {
     match addr.to_canonical() {
         IpAddr::V6(addr) => IpAddr::V6((u128::from(addr) >> 64 << 64).into()),
+        IpAddr::V4(addr) if addr.is_loopback() => Ipv4Addr::LOCALHOST.into(),
         addr @ IpAddr::V4(_) => addr,
     }
 }
@@ -93,6 +94,14 @@ mod tests {
     #[test]
     fn what_nobody_sees_refuses_no_post() {
         assert_eq!(plain("it\u{92}s\r\nfine\ra\tb\u{b}c\u{85}"), "its\nfine\na    b\nc");
+    }
+
+    #[test]
+    fn addresses_that_one_person_has_count_as_one() {
+        let of = |addr: &str| network(addr.parse().unwrap());
+        assert_eq!([of("127.9.9.9"), of("::ffff:127.0.0.2")], [of("127.0.0.1"); 2]);
+        assert_eq!(of("2001:db8::1"), of("2001:db8::2"));
+        assert_ne!(of("192.0.2.1"), of("192.0.2.2"));
     }
 
     struct Broken;
