@@ -4,11 +4,15 @@
 //! those of two versions; only the page itself is asked for each time. The page's own places (`/@ann`, `/tags/tea`) are answered with
 //! the page, which then opens there.
 
+use std::collections::BTreeMap;
+use std::io::Write;
 use std::sync::LazyLock;
 
 use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 
 use crate::web::caller::cookie;
 use crate::web::error::ApiError;
@@ -78,6 +82,16 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     hasher.finalize().to_hex()[..12].to_owned()
 });
 
+/// The files that are text, compressed. They count against no budget, so a request for one must cost no more than a refusal.
+static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(bytes).and_then(|()| encoder.finish()).ok()
+    };
+    let texts = FILES.iter().filter(|(name, _)| !name.ends_with(".png"));
+    texts.filter_map(|(name, bytes)| Some((*name, gzip(bytes)?))).collect()
+});
+
 /// How long a browser may keep a file without asking.
 enum Keep {
     /// Its address changes with its content.
@@ -113,14 +127,25 @@ fn answer(name: &str, bytes: impl IntoResponse, keep: &Keep) -> Response {
     ([(header::CONTENT_TYPE, kind(name)), (header::CACHE_CONTROL, keep)], bytes).into_response()
 }
 
+/// A file as it is, or compressed for whoever takes that.
+fn file(name: &str, headers: &HeaderMap, keep: &Keep) -> Response {
+    let Some(bytes) = find(name) else { return ApiError::not_found().into_response() };
+    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|codings| codings.to_str().ok()).unwrap_or_default();
+    let takes_gzip = accepted.split(',').any(|coding| coding.trim() == "gzip");
+    match GZIPPED.get(name).filter(|_| takes_gzip) {
+        Some(gzipped) => {
+            let coding = [(header::CONTENT_ENCODING, "gzip"), (header::VARY, "accept-encoding")];
+            answer(name, (coding, gzipped.as_slice()), keep)
+        }
+        None => answer(name, bytes, keep),
+    }
+}
+
 /// `GET /static/:version/*file`
-pub(super) async fn versioned(Path((version, name)): Path<(String, String)>) -> Response {
+pub(super) async fn versioned(Path((version, name)): Path<(String, String)>, headers: HeaderMap) -> Response {
     // During an update, a page may get its files from a door that has others: they must not be kept under this address.
     let keep = if version == *VERSION { Keep::ForGood } else { Keep::Asking };
-    match find(&name) {
-        Some(bytes) => answer(&name, bytes, &keep),
-        None => ApiError::not_found().into_response(),
-    }
+    file(&name, &headers, &keep)
 }
 
 /// `GET /icon.png` and its like: files whose address is known elsewhere.
@@ -130,9 +155,8 @@ pub(super) async fn named(uri: Uri, headers: HeaderMap) -> Response {
         "favicon.ico" => "icon.png",
         name => name,
     };
-    let Some(bytes) = find(name) else { return ApiError::not_found().into_response() };
     let keep = if kind(name).starts_with("image/") { Keep::ForADay } else { Keep::Asking };
-    unless_known(&headers, &VERSION, || answer(name, bytes, &keep))
+    unless_known(&headers, &VERSION, || file(name, &headers, &keep))
 }
 
 /// The page, at each of its places; a refusal at any other address, which the page tells to whoever looks at it.
@@ -230,6 +254,17 @@ mod tests {
         assert_eq!((status, body.as_str()), (StatusCode::NOT_MODIFIED, ""));
         // Whoever goes back after somebody else has logged in must not find it.
         assert_eq!(cache(&ask("/api/v1/bookmarks", "").await.1), "no-store");
+    }
+
+    #[tokio::test]
+    async fn a_file_is_compressed_for_whoever_takes_that() {
+        let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static("deflate, gzip, br"))]);
+        let (parts, body) = file("page.css", &headers, &Keep::Asking).into_parts();
+        let body = to_bytes(body, 1 << 20).await.unwrap();
+        let text = std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])).unwrap();
+        assert_eq!(parts.headers[header::CONTENT_ENCODING], "gzip");
+        assert_eq!(parts.headers[header::CONTENT_TYPE], kind("page.css"));
+        assert_eq!(text, ask("/static/old/page.css", "").await.2);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use futures_util::StreamExt;
 use tokio::time::{Instant, timeout_at};
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
-use tower_http::compression::predicate::{DefaultPredicate, NotForContentType, Predicate};
+use tower_http::compression::predicate::{DefaultPredicate, NotForContentType, Predicate, SizeAbove};
 
 use crate::convert::to_usize;
 use crate::web::budgets::{ANSWER_PART_BYTES, address};
@@ -52,9 +52,10 @@ pub(super) fn all(door: Arc<Door>) -> Router {
         .with_state(door)
 }
 
-/// Phones are often on thin links. Forms have tokens beside what a link says, and their lengths would tell of them.
+/// Phones are often on thin links. Forms have tokens beside what a link says, and their lengths would tell of them. What fits into
+/// one packet gains nothing, and a refusal must be cheap.
 fn is_compressed() -> impl Predicate {
-    DefaultPredicate::new().and(NotForContentType::const_new("text/html"))
+    DefaultPredicate::new().and(SizeAbove::new(1_000)).and(NotForContentType::const_new("text/html"))
 }
 
 fn letting_in() -> Router<Arc<Door>> {
