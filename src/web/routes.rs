@@ -17,7 +17,7 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{DefaultPredicate, NotForContentType, Predicate, SizeAbove};
 
 use crate::convert::to_usize;
-use crate::web::budgets::{ANSWER_PART_BYTES, address};
+use crate::web::budgets::{ANSWER_PART_BYTES, Payer, address};
 use crate::web::door::Door;
 use crate::web::error::{self, ApiError, ApiResult, FILES};
 use crate::web::{
@@ -44,7 +44,7 @@ pub(super) fn all(door: Arc<Door>) -> Router {
         .merge(lacking())
         .merge(showing())
         .fallback(files::page)
-        .layer(middleware::from_fn(read_whole))
+        .layer(middleware::from_fn_with_state(Arc::clone(&door), read_whole))
         .layer(middleware::from_fn_with_state(Arc::clone(&door), count_large))
         .layer(middleware::from_fn(error::in_json))
         .layer(middleware::from_fn(with_headers))
@@ -200,19 +200,16 @@ fn lacking() -> Router<Arc<Door>> {
 }
 
 /// Reads a request to its end before it is answered: apps take an answer that comes earlier for a broken connection.
-async fn read_whole(request: Request, next: Next) -> Response {
+async fn read_whole(State(door): State<Arc<Door>>, request: Request, next: Next) -> ApiResult {
     let (parts, body) = request.into_parts();
+    // Behind a proxy, nothing else keeps one address from holding all connections with bodies that never end.
+    let sender = Payer::Address(address(&parts.extensions, &parts.headers, &door.topology.web));
+    let arriving = (!body.is_end_stream()).then(|| door.budgets.place(sender)).transpose()?;
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;
-    loop {
-        let chunk = match timeout_at(deadline, chunks.next()).await {
-            Ok(Some(Ok(chunk))) => chunk,
-            Ok(None) => break,
-            Ok(Some(Err(error))) => return ApiError::unreadable(error).into_response(),
-            Err(_) => {
-                return ApiError::new(StatusCode::REQUEST_TIMEOUT, "the request has not ended in time").into_response();
-            }
-        };
+    let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "the request has not ended in time");
+    while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(late)? {
+        let chunk = chunk.map_err(ApiError::unreadable)?;
         length += chunk.len();
         if length <= BODY_MAX {
             kept.extend_from_slice(&chunk);
@@ -220,14 +217,15 @@ async fn read_whole(request: Request, next: Next) -> Response {
             break;
         }
     }
+    drop(arriving);
     if length <= BODY_MAX {
-        return next.run(Request::from_parts(parts, Body::from(kept))).await;
+        return Ok(next.run(Request::from_parts(parts, Body::from(kept))).await);
     }
     let kind = parts.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with("multipart/") {
-        return ApiError::lacking(FILES).into_response();
+        return Err(ApiError::lacking(FILES));
     }
-    ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_MAX} bytes")).into_response()
+    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_MAX} bytes")))
 }
 
 /// Nobody may have a door keep many large answers, by not reading them.
