@@ -64,7 +64,9 @@ impl Detector {
 
     /// When the silence becomes suspicious, if nothing is heard until then.
     pub(crate) fn suspect_at(&self) -> Instant {
-        self.due + (self.latest.0 * 2).clamp(self.least, limits::SILENCE_MAX)
+        // However rare heartbeats are, one that is lost is no death.
+        let lost = if self.speaker.is_some() { self.interval * 3 / 2 } else { Duration::ZERO };
+        self.due + (self.latest.0 * 2).max(lost).clamp(self.least, limits::SILENCE_MAX)
     }
 
     /// Whether the silence is suspicious.
@@ -101,6 +103,14 @@ mod tests {
             let patience = hear(&mut link, &mut now, &[on_time]);
             assert_eq!(patience, LEAST * if now < over { 6 } else { 3 });
         }
+    }
+
+    #[test]
+    fn one_lost_heartbeat_of_an_idle_host_is_no_death() {
+        let (now, rare) = (Instant::from_micros(0), limits::HEARTBEAT);
+        let mut link = Detector::new(now, rare, LEAST);
+        link.on_heard(now, 1, rare);
+        assert_eq!([2, 3].map(|beats| link.suspects(now + rare * beats)), [false, true]);
     }
 
     #[test]
