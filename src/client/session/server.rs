@@ -35,6 +35,8 @@ pub(super) struct Server {
     keep_standby: Standby,
     standby_after: Duration,
     standby: Option<ConnId>,
+    /// The standby before it, until the new one has answered: that may be a process that is still down.
+    former_standby: Option<ConnId>,
     /// When a standby is worth its handshake.
     standby_at: Option<Instant>,
 }
@@ -50,6 +52,7 @@ impl Server {
             keep_standby,
             standby_after,
             standby: None,
+            former_standby: None,
             standby_at: None,
         }
     }
@@ -78,7 +81,7 @@ impl Server {
     }
 
     pub(super) fn uses(&self, id: ConnId) -> bool {
-        self.is(id) || self.standby == Some(id) || self.candidates.contains(&id)
+        self.is(id) || [self.standby, self.former_standby].contains(&Some(id)) || self.candidates.contains(&id)
     }
 
     pub(super) fn next_timeout(&self, cx: &Context) -> Option<Instant> {
@@ -115,6 +118,7 @@ impl Server {
         let (process, host) = (cx.process(id)?, cx.host(id)?);
         let left = self.current.replace(id).filter(|left| *left != id);
         let waits = self.keep_standby == Standby::Next && !self.standby_after.is_zero();
+        self.former_standby = None;
         self.standby_at = waits.then(|| cx.at + self.standby_after);
         self.candidates.clear();
         let before = self.last.replace((host, process));
@@ -157,6 +161,7 @@ impl Server {
         self.candidates.remove(&id);
         self.current.take_if(|current| *current == id);
         self.standby.take_if(|standby| *standby == id);
+        self.former_standby.take_if(|standby| *standby == id);
     }
 
     /// Attempts that take long are not waited for alone. Says whether there are any.
@@ -186,13 +191,18 @@ impl Server {
             && let Some(next) = self.last.and_then(|last| cx.cluster.next_in_line(last))
             && self.standby.and_then(|id| cx.process(id)) != Some(next)
         {
-            self.standby = cx.connect(next);
+            let before = std::mem::replace(&mut self.standby, cx.connect(next));
+            let is_other = |id: &ConnId| !self.is(*id) && cx.host(*id).is_some();
+            self.former_standby = before.filter(is_other).or(self.former_standby);
+        }
+        if self.standby.and_then(|id| cx.host(id)).is_some() {
+            self.former_standby = None;
         }
     }
 
     #[cfg(test)]
     pub(super) fn check_invariants(&self, cx: &Context) {
-        for id in self.standby.iter().chain(&self.candidates) {
+        for id in self.standby.iter().chain(&self.former_standby).chain(&self.candidates) {
             assert!(cx.connections.get(*id).is_some(), "{id:?} is used and not there");
         }
         assert!(self.current.is_none_or(|id| cx.host(id).is_some()), "the server has not greeted");

@@ -143,6 +143,20 @@ fn a_director_that_would_die_with_the_server_does_not_stay_the_one_who_tells() {
 }
 
 #[test]
+fn a_standby_is_kept_while_a_sibling_that_was_down_is_tried_again() {
+    let mut rig = Rig::served(|config| config.standby = Standby::Next);
+    let fail = |rig: &mut Rig, conn| rig.input(Input::ConnectFailed { conn: ConnId(conn), trouble: trouble("down") });
+    assert_eq!(fail(&mut rig, 3), [dial(4, "W8")]);
+    rig.input(Input::Connected { conn: ConnId(4) });
+    rig.hello(4, "W8");
+    assert_eq!(rig.due(), [dial(5, "W6")]);
+    assert_eq!(fail(&mut rig, 5), [], "W8 needs no new handshake");
+    assert_eq!(rig.due(), [dial(6, "W6")]);
+    rig.input(Input::Connected { conn: ConnId(6) });
+    assert_eq!(rig.hello(6, "W6"), [close(4)]);
+}
+
+#[test]
 fn a_process_that_calls_itself_another_is_left() {
     let mut rig = Rig::new(|_| {});
     rig.input(Input::Start);
