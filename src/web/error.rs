@@ -70,6 +70,11 @@ impl ApiError {
         self.status.is_client_error()
     }
 
+    /// Whether the same may be asked again later.
+    pub(super) fn is_too_many(&self) -> bool {
+        self.status == StatusCode::TOO_MANY_REQUESTS
+    }
+
     /// Whether a token is missing or lets nobody in.
     pub(super) fn is_unauthorized(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED

@@ -289,10 +289,9 @@ async fn add_device(visitor: &Visitor, token: Token, op: WriteOp, wrong: &str) -
     let Visitor { door, base, .. } = visitor;
     door.client().on_behalf_of(token.key()).write(op).await.map_err(|error| {
         let is = |code| matches!(&error, ClientError::Refused(refusal) if refusal.code == code);
-        let (is_suspended, is_in_debt) = (is(ErrorCode::Suspended), is(ErrorCode::OverBudget));
+        let is_right = is(ErrorCode::Suspended) || is(ErrorCode::OverBudget);
         let error = ApiError::from(door.with_contact(error));
-        let why = if is_in_debt { error.message() } else { wrong };
-        if error.is_refusal() && !is_suspended { refused("invalid_grant", why) } else { error }
+        if error.is_refusal() && !is_right { refused("invalid_grant", wrong) } else { error }
     })?;
     Caller::of_token(Arc::clone(door), Arc::clone(base), token).await
 }

@@ -34,11 +34,14 @@ pub(in crate::web) async fn enter(visitor: Visitor, uri: Uri, params: Params) ->
         "/signup" => sign_up(&visitor, &params, &token).await,
         _ => log_in(&visitor, &params, token.clone()).await.map(drop),
     };
-    if is_link && entered.as_ref().is_err_and(ApiError::is_refusal) {
+    match entered {
+        Err(error) if is_link && error.is_too_many() => {
+            return Ok((StatusCode::TOO_MANY_REQUESTS, page("Not now", &escape(error.message()))).into_response());
+        }
         // The page says that the link was used or is old.
-        return Ok(Redirect::to("/?old-link").into_response());
+        Err(error) if is_link && error.is_refusal() => return Ok(Redirect::to("/?old-link").into_response()),
+        entered => entered?,
     }
-    entered?;
     // Nobody has the token of whoever was here before any more.
     let is_another = |before: &Caller| before.token.as_ref().is_some_and(|before| before.text() != token.text());
     if let Some(before) = of_cookie(&visitor).await.filter(is_another)
