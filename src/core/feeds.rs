@@ -72,6 +72,11 @@ impl Feeds {
         self.places() < limits::FEEDS_MAX && users.filter(|one| *one == user).count() < limits::PERSON_FEEDS_MAX
     }
 
+    /// Whether one more may be of somebody without a name.
+    pub(crate) fn has_room_for_nameless(&self) -> bool {
+        self.places() < limits::NAMELESS_FEEDS_MAX
+    }
+
     fn places(&self) -> usize {
         self.feeds.len() + self.closed.len()
     }
@@ -87,7 +92,7 @@ impl Feeds {
     ) {
         let mut seen = token;
         seen.merge(&since);
-        let readers = if self.places() < limits::NAMELESS_FEEDS_MAX { self.readers } else { Readers::People };
+        let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let subscription = Subscription { feed, user, list, readers };
         self.feeds.insert(feed, Feed { client, subscription, cursor: since, state: State::New, awaits: Some(seen) });
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));

@@ -25,6 +25,12 @@ impl Primary {
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
             return out.push(Output::Feed { feed, frame });
         }
+        // Only a read tells whether a key has a name, and a feed that waits is not read.
+        let shown = self.progress.high_watermark();
+        let would_wait = !shown.covers(&token.vector) || !shown.covers(&since);
+        if would_wait && !self.feeds.has_room_for_nameless() {
+            return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
+        }
         self.feeds.open(now, feed, (client, user, list), token.vector, since);
         self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
     }
