@@ -78,6 +78,13 @@ pub struct HostSpec {
     pub processes: Vec<ProcessSpec>,
 }
 
+impl HostSpec {
+    /// A host without workers only keeps a copy, as long as others serve.
+    pub fn has_workers(&self) -> bool {
+        self.processes.iter().any(|process| process.role == Role::Worker)
+    }
+}
+
 /// A checked topology.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Topology {

@@ -150,7 +150,10 @@ impl Membership {
 
     /// This process, or a sibling, hands over and leaves.
     pub(crate) fn leave(&mut self, process: ProcessId) {
-        self.set_drain(process, Drain::Leaving);
+        // The kernel may have told of its end before its last word is read. That must not count for its next start.
+        if !self.is_down(process) {
+            self.set_drain(process, Drain::Leaving);
+        }
     }
 
     pub(crate) fn is_leaving(&self) -> bool {
@@ -437,7 +440,7 @@ pub(crate) fn steers_alike(one: &HostRecord, other: &HostRecord) -> bool {
 /// that its relay is the primary of its copy. Among equals the lowest port comes first, then the id.
 pub(crate) fn serve_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     let Some(spec) = topology.host(host) else { return Vec::new() };
-    if spec.processes.iter().all(|process| process.role != Role::Worker) {
+    if !spec.has_workers() {
         return relay_order(topology, host);
     }
     let rank = |role| match role {
@@ -510,6 +513,11 @@ mod tests {
         seen(&mut members, &[(Life::Up, 8, false)]);
         // One that is stopped as soon as it starts.
         seen(&mut members, &[(Life::Up, 8, true), (Life::Dead, 0, false), (Life::Stopped, 9, false)]);
+        // One whose goodbye is read after its end.
+        members.on_life(at(1).mono, process, Life::Left, 0);
+        members.leave(process);
+        members.on_life(at(1).mono, process, Life::Up, 10);
+        assert_eq!(members.health(at(1).mono, process), Health::Fit);
         // One that starts again under the same pid.
         members.drain(process);
         let boots = [1, 1, 2].map(|boot_id| (members.on_boot_id(process, boot_id), members.is_drained(process)));
