@@ -411,7 +411,7 @@ impl Session {
             }
             Ok(response) if is_answer(body, &response) => {
                 if let (RequestBody::Write { id, op, .. }, Response::Written(written)) = (body, &response) {
-                    self.seen.note_written(*asker, id, op, written);
+                    self.seen.note_written((*asker, id, op), written, &token.vector);
                 }
                 self.seen.merge(&token);
                 self.seen.on_satisfied();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken};
+use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, VersionVector};
 use crate::service::admission::WriteOp;
 use crate::topology::AckLevel;
 use crate::wire::client::Written;
@@ -88,10 +88,24 @@ impl Seen {
         news
     }
 
-    /// Remembers a write that too few hosts hold, and forgets one that enough do.
-    pub(super) fn note_written(&mut self, key: Option<PublicKey>, id: &RequestId, op: &WriteOp, written: &Written) {
+    /// Remembers a write that too few hosts hold, and forgets those that enough do. `held` is what the host that answers has.
+    pub(super) fn note_written(
+        &mut self,
+        (key, id, op): (Option<PublicKey>, &RequestId, &WriteOp),
+        written: &Written,
+        held: &VersionVector,
+    ) {
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));
-        if written.copies >= COPIES_SAFE || written.ack == AckLevel::Host {
+        if written.copies >= COPIES_SAFE {
+            // Or a restore would bring back a post that had one copy, without its delete that had two.
+            let later = written.accepted.entry;
+            let is_copied = |entry: EntryId| match entry.origin.host == written.host {
+                true => entry.origin == later.origin && entry.seq < later.seq,
+                false => held.holds(entry),
+            };
+            return self.doubtful.retain(|doubtful| !is_copied(doubtful.entry));
+        }
+        if written.ack == AckLevel::Host {
             return;
         }
         if self.doubtful.len() == DOUBTFUL_MAX {

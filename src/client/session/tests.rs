@@ -5,6 +5,7 @@ mod directors;
 mod far;
 mod feeds;
 mod opinion;
+mod seen;
 
 use std::net::SocketAddr;
 
