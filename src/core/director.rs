@@ -12,7 +12,7 @@ use crate::core::sessions::Sessions;
 use crate::id::{ClientId, Epoch, HostId, ProcessId};
 use crate::limits;
 use crate::time::Instant;
-use crate::topology::{ProcessSpec, Role};
+use crate::topology::HostSpec;
 use crate::wire::client::{AssignedHost, AssignedProcess, Assignment, ServerFrame};
 use crate::wire::heartbeat::{Fitness, HostView};
 
@@ -170,13 +170,14 @@ impl Director {
 
 fn fit(cluster: &ClusterView, view: &HostView) -> Fit {
     let record = &view.record;
-    let is_worker = |process: &ProcessSpec| process.role == Role::Worker;
-    let has_workers = cluster.topology.host(record.host).is_some_and(|spec| spec.processes.iter().any(is_worker));
+    let has_workers = cluster.topology.host(record.host).is_some_and(HostSpec::has_workers);
     match (record.serving.filter(|_| view.up), record.fitness) {
         (None, _) => Fit::Down,
         (Some(_), Fitness::CatchingUp) => Fit::Behind,
         (Some(_), Fitness::DiskFull) => Fit::Full,
-        (Some(_), Fitness::Ready) if has_workers || !cluster.topology.processes().any(is_worker) => Fit::Good,
+        (Some(_), Fitness::Ready) if has_workers || !cluster.topology.hosts.iter().any(HostSpec::has_workers) => {
+            Fit::Good
+        }
         (Some(_), Fitness::Ready) => Fit::Copy,
     }
 }

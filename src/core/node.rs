@@ -449,7 +449,7 @@ impl Node {
                 let (was_full, bytes) = (!primary.is_writable(), committed.store_state.disk.used);
                 let made = committed.made.take();
                 self.hlc = self.hlc.max(committed.store_state.hlc);
-                self.serving.on_committed(now, committed, out);
+                self.serving.on_persisted(now, committed, out);
                 // The relay rarely sends what other hosts made, so a heartbeat tells it of that in time. But it passes on
                 // the last entries of a host where nobody serves, and somebody may wait for them.
                 let all_serve = self.members.views().all(|view| view.serving().is_some());

@@ -26,7 +26,7 @@ use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector};
 use crate::limits;
-use crate::service::admission::{AdmissionResult, NameRules, Source, WriteRequest};
+use crate::service::admission::{AdmissionResult, AdmissionRules, Source, WriteRequest};
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
 use crate::service::query::Query;
 use crate::time::{Instant, Now};
@@ -200,14 +200,18 @@ impl Primary {
                 let level = op.ack_level(ack.unwrap_or(self.settings.level));
                 let bytes = limits::ENTRY_COST + u64::try_from(convert::encode(&op).len()).unwrap_or(u64::MAX);
                 let source = if named.is_some() { Source::Door } else { Source::Person };
-                let rules =
-                    NameRules { source, is_cut_off, in_debt: self.budget.in_debt(), ..self.settings.names.clone() };
+                let rules = AdmissionRules {
+                    source,
+                    is_cut_off,
+                    in_debt: self.budget.in_debt(),
+                    ..self.settings.names.clone()
+                };
                 let write = WriteRequest { key, id, op, rules };
                 return self.write(AtStore { client, number, level, key, bytes }, write, out);
             }
             RequestBody::Import { id, op } => {
                 let level = op.ack_level(self.settings.level);
-                let write = WriteRequest { key, id, op, rules: NameRules::of_import() };
+                let write = WriteRequest { key, id, op, rules: AdmissionRules::of_import() };
                 return self.write(AtStore { client, number, level, key, bytes: 0 }, write, out);
             }
             RequestBody::Ask(question) => question,
@@ -235,7 +239,7 @@ impl Primary {
     }
 
     /// The store has committed writes.
-    pub(crate) fn on_committed(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
+    pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
         let Committed { outcomes, store_state, proved, made: _ } = committed;
         assert!(store_state.vector.covers(&self.store_state.vector), "the store went back");
         let before = std::mem::replace(&mut self.store_state, store_state).vector;

@@ -308,12 +308,12 @@ impl Serving {
 
     /// The store has done these writes. If another host still holds more of this host's log, the whole machine was put back to an earlier
     /// moment while it ran: the next entries must not have the names of those that it wrote then.
-    pub(crate) fn on_committed(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
+    pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
         let refusal = self.no_longer();
         let Some(leadership) = self.leadership_mut() else { return };
         // After a full disk a later write answers.
         let doubt = leadership.doubt.take_if(|(asked, _)| committed.outcomes.iter().any(|(id, _)| *id >= *asked));
-        leadership.primary.on_committed(now, committed, out);
+        leadership.primary.on_persisted(now, committed, out);
         let heard = doubt.map(|(_, heard)| heard).unwrap_or_default();
         let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
         if is_put_back {

@@ -13,7 +13,7 @@ use crate::service::entry::Entry;
 use crate::service::kind::Asker;
 pub use crate::service::kind::WriteOp;
 use crate::service::records::{self, RequestRow};
-pub use crate::service::register::{NameRules, Source};
+pub use crate::service::register::{AdmissionRules, Source};
 use crate::service::rows::Rows;
 use crate::service::set::{Set, Subject};
 use crate::service::{device, memory, names, operators, people};
@@ -28,8 +28,8 @@ pub struct WriteRequest {
     pub id: RequestId,
     /// What is asked.
     pub op: WriteOp,
-    /// What the topology says of new names.
-    pub rules: NameRules,
+    /// What the topology and the primary say.
+    pub rules: AdmissionRules,
 }
 
 /// A write that has its place.

@@ -150,7 +150,7 @@ impl Page<'_> {
         if key.is_none() && user != operators::id() {
             return;
         }
-        let name = if key.is_some() { names::display_or_id(self.view.rows, user) } else { String::new() };
+        let name = if key.is_some() { names::shown_or_id(self.view.rows, user) } else { String::new() };
         let about = payload.concerned(self.view.rows, user);
         let line = Exported { at, user, name, key, request, payload, about, cursor: cursor.clone() };
         self.bytes += timeline::line_bytes(records::encode(&line.payload).len(), 2 * self.view.upto.len());

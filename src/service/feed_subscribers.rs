@@ -66,7 +66,7 @@ impl Subscribers {
 
     /// All lists that are told, but for what is in the timelines of people.
     pub(super) fn lists(&self, rows: &dyn Rows) -> impl Iterator<Item = Option<Topic>> {
-        let name = |user| names::display_or_id(rows, user).to_ascii_lowercase();
+        let name = |user| names::shown_or_id(rows, user).to_ascii_lowercase();
         let notified = self.notified.keys().flat_map(move |user| [Topic::Inbox(*user), Topic::Mention(name(*user))]);
         self.others.keys().cloned().chain(notified.map(Some))
     }

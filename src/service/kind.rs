@@ -13,7 +13,7 @@ use crate::service::digest::Digested;
 use crate::service::entry::{Entry, Timestamp};
 use crate::service::post::Presentation;
 use crate::service::records::{self, Cause};
-use crate::service::register::{NameRules, Source};
+use crate::service::register::{AdmissionRules, Source};
 use crate::service::rows::{Rows, Table};
 use crate::service::topic::Topic;
 use crate::service::{keys, names, post, register, revision, set, trim};
@@ -36,7 +36,7 @@ pub(super) struct Asker<'a> {
     /// The time when the batch was made.
     pub(super) wall: Wall,
     /// What the topology says of new names.
-    pub(super) rules: &'a NameRules,
+    pub(super) rules: &'a AdmissionRules,
 }
 
 /// What makes a kind of entry what it is.
@@ -115,7 +115,7 @@ pub(super) trait Kind: Sized + Clone + Serialize + DeserializeOwned {
 
     /// What the person who asked calls the thing concerned.
     fn concerned(&self, rows: &dyn Rows, user: UserId) -> String {
-        names::display_or_id(rows, user)
+        names::shown_or_id(rows, user)
     }
 
     /// Called before an effect about this subject is written or removed.

@@ -85,7 +85,7 @@ pub(super) fn shown(claims: &Claims, index: usize) -> String {
 }
 
 /// The name under which a person is shown; none if the person is not registered.
-pub fn display_name(rows: &dyn Rows, user: UserId) -> Option<String> {
+pub fn shown_name(rows: &dyn Rows, user: UserId) -> Option<String> {
     let (_, row) = registration(rows, user)?;
     let folded = row.registered.name.folded();
     if owner(rows, &folded) == Some(user) {
@@ -97,8 +97,8 @@ pub fn display_name(rows: &dyn Rows, user: UserId) -> Option<String> {
 }
 
 /// The name of somebody whom an entry names: registered, unless rows are missing.
-pub(super) fn display_or_id(rows: &dyn Rows, user: UserId) -> String {
-    display_name(rows, user).unwrap_or_else(|| format!("~{user}"))
+pub(super) fn shown_or_id(rows: &dyn Rows, user: UserId) -> String {
+    shown_name(rows, user).unwrap_or_else(|| format!("~{user}"))
 }
 
 /// Whom a name means, or the refusal that people read.

@@ -25,7 +25,7 @@ pub(super) fn read(view: View<'_>, user: UserId, read: ReadOnes, before: Option<
         ReadOnes::LeftOut => view.text(user, Setting::NotificationsRead).parse().map_or(Hlc::ZERO, Hlc),
         ReadOnes::Included => Hlc::ZERO,
     };
-    let name = names::display_or_id(view.rows, user).to_ascii_lowercase();
+    let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();
     let sources = [Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
     let (mut lines, audience) = (Lines::new(view), Audience::new(view, user));
     let (mut looked, mut upto, mut switched) = (0, Hlc::ZERO, BTreeSet::new());

@@ -216,7 +216,7 @@ pub(super) fn check_invite(asker: Asker<'_>, invite: UserId, value: &Value) -> R
 }
 
 fn check_unused(asker: Asker<'_>, invite: UserId) -> Result<(), Refusal> {
-    let name = |person| names::display_or_id(asker.rows, person);
+    let name = |person| names::shown_or_id(asker.rows, person);
     let message = if let Some(name) = used_by(asker, &invite_id(invite)).map(name) {
         format!("{name} has registered with this invite: `gaggle suspend {name}` shuts out whoever that is")
     } else if let Some(name) = used_by(asker, asker.id).map(name) {

@@ -25,7 +25,7 @@ pub(super) fn not_registered() -> Refusal {
 
 pub(super) fn who_am_i(view: View<'_>, user: UserId) -> QueryResult {
     let (_, row) = view.registration(user).ok_or_else(not_registered)?;
-    let name = names::display_or_id(view.rows, user);
+    let name = names::shown_or_id(view.rows, user);
     Ok(Answer::WhoAmI { name, registered: row.registered.name, key: row.registered.key })
 }
 
@@ -59,7 +59,7 @@ pub(super) fn profile(view: View<'_>, user: UserId) -> Option<Profile> {
     let joined = view.people_on(user, Setting::Join).into_iter().filter(|(whom, _)| is_joined(whom));
     Some(Profile {
         user,
-        name: names::display_or_id(view.rows, user),
+        name: names::shown_or_id(view.rows, user),
         display_name: view.text(user, Setting::DisplayName),
         about: view.text(user, Setting::About),
         preferences: view.text(user, Setting::Preferences),
@@ -124,7 +124,7 @@ pub(super) fn list(view: View<'_>, user: UserId, part: ListPart, after: &str) ->
         ListPart::Joined => {
             let joined = view.people_on(user, Setting::Join).into_iter();
             for (followee, _) in joined.filter(|(followee, _)| !operators::have_suspended(view.rows, *followee)) {
-                page.offer(names::display_or_id(view.rows, followee));
+                page.offer(names::shown_or_id(view.rows, followee));
             }
         }
         ListPart::JoinedBy => {
@@ -137,7 +137,7 @@ pub(super) fn list(view: View<'_>, user: UserId, part: ListPart, after: &str) ->
             followers.retain(|follower| {
                 has_joined(view, *follower, user) && !operators::have_suspended(view.rows, *follower)
             });
-            followers.into_iter().for_each(|follower| page.offer(names::display_or_id(view.rows, follower)));
+            followers.into_iter().for_each(|follower| page.offer(names::shown_or_id(view.rows, follower)));
         }
     }
     page.close()

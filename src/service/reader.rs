@@ -35,7 +35,7 @@ impl<'a> Lines<'a> {
     }
 
     pub(super) fn name(&mut self, user: UserId) -> String {
-        self.names.entry(user).or_insert_with(|| names::display_or_id(self.view.rows, user)).clone()
+        self.names.entry(user).or_insert_with(|| names::shown_or_id(self.view.rows, user)).clone()
     }
 
     /// The post that an effect made or is about, if operators do not hide it. Its caller sets the cursor.

@@ -34,9 +34,9 @@ pub struct Login {
     pub invite: Option<PostText>,
 }
 
-/// What the topology says of new names, and what is known of the request.
+/// What admission is told besides the rows: what the topology says of new names, and what the primary knows.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct NameRules {
+pub struct AdmissionRules {
     /// Who may register.
     pub registration: Registration,
     /// The cluster's name, which no person may have.
@@ -61,7 +61,7 @@ pub enum Source {
     Import,
 }
 
-impl NameRules {
+impl AdmissionRules {
     /// Whoever had a name elsewhere may have it here.
     pub(crate) fn of_import() -> Self {
         Self { registration: Registration::Open, source: Source::Import, ..Self::default() }

@@ -25,7 +25,7 @@ pub(super) fn read(
             let found = if whose == user || setting.is_public() { view.people_on(whose, *setting) } else { Vec::new() };
             if *setting == Setting::Suspend {
                 // They have no profile that anybody is shown.
-                let names = found.into_iter().map(|(whom, _)| names::display_or_id(view.rows, whom)).collect();
+                let names = found.into_iter().map(|(whom, _)| names::shown_or_id(view.rows, whom)).collect();
                 return Ok(Answer::Names { names, next: None });
             }
             // Who is missing among somebody's followers, and not here, would be known to be blocked.

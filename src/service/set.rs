@@ -175,8 +175,8 @@ impl Set {
     /// The subject as a part of messages.
     fn subject_name(&self, rows: &dyn Rows, user: UserId) -> String {
         match &self.subject {
-            Subject::Oneself => names::display_or_id(rows, user),
-            Subject::Person(person) => names::display_or_id(rows, *person),
+            Subject::Oneself => names::shown_or_id(rows, user),
+            Subject::Person(person) => names::shown_or_id(rows, *person),
             Subject::Post(post) => post.request.to_string(),
             Subject::Key(key) => key.to_string(),
             Subject::Tag(tag) => format!("#{tag}"),
@@ -222,7 +222,7 @@ pub(super) fn check_welcome(asker: Asker<'_>, post: &PostId) -> Result<(), Refus
 /// Refuses somebody whose posts would not come: there is a block between the two, or the account is suspended.
 fn check_joinable(Asker { rows, user, held, rules, .. }: Asker<'_>, person: UserId) -> Result<(), Refusal> {
     let has_blocked = |one, other| View::new(rows, held).is_on(one, Setting::Block, &Subject::Person(other));
-    let name = || names::display_or_id(rows, person);
+    let name = || names::shown_or_id(rows, person);
     let (code, message) = if rules.source == Source::Import {
         // It was done before.
         return Ok(());

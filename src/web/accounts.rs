@@ -227,11 +227,11 @@ pub(super) async fn update(caller: Caller, params: Params) -> ApiResult {
     // Nothing is written before all is checked. Only the cluster checks a display name, so that comes first.
     let mut ops = Vec::new();
     for (name, setting) in [("display_name", Setting::DisplayName), ("note", Setting::About)] {
-        ops.extend(params.text(name).map(|text| own_text(setting, &convert::plain(text))).transpose()?);
+        ops.extend(params.text(name).map(|text| text_op(setting, &convert::plain(text))).transpose()?);
     }
     let text = |preferences: &Preferences| serde_json::to_string(preferences).map_err(entities::failed);
     if text(&before)? != text(&now)? {
-        ops.push(own_text(Setting::Preferences, &text(&now)?)?);
+        ops.push(text_op(Setting::Preferences, &text(&now)?)?);
     }
     for op in ops {
         statuses::switch(&caller.client, op).await?;
@@ -266,10 +266,10 @@ fn preferences(params: &Params, before: Preferences) -> ApiResult<Preferences> {
 
 /// Fills in a setting of one's own, or empties it.
 pub(super) async fn set_text(client: &Client, setting: Setting, text: &str) -> ApiResult<()> {
-    statuses::switch(client, own_text(setting, text)?).await.map(drop)
+    statuses::switch(client, text_op(setting, text)?).await.map(drop)
 }
 
-fn own_text(setting: Setting, text: &str) -> ApiResult<WriteOp> {
+fn text_op(setting: Setting, text: &str) -> ApiResult<WriteOp> {
     let value = match text {
         "" => Value::Off,
         text => {

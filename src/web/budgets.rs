@@ -134,10 +134,12 @@ impl Budgets {
     pub(super) async fn turn(&self, payer: Payer) -> Option<OwnedSemaphorePermit> {
         let turns = {
             let mut all = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
-            all.retain(|_, turns| turns.strong_count() > 0);
-            let turns = all.get(&payer).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(TURNS_MAX)));
-            all.insert(payer, Arc::downgrade(&turns));
-            turns
+            all.get(&payer).and_then(Weak::upgrade).unwrap_or_else(|| {
+                all.retain(|_, turns| turns.strong_count() > 0);
+                let turns = Arc::new(Semaphore::new(TURNS_MAX));
+                all.insert(payer, Arc::downgrade(&turns));
+                turns
+            })
         };
         turns.acquire_owned().await.ok()
     }

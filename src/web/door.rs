@@ -25,7 +25,7 @@ use crate::client::{
     Standby,
 };
 use crate::id::{ProcessId, PublicKey};
-use crate::topology::{Role, Topology, Web};
+use crate::topology::{Topology, Web};
 use crate::web::budgets::{Budgets, Connections, Payer};
 use crate::web::certificate::Certificate;
 use crate::web::error::{ApiError, ApiResult};
@@ -166,9 +166,9 @@ async fn try_connect(options: &DoorOptions) -> Result<(Client, Vec<ServerAddr>),
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
     let servers = ClientOptions::from_topology(&options.file)?;
     let known = servers.servers().to_vec();
-    // What is read on this machine crosses no line. A host without workers only keeps a copy.
+    // What is read on this machine crosses no line.
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));
-    let near = own.filter(|host| host.processes.iter().any(|process| process.role == Role::Worker)).map(|host| host.id);
+    let near = own.filter(|host| host.has_workers()).map(|host| host.id);
     Ok((Client::connect(servers.identity(identity).near(near).standby(Standby::Next)).await?, known))
 }
 

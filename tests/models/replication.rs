@@ -4,7 +4,7 @@
 //! | action | code |
 //! |---|---|
 //! | `Write` | `Primary::write` gives `Output::Persist` out; the store's transaction is open, not synced |
-//! | `Sync` | the transaction's sync; `Primary::on_committed` and `ReplicationReceiver::on_persisted` |
+//! | `Sync` | the transaction's sync; `Primary::on_persisted` and `ReplicationReceiver::on_persisted` |
 //! | `Refuse` | the disk is full: `Primary::on_full`, nothing was stored |
 //! | `Send` | `ReplicationSender` sends a `Batch` of what is committed: its own entries, and others that are lacked |
 //! | `Deliver` | the receiver takes the `Batch`, and the store commits it |

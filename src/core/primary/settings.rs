@@ -2,7 +2,7 @@
 
 use crate::core::retention::Retention;
 use crate::id::HostId;
-use crate::service::admission::NameRules;
+use crate::service::admission::AdmissionRules;
 use crate::topology::{AckLevel, PostsKept, Readers, Topology};
 
 /// The settings of a primary.
@@ -15,7 +15,7 @@ pub(crate) struct PrimarySettings {
     pub(crate) retention: Retention,
     pub(crate) posts: PostsKept,
     pub(crate) bytes_per_day: u64,
-    pub(crate) names: NameRules,
+    pub(crate) names: AdmissionRules,
     pub(crate) readers: Readers,
 }
 
@@ -33,10 +33,10 @@ impl PrimarySettings {
             retention: Retention { kept: topology.log_entries_kept, max: topology.log_entries_max },
             posts: topology.posts,
             bytes_per_day: topology.budgets.bytes_per_day,
-            names: NameRules {
+            names: AdmissionRules {
                 registration: topology.registration,
                 cluster: topology.cluster.as_str().into(),
-                ..NameRules::default()
+                ..AdmissionRules::default()
             },
             readers: topology.readers,
         }

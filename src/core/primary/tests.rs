@@ -4,11 +4,11 @@ use super::*;
 use crate::core::io::Length;
 use crate::core::retention::Retention;
 use crate::core::testing::{at, committed, origin, store_state, upto};
-use crate::id::Seq;
+use crate::id::{FeedId, Seq};
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::commit::StoreDisk;
 use crate::service::post::PostId;
-use crate::service::query::{PostList, Question};
+use crate::service::query::{LiveList, PostList, Question};
 use crate::time::Hlc;
 use crate::topology::{PostsKept, Readers};
 
@@ -72,11 +72,31 @@ fn busy(out: &Outputs) -> Vec<(u64, u64)> {
     out.iter().filter_map(busy).collect()
 }
 
+/// Anybody can have many keys, and name what no host has.
+#[test]
+fn feeds_that_wait_leave_places_for_people_with_a_name() {
+    let mut primary = alone();
+    let mut open = |number: u64, seen| {
+        let (whose, mut out) =
+            ((ClientId(number), PublicKey(blake3::hash(&number.to_le_bytes()).into())), Outputs::new());
+        primary.open_feed(
+            at(1).mono,
+            (FeedId(number), LiveList::Home),
+            whose,
+            (SessionToken::default(), upto(seen)),
+            &mut out,
+        );
+        out
+    };
+    assert_eq!((0..).take_while(|number| open(*number, 9).is_empty()).count(), limits::NAMELESS_FEEDS_MAX);
+    assert!(matches!(open(u64::MAX, 3)[..], [Output::ReadFeeds { .. }]));
+}
+
 /// The store holds entries up to this one.
 fn commit(primary: &mut Primary, seq: u64) -> Outputs {
     let store_state = StoreState { vector: upto(seq), ..store_state(1, Some(origin())) };
     let mut out = Outputs::new();
-    primary.on_committed(at(2), committed(Vec::new(), store_state), &mut out);
+    primary.on_persisted(at(2), committed(Vec::new(), store_state), &mut out);
     primary.check_invariants();
     out
 }
@@ -183,7 +203,7 @@ fn a_write_too_many_is_refused_until_the_store_has_done_one() {
     let refusal = Refusal::new(ErrorCode::NotJoined, "no");
     let outcomes = vec![(WriteId((1 << 32) + 1), WriteOutcome::Request(Err(refusal)))];
     let store_state = store_state(1, Some(origin()));
-    primary.on_committed(at(2), committed(outcomes, store_state), &mut Outputs::new());
+    primary.on_persisted(at(2), committed(outcomes, store_state), &mut Outputs::new());
     assert!(matches!(write(&mut primary, max)[..], [Output::Persist { .. }]));
     assert_eq!(busy(&write(&mut primary, max + 1)), [(max + 1, 1)]);
 }
@@ -211,18 +231,18 @@ fn what_a_snapshot_told_is_taken_out_step_by_step_once_nobody_has_it() {
     primary.on_held(other, &upto(1), &mut out);
     assert_eq!(sweeps(&out), [], "one is under way");
     let done = |store_state| committed(vec![(step, WriteOutcome::Done)], store_state);
-    primary.on_committed(at(3), done(told.clone()), &mut out);
+    primary.on_persisted(at(3), done(told.clone()), &mut out);
     let [next] = sweeps(&out)[..] else { panic!("{out:?}") };
     out.clear();
     primary.on_full(at(4), &[next], &mut out);
-    primary.on_committed(at(5), committed(Vec::new(), told.clone()), &mut out);
+    primary.on_persisted(at(5), committed(Vec::new(), told.clone()), &mut out);
     let [again] = sweeps(&out)[..] else { panic!("{out:?}") };
     out.clear();
     let refused = committed(vec![(again, WriteOutcome::Refused("a damaged row".to_owned()))], told.clone());
-    primary.on_committed(at(6), refused, &mut out);
+    primary.on_persisted(at(6), refused, &mut out);
     assert_eq!(sweeps(&out), [], "it might be refused again");
     let pause = u64::try_from(limits::TIDY_PAUSE.as_millis()).unwrap();
-    primary.on_committed(at(6 + pause), committed(Vec::new(), told), &mut out);
+    primary.on_persisted(at(6 + pause), committed(Vec::new(), told), &mut out);
     assert_eq!(sweeps(&out).len(), 1);
 }
 
@@ -235,7 +255,7 @@ fn nothing_is_taken_out_before_the_host_has_a_log() {
     let (mut primary, mut out) = (alone_but_for(&[other], restored.clone()), Outputs::new());
     primary.on_held(other, &VersionVector::new(), &mut out);
     assert_eq!(sweeps(&out), []);
-    primary.on_committed(at(2), committed(Vec::new(), StoreState { origin: Some(origin()), ..restored }), &mut out);
+    primary.on_persisted(at(2), committed(Vec::new(), StoreState { origin: Some(origin()), ..restored }), &mut out);
     assert_eq!(sweeps(&out).len(), 1);
 }
 
@@ -279,7 +299,7 @@ fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first
     let store_state = store_state(1, Some(origin));
     let store_state = StoreState { vector: upto(3), ..store_state };
     let committed = committed(Vec::new(), store_state);
-    primary.on_committed(at(10_001), committed, &mut Outputs::new());
+    primary.on_persisted(at(10_001), committed, &mut Outputs::new());
     assert!(matches!(write(&mut primary, 3, post())[..], [Output::Persist { write: Write::Request(_), .. }]));
 }
 
@@ -295,7 +315,7 @@ fn a_repeated_write_is_not_charged_again() {
         let accepted = Accepted { entry: EntryId { origin: origin(), seq: Seq(entry) }, hlc: Hlc(entry), user, name };
         let held = StoreState { vector: upto(entry.max(4)), ..store_state(1, Some(origin())) };
         let outcomes = vec![(id, WriteOutcome::Request(Ok(accepted)))];
-        primary.on_committed(at(2), committed(outcomes, held), &mut Outputs::new());
+        primary.on_persisted(at(2), committed(outcomes, held), &mut Outputs::new());
         true
     };
     assert!(store(1, 4));
@@ -317,7 +337,7 @@ fn a_name_is_given_once_every_host_knows_of_it() {
         let outcomes = vec![(id, WriteOutcome::Request(Ok(accepted)))];
         let store_state = StoreState { vector: upto(4), ..store_state(1, Some(origin())) };
         let mut out = Outputs::new();
-        primary.on_committed(at(2), committed(outcomes, store_state), &mut out);
+        primary.on_persisted(at(2), committed(outcomes, store_state), &mut out);
         let is_answered = |out: &Outputs| out.iter().any(|output| matches!(output, Output::Reply { .. }));
         let mut copies = 1;
         for host in [b, c] {
@@ -354,7 +374,7 @@ fn the_last_room_on_a_disk_is_for_what_makes_room() {
         let disk = StoreDisk { free, ..StoreDisk::default() };
         let store_state = StoreState { disk, ..primary.store_state().clone() };
         let committed = committed(Vec::new(), store_state);
-        primary.on_committed(at(1), committed, &mut Outputs::new());
+        primary.on_persisted(at(1), committed, &mut Outputs::new());
         let is_written = matches!(write(&mut primary, 1, op)[..], [Output::Persist { .. }]);
         let mut out = Outputs::new();
         primary.on_disk(1 << 40, &mut out);
@@ -379,7 +399,7 @@ fn only_a_host_with_room_waits_for_the_others_between_its_trims() {
         let mut primary = Primary::new(at(0), settings, store_state(1, Some(origin())));
         let disk = StoreDisk { free, ..StoreDisk::default() };
         let trimmed = StoreState { disk, trim: Hlc(1), ..primary.store_state().clone() };
-        primary.on_committed(at(1), committed(Vec::new(), trimmed), &mut Outputs::new());
+        primary.on_persisted(at(1), committed(Vec::new(), trimmed), &mut Outputs::new());
         let mut out = Outputs::new();
         primary.trim_posts(at(3_600_000), Agreement::All, Duration::ZERO, &mut out);
         matches!(out[..], [Output::Persist { write: Write::Trim(_), .. }])

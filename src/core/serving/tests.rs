@@ -116,7 +116,7 @@ fn a_host_that_was_put_back_while_it_served_begins_a_new_incarnation() {
         assert_eq!(held(&mut rig, 4), None, "the store is asked already");
         let mut out = Outputs::new();
         let state = StoreState { vector: upto(upto_then), ..store_state(1, Some(origin())) };
-        rig.serving.on_committed(at(5), committed(vec![(asked, WriteOutcome::Done)], state), &mut out);
+        rig.serving.on_persisted(at(5), committed(vec![(asked, WriteOutcome::Done)], state), &mut out);
         begun(&out)
     };
     assert_eq!(begins(4), None, "another process knew of the commit earlier");
@@ -136,7 +136,7 @@ fn what_hosts_say_while_the_store_is_asked_is_not_forgotten() {
         out.clear();
         let state = StoreState { vector: upto(upto_then), ..store_state(1, Some(origin())) };
         let done = committed(vec![(WriteId(id.0 + id_after), WriteOutcome::Done)], state);
-        rig.serving.on_committed(at(5), done, &mut out);
+        rig.serving.on_persisted(at(5), done, &mut out);
         (begun(&out).is_some(), rig.serving.primary().unwrap().token().vector.get(origin()))
     };
     assert_eq!(heard(&[4], 4, 0), (false, Seq(4)), "it has a copy");
@@ -198,7 +198,7 @@ fn a_host_that_took_the_lane_of_another_before_it_could_hear_it_gives_it_up() {
         rig.serving.on_incarnation_settled();
         rig.leads(state(&[(origin, Seq(length))]));
         let (mut out, heard) = (Outputs::new(), state(&[(origin, Seq(length)), (other, Seq(4))]));
-        rig.serving.on_committed(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], heard), &mut out);
+        rig.serving.on_persisted(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], heard), &mut out);
         begun(&out).map(Origin::lane)
     };
     assert_eq!(begins("W1", ("a", 0, 0), "b", 0), Some(Origin::LANES - 1));
@@ -217,7 +217,7 @@ fn siblings_hear_of_an_incarnation_only_when_it_is_stored() {
     assert!(!rig.serving.is_incarnation_settled(), "a sibling that takes over now would go on with the old origin");
     let store_state = store_state(1, Some(origin));
     let committed = committed(Vec::new(), store_state);
-    rig.serving.on_committed(at(20), committed, &mut Outputs::new());
+    rig.serving.on_persisted(at(20), committed, &mut Outputs::new());
     assert!(rig.serving.is_incarnation_settled());
 }
 
@@ -265,7 +265,7 @@ impl Rig {
         let mut state = store_state(1, Some(origin()));
         state.vector.merge(others);
         state.disk.free = free;
-        self.serving.on_committed(at(5), committed(Vec::new(), state), &mut Outputs::new());
+        self.serving.on_persisted(at(5), committed(Vec::new(), state), &mut Outputs::new());
     }
 
     fn fitness(&self) -> Fitness {

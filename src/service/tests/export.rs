@@ -47,7 +47,7 @@ impl Host {
             Payload::Trim(_) => panic!("not exported"),
         };
         let (key, id) = (line.key.unwrap_or_else(operators::key), line.request.clone());
-        let write = Write::Request(WriteRequest { key, id, op, rules: NameRules::of_import() });
+        let write = Write::Request(WriteRequest { key, id, op, rules: AdmissionRules::of_import() });
         let WriteOutcome::Request(result) = self.write(write) else { panic!("not an answer") };
         result
     }

@@ -17,7 +17,7 @@ mod trim;
 
 use crate::error::ErrorCode;
 use crate::id::{EntryId, Epoch, FeedId, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
-use crate::service::admission::{Accepted, AdmissionResult, NameRules, WriteOp, WriteRequest};
+use crate::service::admission::{Accepted, AdmissionResult, AdmissionRules, WriteOp, WriteRequest};
 use crate::service::commit::{
     Committed, EntryBatch, StoreState, Write, WriteId, WriteOutcome, WriterMark, commit, take_epoch,
 };
@@ -137,7 +137,7 @@ pub(super) struct Host {
     pub(super) epoch: Epoch,
     pub(super) origin: Origin,
     pub(super) wall: Wall,
-    pub(super) rules: NameRules,
+    pub(super) rules: AdmissionRules,
     requests: u32,
 }
 

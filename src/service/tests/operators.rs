@@ -19,7 +19,7 @@ impl Host {
     }
 
     fn with_rule(mut self, registration: Registration) -> Self {
-        self.rules = NameRules { registration, cluster: "Lenss".into(), ..Default::default() };
+        self.rules = AdmissionRules { registration, cluster: "Lenss".into(), ..Default::default() };
         self
     }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::id::VersionVector;
 use crate::limits;
-use crate::service::names::{display_name, resolve_name};
+use crate::service::names::{resolve_name, shown_name};
 use crate::service::query::{Answer, ListPart, Query};
 use crate::service::register::Source;
 use crate::time::{DAY, micros};
@@ -47,7 +47,7 @@ fn what_an_app_undoes_at_a_host_that_is_cut_off_is_undone_afterwards() {
     b.pull(&a);
     a.join(1, "bob");
     assert_eq!(refused(b.try_ask(1, "i", WriteOp::leave("bob"))), ErrorCode::NotJoined);
-    b.rules = NameRules { source: Source::Door, is_cut_off: true, ..NameRules::default() };
+    b.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
     b.leave(1, "bob");
     a.pull(&b);
     b.pull(&a);
@@ -65,7 +65,7 @@ fn what_is_on_keeps_its_date_at_a_host_that_is_cut_off() {
     host.register(1, "ann");
     host.register(2, "bob");
     host.join(1, "bob");
-    host.rules = NameRules { source: Source::Door, is_cut_off: true, ..NameRules::default() };
+    host.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
     host.wall.0 += micros(DAY);
     assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::AlreadyJoined);
 }
@@ -156,8 +156,8 @@ fn the_later_claim_of_a_name_gets_a_suffix_and_loses_nothing_else() {
     b.pull(&a);
     assert_eq!(a.store_state().digest, b.store_state().digest);
     let suffixed = format!("ann~{}", &user(2).to_string()[..4]);
-    assert_eq!(display_name(&a.rows, user(1)), Some("Ann".into()));
-    assert_eq!(display_name(&a.rows, user(2)), Some(suffixed.clone()));
+    assert_eq!(shown_name(&a.rows, user(1)), Some("Ann".into()));
+    assert_eq!(shown_name(&a.rows, user(2)), Some(suffixed.clone()));
     assert_eq!(resolve_name(&a.rows, "ANN"), Some(user(1)));
     assert_eq!(resolve_name(&a.rows, &suffixed.to_uppercase()), Some(user(2)));
     assert_eq!(resolve_name(&a.rows, "ann~"), None);
@@ -179,8 +179,8 @@ fn suffixes_are_as_long_as_it_takes() {
         let made = entry("a", u64::from(last) + 1, u64::from(last) + 1, last, "r", op);
         rows.apply(&Entry { user: id(last), ..made });
     }
-    assert_eq!(display_name(&rows, id(0)), Some("ann".into()));
-    assert_eq!(display_name(&rows, id(1)), Some("ann~abcde1".into()));
+    assert_eq!(shown_name(&rows, id(0)), Some("ann".into()));
+    assert_eq!(shown_name(&rows, id(1)), Some("ann~abcde1".into()));
     assert_eq!(resolve_name(&rows, "ann~abcde2"), Some(id(2)));
     assert_eq!(resolve_name(&rows, "ann~abcd"), None);
 }
@@ -307,7 +307,7 @@ fn somebody_who_is_blocked_again_at_a_host_that_is_cut_off_stays_blocked() {
     a.ask(1, block(Value::On));
     b.pull(&a);
     a.ask(1, block(Value::Off));
-    b.rules = NameRules { source: Source::Door, is_cut_off: true, ..NameRules::default() };
+    b.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
     b.ask(1, block(Value::On));
     a.pull(&b);
     assert_eq!(refused(a.try_ask(1, "again", block(Value::On))), ErrorCode::AlreadyJoined);
