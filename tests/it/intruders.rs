@@ -330,3 +330,24 @@ async fn a_websocket_is_one_of_the_connections_of_its_address() {
     }
     panic!("{} are open", sockets.len());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bodies_that_never_end_count_for_their_address() {
+    let cluster = Cluster::start(Ups::One).await;
+    let door = &cluster.doors()[0];
+    let begin = |_| {
+        let mut socket = TcpStream::connect(door).unwrap();
+        write!(socket, "POST /api/v1/apps HTTP/1.1\r\nhost: {door}\r\ncontent-length: 9\r\n\r\n").unwrap();
+        socket.set_nonblocking(true).unwrap();
+        socket
+    };
+    let sockets: Vec<TcpStream> = (0..250).map(begin).collect();
+    let is_refused = |socket: &TcpStream| {
+        let mut status = [0; 12];
+        socket.peek(&mut status).is_ok() && &status == b"HTTP/1.1 429"
+    };
+    let deadline = Instant::now() + PATIENCE;
+    while !sockets.iter().any(is_refused) {
+        assert!(Instant::now() < deadline, "all are waited for");
+    }
+}
