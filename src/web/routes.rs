@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
@@ -14,7 +14,7 @@ use futures_util::StreamExt;
 use tokio::time::{Instant, timeout_at};
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
-use tower_http::compression::predicate::{DefaultPredicate, NotForContentType, Predicate, SizeAbove};
+use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::convert::to_usize;
 use crate::web::budgets::{ANSWER_PART_BYTES, Payer, address};
@@ -52,10 +52,13 @@ pub(super) fn all(door: Arc<Door>) -> Router {
         .with_state(door)
 }
 
-/// Phones are often on thin links. Forms have tokens beside what a link says, and their lengths would tell of them. What fits into
-/// one packet gains nothing, and a refusal must be cheap.
+/// Phones are often on thin links. Only JSON: files are compressed already, and forms have tokens beside what a link says, of which their
+/// lengths would tell. What fits into one packet gains nothing, and a refusal must be cheap.
 fn is_compressed() -> impl Predicate {
-    DefaultPredicate::new().and(SizeAbove::new(1_000)).and(NotForContentType::const_new("text/html"))
+    let is_json = |_, _, headers: &HeaderMap, _: &Extensions| {
+        headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"))
+    };
+    SizeAbove::new(1_000).and(is_json)
 }
 
 fn letting_in() -> Router<Arc<Door>> {
