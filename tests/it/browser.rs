@@ -405,6 +405,7 @@ async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     let ann = tokio::task::block_in_place(|| {
         let ann = Page::register(&driver, &door, "ann", PASSWORD);
         ann.ask("return navigator.serviceWorker.ready.then(() => true)");
+        ann.wait_until("await caches.match('/')");
         ann.open(&format!("{door}/settings"));
         ann.click("[data-action=leave]");
         ann.wait_for(".login [name=username]");

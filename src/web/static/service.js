@@ -6,7 +6,8 @@
 /** A machine that is gone does not refuse; it is silent. */
 const SILENCE_MAX = 4_000;
 
-addEventListener("install", () => skipWaiting());
+// The first visit has not passed through here.
+addEventListener("install", (event) => event.waitUntil(fetch("/").then(keep).catch(() => {}).then(() => skipWaiting())));
 addEventListener("activate", (event) => event.waitUntil(registration.navigationPreload?.enable()));
 
 /**
@@ -29,16 +30,16 @@ async function keep(answer) {
 const ask = async (event) => (await event.preloadResponse) ?? fetch(event.request);
 
 async function open(event) {
-  try {
-    const silence = new Promise((_, fail) => setTimeout(fail, SILENCE_MAX, new Error("no answer")));
-    const answer = await Promise.race([ask(event), silence]);
-    if (answer.status >= 500) throw new Error(`status ${answer.status}`);
+  const asked = ask(event).then((answer) => {
     const isPage = answer.headers.get("Content-Type")?.startsWith("text/html");
     if (answer.ok && isPage) event.waitUntil(keep(answer.clone()));
     return answer;
-  } catch {
-    return (await caches.match("/")) ?? Response.error();
-  }
+  });
+  const silence = new Promise((done) => setTimeout(done, SILENCE_MAX));
+  const answer = await Promise.race([asked, silence]).catch(() => null);
+  if (answer && answer.status < 500) return answer;
+  // A late answer is better than none.
+  return (await caches.match("/")) ?? asked;
 }
 
 addEventListener("fetch", (event) => {
