@@ -63,7 +63,8 @@ pub(super) async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
 pub(super) async fn read_several(caller: Caller, params: Params) -> ApiResult {
     let mut posts = Vec::new();
     for clock in params.list("id").iter().take(40).filter_map(|id| ids::clock(id)) {
-        posts.extend(at(&caller.client, clock).await.ok().flatten());
+        // What is left out is taken for deleted.
+        posts.extend(at(&caller.client, clock).await?);
     }
     caller.statuses(&posts).await
 }

@@ -4,9 +4,10 @@
 // when the connection breaks.
 
 import { account, isReached, leaveDead, pause } from "./api.js";
+import { readPostsAnew } from "./posts.js";
 import { Signal } from "./signal.js";
 
-/** After such a pause, lists are read anew: it is quicker than telling all that happened. */
+/** After such a pause, lists and posts are read anew: it is quicker than telling all that happened. */
 const ABSENCE_MAX = 10 * 60_000;
 /** A browser does not see that the other end of a silent connection is gone, so it asks there. */
 const CHECK_EVERY = 5_000;
@@ -65,7 +66,10 @@ function connect() {
   const mine = new WebSocket(`${location.origin.replace("http", "ws")}/api/v1/streaming${token}`);
   socket = mine;
   mine.onopen = () => {
-    if (Date.now() - lastHeard > ABSENCE_MAX) for (const stream of streams.values()) stream.cursor = "";
+    if (Date.now() - lastHeard > ABSENCE_MAX) {
+      for (const stream of streams.values()) stream.cursor = "";
+      readPostsAnew().catch(() => {});
+    }
     lastHeard = Date.now();
     isReached.set(true);
     isLive.set(true);

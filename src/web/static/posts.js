@@ -67,6 +67,19 @@ export function forgetPost(id) {
   posts.get(id)?.set(null);
 }
 
+/** So many posts are asked for at once. */
+const SEVERAL = 40;
+
+/** After a time in which nothing was heard, any post may have been edited or deleted. */
+export async function readPostsAnew() {
+  const ids = [...posts.keys()].filter((id) => posts.get(id).value).reverse();
+  while (ids.length > 0) {
+    const asked = ids.splice(0, SEVERAL);
+    const found = (await get(`/api/v1/statuses?${asked.map((id) => `id[]=${id}`).join("&")}`)).map(keepPost);
+    for (const id of asked) if (!found.includes(id)) posts.get(id).set(null);
+  }
+}
+
 /** The ids of people who were muted or blocked since the page was loaded. */
 export const shunned = new Signal([]);
 
