@@ -23,6 +23,7 @@ const LATER = new Set([429, 500, 502, 503, 504]);
 /** A connection to a machine that is gone may stay silent for ever. A slow one gets more time at each attempt. */
 const SILENCE_MIN = 5_000;
 const SILENCE_MAX = 20_000;
+export const silenceAt = (attempt) => Math.min(SILENCE_MAX, SILENCE_MIN * 2 ** attempt);
 
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
@@ -66,7 +67,7 @@ async function attempt(count, method, path, body, headers, until) {
   // Who logs in twice is there twice, and a code works once. So that waits for its answer, on a connection that lives.
   const isOnce = path === "/login" || path === "/signup";
   if (isOnce) await leaveDead();
-  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : Math.min(SILENCE_MAX, SILENCE_MIN * 2 ** count), until);
+  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
   const response = await fetch(path, {
     method,
     headers: body ? { "Content-Type": "application/json", ...headers } : headers,

@@ -3,7 +3,7 @@
 // Each event names the place in its stream after which it goes on, at whatever host. So nothing is missed and nothing comes twice
 // when the connection breaks.
 
-import { account, isReached, leaveDead, pause } from "./api.js";
+import { account, isReached, leaveDead, pause, silenceAt } from "./api.js";
 import { readPostsAnew } from "./posts.js";
 import { Signal } from "./signal.js";
 
@@ -65,6 +65,8 @@ function connect() {
   const token = account === "nobody" ? "?access_token=" : "";
   const mine = new WebSocket(`${location.origin.replace("http", "ws")}/api/v1/streaming${token}`);
   socket = mine;
+  // A browser would wait for minutes.
+  setTimeout(() => mine.readyState === WebSocket.CONNECTING && giveUp(mine), silenceAt(attempts));
   mine.onopen = () => {
     if (Date.now() - lastHeard > ABSENCE_MAX) {
       for (const stream of streams.values()) stream.cursor = "";
@@ -103,13 +105,14 @@ function check() {
   if (checked?.readyState !== WebSocket.OPEN) return;
   const asked = Date.now();
   checked.send('{"type":"ping"}');
-  setTimeout(() => {
-    if (socket !== checked || lastHeard >= asked) return;
-    leaveDead();
-    // Closing waits for the other end, which may be gone.
-    checked.onclose();
-    checked.close();
-  }, CHECK_MAX);
+  setTimeout(() => socket === checked && lastHeard < asked && giveUp(checked), CHECK_MAX);
+}
+
+function giveUp(silent) {
+  leaveDead();
+  // Closing waits for the other end, which may be gone.
+  silent.onclose();
+  silent.close();
 }
 
 setInterval(check, CHECK_EVERY);

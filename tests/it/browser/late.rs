@@ -183,3 +183,32 @@ async fn a_late_answer_is_not_taken_for_one_about_something_else() {
     })
     .await;
 }
+
+/// The socket breaks, and the next one never opens. The lid of the laptop was closed for an hour, and a post was deleted meanwhile.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_page_that_slept_gives_up_a_silent_socket_and_hears_what_it_missed() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        let old = answer(&ann, "", "oldest");
+        (0..20).for_each(|number| drop(answer(&ann, "", &format!("post {number}"))));
+        ann.check(&["oldest".into(), "post 19".into()]);
+        ann.ask(
+            "const Real = WebSocket, { send } = Real.prototype, { now } = Date;
+            Real.prototype.send = function () {
+                Real.prototype.send = send;
+                Date.now = () => now() + 3_600_000;
+                window.WebSocket = function () {
+                    window.WebSocket = Real;
+                    return (window.silent = { readyState: Real.CONNECTING, close() {} });
+                };
+                Object.assign(WebSocket, { CONNECTING: Real.CONNECTING, OPEN: Real.OPEN });
+                this.close();
+            };
+            dispatchEvent(new Event('online'))",
+        );
+        ann.wait_until("window.silent");
+        ann.ask(&format!("return fetch('/api/v1/statuses/{old}', {{ method: 'DELETE' }}).then(() => true)"));
+        ann.wait_until("!document.querySelector('main').innerText.includes('oldest')");
+    })
+    .await;
+}
