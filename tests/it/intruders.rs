@@ -261,7 +261,8 @@ fn check_link(intruder: &Intruder, link: &str) {
     let click = |form: &Value| cookie(&intruder.send("POST", "/login", &[OWN_PAGE], form));
     let entered = click(&first);
     assert!(entered.is_some(), "{first}");
-    assert_eq!([click(&first), click(&other)], [entered, None]);
+    let of_page = json!({"username": first["username"], "code": first["code"], "token": first["link"]});
+    assert_eq!([click(&first), click(&of_page), click(&other)], [entered.clone(), entered, None]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -17,12 +17,12 @@ pub(in crate::web) async fn enter(visitor: Visitor, uri: Uri, params: Params) ->
     if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "only the page of this service may send this"));
     }
-    // The form of a link has its token already: a second click is the same request again. Who signs up has none: an app's would set the
-    // password of the person who let the app in.
-    let link = params.filled("link").filter(|_| uri.path() == "/login");
-    let is_link = link.is_some();
-    let of_link = link.and_then(Token::parse).filter(|token| token.scopes.account);
-    let token = of_link.map_or_else(Token::of_browser, Ok)?;
+    // The page and the form of a link bring their token: a second attempt is the same request again. Who signs up has none: an app's would
+    // set the password of the person who let the app in.
+    let brought = |name| params.filled(name).filter(|_| uri.path() == "/login");
+    let is_link = brought("link").is_some();
+    let token = brought("link").or(brought("token")).and_then(Token::parse).filter(|token| token.scopes.account);
+    let token = token.map_or_else(Token::of_browser, Ok)?;
     if is_link && of_cookie(&visitor).await.is_some() {
         // Somebody has logged in since the link was opened: asks again.
         let again = [("username", params.filled("username")), ("code", params.filled("code"))];

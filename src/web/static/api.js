@@ -64,8 +64,8 @@ async function readAnswer(response, hear) {
 }
 
 async function attempt(count, method, path, body, headers, until) {
-  // Who logs in twice is there twice, and a code works once. So that waits for its answer, on a connection that lives.
-  const isOnce = path === "/login" || path === "/signup";
+  // A name is taken once. So that waits for its answer, on a connection that lives.
+  const isOnce = path === "/signup";
   if (isOnce) await leaveDead();
   const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
   const response = await fetch(path, {

@@ -59,9 +59,15 @@ export async function findMe(reason = "You were logged out.") {
   }
 }
 
+/** Each attempt brings the same token. Else one whose answer is lost would use up a code, and leave a device that nobody has. */
+function enter(username, proof) {
+  const secret = crypto.getRandomValues(new Uint32Array(8)).join("-");
+  return post("/login", { username, ...proof, token: `p.${secret}` });
+}
+
 /** `proof` is a password, or a code from another device. */
 export async function logIn(name, proof) {
-  await post("/login", { username: name, ...proof });
+  await enter(name, proof);
   await findMe();
 }
 
@@ -71,7 +77,7 @@ export async function signUp(name, password, invite) {
   } catch (error) {
     // If an answer was lost, the name is ours already.
     if (!(error instanceof Refusal) || error.status !== 422) throw error;
-    await post("/login", { username: name, password }).catch(() => {
+    await enter(name, { password }).catch(() => {
       throw error;
     });
   }
