@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::id::UserId;
 use crate::limits;
+use crate::service::entry::Timestamp;
 use crate::service::found::Found;
 use crate::service::operators::Hidden;
 use crate::service::post::{self, PostId, PostRow};
@@ -27,28 +28,20 @@ pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> Q
     let mut unread = VecDeque::from(ids);
     // What stands below hidden people comes last: they may have answered themselves without end.
     let mut muted = VecDeque::new();
-    let (mut turns, mut below, mut looked) = (BTreeMap::<UserId, usize>::new(), BTreeSet::new(), 0);
+    let (mut turns, mut below) = (Turns::default(), BTreeSet::new());
     while let Some(id) =
-        unread.pop_front().or_else(|| muted.pop_front()).filter(|_| looked < limits::ANSWER_EFFECTS_MAX)
+        unread.pop_front().or_else(|| muted.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
     {
-        for reply in replies(view, id) {
-            looked += 1;
-            if above.contains(&reply) {
-                continue;
-            }
-            let turn = turns.entry(reply.author).or_default();
-            if *turn >= limits::THREAD_AUTHOR_POSTS_MAX {
-                continue;
-            }
-            *turn += 1;
-            let queue = if audience.hides(reply.author) { &mut muted } else { &mut unread };
+        for (turn, reply) in replies(view, id, &above, &mut turns) {
+            let is_hidden = audience.hides(reply.author) || hidden.has_all_of(reply.author);
+            // Others may have answered there.
+            let queue = if is_hidden { &mut muted } else { &mut unread };
             queue.extend(reply.row(view).and_then(|row| {
                 let request = records::decode::<PostRow<'_>>(&row)?.cause.request;
                 Some(PostId { author: reply.author, request })
             }));
-            // Others may have answered there.
-            if !audience.hides(reply.author) && !hidden.has_all_of(reply.author) {
-                below.insert((*turn, reply));
+            if !is_hidden {
+                below.insert((turn, reply));
             }
         }
     }
@@ -56,13 +49,44 @@ pub(super) fn read(view: View<'_>, user: UserId, post: &PostId, limit: u32) -> Q
     Ok(timeline::first_that_fit(view, &mut Reader::new(view, user, Filter::Nothing), in_turn, limit))
 }
 
-/// The answers to a post, newest first. Of very many, the newest and the oldest: a flood of them hides neither those before nor those after it.
-fn replies(view: View<'_>, post: PostId) -> Vec<Found> {
-    let (sources, max) = ([Source::all(Topic::RepliesTo(post))], limits::THREAD_REPLIES_MAX / 2);
-    let mut replies: Vec<Found> = Merged::new(view, &sources, None).take(max).collect();
-    if let Some(last) = replies.get(max - 1).map(|last| last.timestamp) {
-        let oldest = Merged::rising(view, &sources, Hlc::ZERO).take(max);
-        replies.extend(oldest.take_while(|reply| reply.timestamp < last));
+/// How many answers of each author a thread has taken.
+#[derive(Default)]
+struct Turns {
+    of: BTreeMap<UserId, usize>,
+    taken: usize,
+    /// Answers beyond their author's share. They are counted apart, or one flood would use up the looks for all.
+    passed: usize,
+}
+
+impl Turns {
+    /// The first of these answers that are within their authors' shares, each with its turn. And the time of the last one that was looked
+    /// at, if there may be more. It uses half of the passes that are left, so that a flood leaves some for other answers.
+    fn take(&mut self, replies: impl Iterator<Item = Found>) -> (Vec<(usize, Found)>, Option<Timestamp>) {
+        let (mut taken, passed_max) =
+            (Vec::new(), self.passed + limits::THREAD_PASSED_MAX.saturating_sub(self.passed) / 2);
+        for reply in replies {
+            let (turn, at) = (self.of.entry(reply.author).or_default(), reply.timestamp);
+            if *turn < limits::THREAD_AUTHOR_POSTS_MAX {
+                (*turn, self.taken) = (*turn + 1, self.taken + 1);
+                taken.push((*turn, reply));
+            } else {
+                self.passed += 1;
+            }
+            if taken.len() == limits::THREAD_REPLIES_MAX / 2 || self.passed > passed_max {
+                return (taken, Some(at));
+            }
+        }
+        (taken, None)
+    }
+}
+
+/// The answers to a post that are not known yet. Of very many, the newest and the oldest: a crowd hides neither those before nor those after it.
+fn replies(view: View<'_>, post: PostId, known: &BTreeSet<Found>, turns: &mut Turns) -> Vec<(usize, Found)> {
+    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post))], |reply: &Found| !known.contains(reply));
+    let (mut replies, last) = turns.take(Merged::new(view, &sources, None).filter(is_new));
+    if let Some(last) = last {
+        let oldest = Merged::rising(view, &sources, Hlc::ZERO).take_while(|reply| reply.timestamp < last);
+        replies.extend(turns.take(oldest.filter(is_new)).0);
     }
     replies
 }
