@@ -24,6 +24,7 @@ use crate::service::post::{self, PostId};
 use crate::service::records::{self, Cause};
 use crate::service::register::Source;
 use crate::service::rows::{Rows, RowsMut, Table, Walk};
+use crate::service::text;
 use crate::service::topic::Topic;
 use crate::service::view::View;
 use crate::service::{device, names, operators};
@@ -189,6 +190,14 @@ fn is_seen_alone(char: char) -> bool {
     !(char.is_whitespace() || is_combining_mark(char) || matches!(char, '\u{200c}' | '\u{200d}'))
 }
 
+/// Whether a display name shows another name, or pushes the real one beside it out of sight.
+fn may_deceive(name: &str) -> bool {
+    let name = name.replace(|char: char| !char.is_whitespace() && !is_seen_alone(char), "");
+    let is_padded =
+        name.chars().zip(name.chars().skip(1)).any(|(one, next)| one.is_whitespace() && next.is_whitespace());
+    is_padded || text::parts(&name).iter().any(|part| matches!(part, text::Part::Mention(_)))
+}
+
 /// Refuses what the table does not allow, a display name that may look like somebody else's, and changes of invites that come too late.
 fn check_value(asker: Asker<'_>, set: &Set) -> Result<(), Refusal> {
     let refuse = |reason: &str| Refusal::new(ErrorCode::BadRequest, reason);
@@ -199,6 +208,11 @@ fn check_value(asker: Asker<'_>, set: &Set) -> Result<(), Refusal> {
         }
         if asker.rules.source != Source::Import && (name.contains(is_unseen) || !name.contains(is_seen_alone)) {
             return Err(refuse("a display name cannot have characters that nobody sees, or that turn the text around"));
+        }
+        // Apps send it again with each change of the profile.
+        let is_new = || View::new(asker.rows, asker.held).text(asker.user, Setting::DisplayName) != name;
+        if asker.rules.source != Source::Import && may_deceive(name) && is_new() {
+            return Err(refuse("a display name cannot hold an @name, or several spaces in a row"));
         }
     }
     if let (Setting::Invite, Subject::Key(invite)) = (set.setting, &set.subject) {

@@ -450,3 +450,28 @@ fn a_flood_of_answers_hides_none_of_before_and_after() {
     host.ask(2, WriteOp::set_person(Setting::Mute, "carl", Value::On));
     assert_eq!(texts(&host), ["first", "before", "after"]);
 }
+
+#[test]
+fn a_flood_of_answers_hides_nothing_of_the_others() {
+    let mut host = three_people();
+    let first = host.say(1, "first", None);
+    let flood = |host: &mut Host, to: &PostId, count| (0..count).for_each(|_| drop(host.say(3, "flood", Some(to))));
+    flood(&mut host, &first, limits::THREAD_REPLIES_MAX / 2);
+    let between = host.say(2, "between", Some(&first));
+    host.say(1, "below", Some(&between));
+    flood(&mut host, &first, limits::THREAD_REPLIES_MAX / 2);
+    let mut texts = host.texts(1, PostList::Thread(first));
+    texts.retain(|text| text != "flood");
+    assert_eq!(texts, ["first", "between", "below"]);
+}
+
+/// With the real name out of sight, it would be taken for somebody else's.
+#[test]
+fn a_display_name_holds_no_name_and_no_padding() {
+    let mut host = three_people();
+    let named = |name: &str| WriteOp::set_own(Setting::DisplayName, Value::Text(name.parse().unwrap()));
+    for name in ["Bob @bob", "Bob @\u{200d}bob", "Bob\u{2003}\u{2003}."] {
+        assert_eq!(refused(host.try_ask(3, "n", named(name))), ErrorCode::BadRequest, "{name}");
+    }
+    host.ask(3, named("Carl @ home, @carl@elsewhere.example"));
+}
