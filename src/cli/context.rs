@@ -281,7 +281,7 @@ impl Context {
         // The named file decides, whatever cluster the current profile is of.
         let file = TopologyFile::read(&path)?;
         let same = profile.filter(|profile| profile.file.cluster == file.topology.cluster);
-        Self::target_with(file, same.map(|profile| profile.file.processes).unwrap_or_default())
+        Self::target_with(file, same.as_ref())
     }
 
     /// The profile, if there is one, for verbs that need none. A broken current profile does not stop them.
@@ -306,7 +306,7 @@ impl Context {
                 let is_other = |here: &TopologyFile| here.path.canonicalize().ok() != profile.file.topology;
                 let knows = |here: &TopologyFile| here.known_processes().is_ok_and(|rows| rows.iter().any(is_known));
                 if let Some(here) = here.filter(|here| is_of(here) && is_other(here) && knows(here)) {
-                    let mut target = Self::target_with(here, remembered)?;
+                    let mut target = Self::target_with(here, Some(profile))?;
                     target.processes.retain(is_known);
                     return Ok(Target { file: own, ..target });
                 }
@@ -329,7 +329,7 @@ impl Context {
             ))
             .hint("use another profile (--as NAME), or another folder of profiles (GAGGLE_HOME)"));
         }
-        Self::target_with(file, remembered)
+        Self::target_with(file, Some(profile))
     }
 
     /// The file that a profile remembers, if it still exists. A broken one locks nobody out, but the processes do not use it either.
@@ -345,15 +345,18 @@ impl Context {
 
     /// The cluster of a topology file.
     pub(crate) fn target_of_file(file: TopologyFile) -> Result<Target, Failure> {
-        Self::target_with(file, Vec::new())
+        Self::target_with(file, None)
     }
 
     /// The cluster of a topology file. Its processes come before those that a profile remembers.
-    fn target_with(file: TopologyFile, remembered: Vec<ProcessRow>) -> Result<Target, Failure> {
+    fn target_with(file: TopologyFile, profile: Option<&Profile>) -> Result<Target, Failure> {
         let mut processes = file.known_processes()?;
-        for row in remembered {
+        // What the profile has from this very file ends with it: else a machine that was removed would be believed for ever.
+        let renewed = file.path.canonicalize().ok().filter(|_| !processes.is_empty());
+        let profile = profile.filter(|profile| renewed.is_none() || profile.file.topology != renewed);
+        for row in profile.into_iter().flat_map(|profile| &profile.file.processes) {
             if processes.iter().all(|known| known.id != row.id) {
-                processes.push(row);
+                processes.push(row.clone());
             }
         }
         if processes.is_empty() {
@@ -536,6 +539,18 @@ mod tests {
             context.options.topology = None;
             assert_eq!(ways(&context.target_of_profile(&context.profile().unwrap()).unwrap()), ["A1 7009", "A9 7009"]);
         }
+    }
+
+    /// The machine of A9 was removed, and whoever has it now could answer as the cluster.
+    #[test]
+    fn a_profile_forgets_what_its_own_file_names_no_more() {
+        let home = tempfile::tempdir().unwrap();
+        let context = context(home.path(), "other");
+        let mut profile = context.profile().unwrap();
+        profile.file.topology = home.path().join("t.toml").canonicalize().ok();
+        assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7001"]);
+        std::fs::remove_file(home.path().join("certs/A1.pub")).unwrap();
+        assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7009", "A9 7009"], "no key is here");
     }
 
     #[test]
