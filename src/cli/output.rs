@@ -218,7 +218,9 @@ impl Output {
     /// Tells why something failed.
     pub(crate) fn failure(self, failure: &Failure) {
         if !failure.message.is_empty() {
-            self.error_line(failure.to_json(), &failure.to_text());
+            // Without a priority, the journal would file it as information.
+            let priority = if is_journal() { "<3>" } else { "" };
+            self.error_line(failure.to_json(), &format!("{priority}{}", failure.to_text()));
         }
     }
 
@@ -443,6 +445,13 @@ fn timestamp(wall: Wall) -> jiff::Timestamp {
         .ok()
         .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok())
         .unwrap_or(jiff::Timestamp::MAX)
+}
+
+/// Whether systemd reads standard error. Programs that a service starts inherit the variable, so it is compared with the file.
+pub(crate) fn is_journal() -> bool {
+    let named = std::env::var("JOURNAL_STREAM").ok();
+    let file = || rustix::fs::fstat(std::io::stderr()).ok();
+    named.is_some() && named == file().map(|file| format!("{}:{}", file.st_dev, file.st_ino))
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use clap::Args;
-use rustix::fs::fstat;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
@@ -14,6 +13,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use crate::cli::context::{Context, TopologyFile};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::LogOptions;
+use crate::cli::output::is_journal;
 use crate::cli::runner::Verb;
 use crate::id::ProcessId;
 use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node, tell_removed};
@@ -77,12 +77,6 @@ fn start_log(filter: String) {
     } else {
         log.compact().with_ansi(io::stderr().is_terminal()).try_init()
     };
-}
-
-/// Whether systemd reads the log. Programs that a service starts inherit the variable, so it is compared with the file.
-fn is_journal() -> bool {
-    let named = env::var("JOURNAL_STREAM").ok();
-    named.is_some() && named == fstat(io::stderr()).ok().map(|file| format!("{}:{}", file.st_dev, file.st_ino))
 }
 
 /// The journal knows the time of a line, and takes its priority from the beginning.
