@@ -187,7 +187,10 @@ fn check_buffers() -> Finding {
     match setting.trim().parse::<usize>() {
         // The kernel grants twice what it is asked for.
         Ok(max) if max.saturating_mul(2) < limits::SOCKET_BUFFER_BYTES => {
-            let hint = format!("`sysctl -w net.core.rmem_max={}`", limits::SOCKET_BUFFER_BYTES);
+            let hint = format!(
+                "`sysctl -w net.core.rmem_max={}`, also in a file of /etc/sysctl.d, then `gaggle restart`",
+                limits::SOCKET_BUFFER_BYTES
+            );
             bad("buffers", format!("the system allows {max} bytes for UDP, and packets may be lost under load"), hint)
         }
         Ok(_) | Err(_) => good("buffers", "the system allows enough for UDP"),
