@@ -120,6 +120,8 @@ pub const ADDRESS_CLIENTS_MAX: usize = CLIENTS_MAX / 8;
 pub const CODES_MAX: u64 = 300;
 /// Until all of them may be shown again.
 pub const CODES_PERIOD: Duration = Duration::from_secs(300);
+/// Days for which an invite may hold.
+pub const INVITE_DAYS_MAX: u64 = 365;
 /// Handshakes at a time. Above this, clients must prove their address first (QUIC Retry).
 pub const HANDSHAKES_MAX: usize = 64;
 /// Bidirectional streams of a connection. A hundred cost 38 kB of memory for each connection, 4,096 cost 370 kB. The

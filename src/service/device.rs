@@ -122,7 +122,11 @@ pub(super) fn wrong_code() -> Refusal {
 
 /// Whom a key speaks for, or why it speaks for nobody now.
 pub(super) fn speaker(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
-    let person = person(rows, key).ok_or_else(revoked)?;
+    // Operators are who holds the key of a process, now. Else a thief of one could make himself a device of theirs, or shut them out for good.
+    if key == operators::id() {
+        return Ok(key);
+    }
+    let person = person(rows, key).filter(|person| *person != operators::id()).ok_or_else(revoked)?;
     operators::check_person(rows, person)?;
     Ok(person)
 }

@@ -10,6 +10,7 @@
 
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PostText, PublicKey, RequestId, UserId};
+use crate::limits;
 use crate::service::entry::Timestamp;
 use crate::service::keys;
 use crate::service::kind::{Asker, Kind, WriteOp};
@@ -17,8 +18,8 @@ use crate::service::names;
 use crate::service::post::{Post, PostId};
 use crate::service::records::{self, Cause, RequestRow};
 use crate::service::rows::{Rows, Table, Walk};
-use crate::service::set::{self, Set, Setting, Subject, Value};
-use crate::time::{Hlc, Wall};
+use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
+use crate::time::{DAY, Hlc, Wall, micros};
 use crate::topology::Registration;
 
 /// The key in whose name all operators speak.
@@ -153,10 +154,15 @@ pub(super) fn have_invited_back(asker: Asker<'_>, person: UserId, code: &str) ->
     let is_as_made = code == code.trim().to_lowercase();
     made.is_some_and(|(at, made)| {
         is_as_made
-            && made.holds_at(asker.wall)
+            && holds(at, made, asker.wall)
             && at.hlc > shut_out(asker.rows, person)
             && password.is_none_or(|password| password < at)
     })
+}
+
+/// Whether an invite that was made then has not ended. Whoever makes one might name an end that never comes.
+fn holds(at: Timestamp, made: SetRow, now: Wall) -> bool {
+    now.0 <= at.hlc.wall().0.saturating_add(micros(DAY) * limits::INVITE_DAYS_MAX) && made.holds_at(now)
 }
 
 /// What is stored of an invite. People may type it in capitals.
@@ -180,13 +186,13 @@ pub(super) fn check_registration(asker: Asker<'_>, invite: Option<&PostText>) ->
         ),
         (Registration::Invite, Some(text)) => {
             let invite = invite_key(text.as_str());
-            let Some((_, made)) = set::last(asker.rows, id(), Setting::Invite, &Subject::Key(invite)) else {
+            let Some((at, made)) = set::last(asker.rows, id(), Setting::Invite, &Subject::Key(invite)) else {
                 return refuse(
                     "this invite is not known here: compare it with what you were given, or try again later, because this \
                      host may be cut off from the one that made it",
                 );
             };
-            if *asker.id == invite_id(invite) && made.holds_at(asker.wall) && used_by(asker, asker.id).is_none() {
+            if *asker.id == invite_id(invite) && holds(at, made, asker.wall) && used_by(asker, asker.id).is_none() {
                 return Ok(());
             }
             refuse("this invite is too old or used: ask for a new one")

@@ -27,7 +27,7 @@ pub(crate) struct Invite {
     #[arg(long, value_name = "NAME")]
     back: Option<String>,
     /// How long it is valid
-    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=365))]
+    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=crate::limits::INVITE_DAYS_MAX))]
     days: u64,
     /// End this invite, which went to the wrong person; with --back, a code of that person
     #[arg(long, value_name = "TEXT", conflicts_with = "days")]

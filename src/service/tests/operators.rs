@@ -474,3 +474,22 @@ fn hashtags_of_hidden_posts_are_not_suggested() {
     host.suspend("bob", Value::On);
     assert_eq!(suggested(&host), ["tea", "teapot"]);
 }
+
+/// He has the key of a process for a while, and so speaks as the operators.
+#[test]
+fn a_thief_does_not_stay_an_operator_and_cannot_lock_them_out() {
+    let mut host = posts::three_people();
+    let (code, never) = ("abcd-efgh", Wall(u64::MAX));
+    host.operate(WriteOp::register("eve".parse().unwrap()));
+    host.operate(WriteOp::offer_code(code, never).unwrap());
+    let add = WriteOp::add_device("eve", code.parse().unwrap());
+    host.try_ask(9, add.fixed_id().unwrap().as_str(), add).unwrap();
+    host.operate(WriteOp::invite("late", never).unwrap());
+    let suspend = WriteOp::set_person(Setting::Suspend, "ann", Value::On);
+    assert_eq!(refused(host.try_ask(9, "s", suspend)), ErrorCode::NotRegistered);
+    host.suspend("eve", Value::On);
+    host.suspend("bob", Value::On);
+    let mut host = host.with_rule(Registration::Invite);
+    host.wall.0 += (limits::INVITE_DAYS_MAX + 1) * 24 * 60 * MINUTE;
+    assert_eq!(refused(host.login(8, "dan", Some("late"))), ErrorCode::NotInvited);
+}
