@@ -239,6 +239,12 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     draft.set(target.value);
     setCursor(target.selectionStart);
   };
+  // The browser would send the form.
+  const leaveWarning = (event) => {
+    if (event.key !== "Enter" || event.isComposing || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    area.current.focus();
+  };
   const question = changed ? "Text" : parent ? "Your reply" : "What is new?";
 
   return html`<form class="compose" onSubmit=${submit}>
@@ -256,6 +262,8 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
           maxlength=${2 * WARNING_CHARS_MAX}
           placeholder="What is it about?"
           aria-label="Warning"
+          enterkeyhint="next"
+          onKeyDown=${leaveWarning}
           onInput=${({ target }) => warningDraft.set(target.value.trimStart())}
         />`
       }

@@ -156,7 +156,9 @@ fn check_search(ann: &Page) {
 fn check_warning(ann: &Page) {
     ann.set_size(320, 640);
     ann.click("main [data-action=warn]");
-    ann.write("main .about", &"long".repeat(20));
+    // Enter leads to the text.
+    ann.write("main .about", &format!("{}\n", "long".repeat(20)));
+    ann.wait_until("document.activeElement.matches('.compose-here textarea')");
     ann.post("word");
     ann.click("main [data-action=unfold]");
     ann.wait_for("main [data-action=unfold][aria-expanded=true]");
