@@ -356,6 +356,11 @@ impl Output {
     }
 }
 
+/// For a verb that has more to do than to print, or a verdict: that nobody reads any more must not end it with success.
+pub(crate) fn read_or_not(printed: Result<(), Failure>) -> Result<(), Failure> {
+    printed.or_else(|failure| if failure.kind == Kind::OutputClosed { Ok(()) } else { Err(failure) })
+}
+
 /// How the answer of `delete` begins. CHAT knows by it that its feed need not tell the same.
 pub(crate) fn told_deleted(id: &str) -> String {
     format!("deleted {}", short_id(id))

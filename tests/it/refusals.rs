@@ -356,3 +356,21 @@ async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
     keys.iter().zip(good).for_each(|(key, good)| std::fs::write(key, good).unwrap());
     cluster.start_again().await;
 }
+
+/// As with `| head -1`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_closed_pipe_loses_no_input_and_no_verdict() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "first", "--json"]).await.json();
+    let unread = async |cluster: &Cluster, verb: &str, input: &str| {
+        std::fs::write(cluster.path("input"), input).unwrap();
+        let (input, (_, closed)) = (std::fs::File::open(cluster.path("input")).unwrap(), std::io::pipe().unwrap());
+        cluster.command(&[verb]).stdin(input).stdout(closed).status().await.unwrap().code()
+    };
+    assert_eq!(unread(&cluster, "chat", "second\nthird\n").await, Some(0));
+    assert_eq!(cluster.gaggle(&["timeline", "--json"]).await.out.lines().count(), 3);
+    cluster.kill_host("lenss4").await;
+    cluster.wait("degraded", |status| !status.is_healthy()).await;
+    assert_eq!(unread(&cluster, "doctor", "").await, Some(8));
+}

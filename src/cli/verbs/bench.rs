@@ -21,7 +21,7 @@ use crate::cli::context::{Context, Target};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::latency::Latencies;
 use crate::cli::options::{ack_level, seconds};
-use crate::cli::output::Output;
+use crate::cli::output::{Output, read_or_not};
 use crate::cli::runner::{Verb, interruptible, on_all_cores, on_one_thread};
 use crate::cli::session;
 use crate::cli::table::table_within;
@@ -116,7 +116,7 @@ async fn bench(context: &Context, args: &Bench) -> Result<(), Failure> {
         };
         with_cluster(context, measured, Report::is_complete).await?
     };
-    report.print(context.output)?;
+    read_or_not(report.print(context.output))?;
     if report.is_complete() { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
 }
 

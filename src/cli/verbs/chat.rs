@@ -2,6 +2,7 @@
 //! the input. If a person types these lines, those with a slash are commands, as in CHAT: somebody may read by ear, or in an editor.
 
 use std::collections::BTreeSet;
+use std::io::{IsTerminal, stdin};
 use std::time::Duration;
 
 use clap::Args;
@@ -11,7 +12,7 @@ use crate::cli::chat::{Bell, CommandHelp, Place, Said};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
-use crate::cli::output::{Output, captured};
+use crate::cli::output::{Output, captured, read_or_not};
 use crate::cli::runner::{Verb, as_person};
 use crate::cli::session::Session;
 use crate::cli::verbs::post::WAITING_MAX;
@@ -57,7 +58,7 @@ impl Lines {
 
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
         let page = session.timeline(None, limits::TIMELINE_POSTS, None).await?;
-        session.show(&page.posts)?;
+        self.unless_input_waits(session.show(&page.posts))?;
         let mut feed = session.client().follow(LiveList::Home, page.cursor).await;
         let (mut lines, mut is_input_open) = (input::lines(), true);
         let mut last_wait = None;
@@ -152,7 +153,12 @@ impl Lines {
         if let FeedItem::Post(post) = item {
             self.unseen.remove(&post.id);
         }
-        session.line_of(item).map_or(Ok(()), |line| self.output.line(&line))
+        self.unless_input_waits(session.line_of(item).map_or(Ok(()), |line| self.output.line(&line)))
+    }
+
+    /// Lines that come from a program are all posted, also if nobody reads any more.
+    fn unless_input_waits(&self, printed: Result<(), Failure>) -> Result<(), Failure> {
+        if stdin().is_terminal() { printed } else { read_or_not(printed) }
     }
 
     fn fail(&mut self, failure: &Failure) {

@@ -17,7 +17,7 @@ use crate::cli::alarms::RENEW;
 use crate::cli::context::{Context, SYSTEM_HOME, TopologyFile};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::Paint;
+use crate::cli::output::{Paint, read_or_not};
 use crate::cli::profile::ProcessRow;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::client::{
@@ -104,7 +104,7 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
             None => context.output.paint(Paint::Good, "ok"),
         };
         let hint = hint.as_ref().map(|hint| format!(": {hint}")).unwrap_or_default();
-        context.output.print(value, &format!("{mark} {check}: {}", escape(&(message.clone() + &hint))))?;
+        read_or_not(context.output.print(value, &format!("{mark} {check}: {}", escape(&(message.clone() + &hint)))))?;
     }
     let is_well = findings.iter().all(|finding| finding.hint.is_none());
     if is_well { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }

@@ -16,6 +16,7 @@ use crate::cli::cluster::{Cluster, with_cluster};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::latency::{Latencies, now};
+use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, on_all_cores};
 use crate::client::ClusterStatus;
 use crate::id::ProcessId;
@@ -76,7 +77,7 @@ async fn drill(context: &Context, args: &Drill) -> Result<(), Failure> {
     if let Some(error) = &report.totals.first_error {
         context.output.notice("drill-errors", &format!("{} posts failed; the first: {error}", report.totals.errors));
     }
-    context.output.print(report.to_json(args), &report.to_text())?;
+    read_or_not(context.output.print(report.to_json(args), &report.to_text()))?;
     if report.totals.is_clean() { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
 }
 

@@ -15,6 +15,7 @@ use crate::cli::context::Context;
 use crate::cli::copies::{Line, Request};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input;
+use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Import as Outcome, Session};
 use crate::cli::verbs::post::WAITING_MAX;
@@ -90,9 +91,8 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
         }
     }
     let others = if idle > 0 { format!("; {idle} more had nothing to change") } else { String::new() };
-    session
-        .output()
-        .print(json!({"imported": done, "idle": idle}), &format!("{done} lines are in the cluster{others}"))?;
+    let text = format!("{done} lines are in the cluster{others}");
+    read_or_not(session.output().print(json!({"imported": done, "idle": idle}), &text))?;
     broken.and(end)
 }
 

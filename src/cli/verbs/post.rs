@@ -14,7 +14,7 @@ use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
 use crate::cli::options::{RequestOptions, ack_level};
-use crate::cli::output::{Output, rfc3339};
+use crate::cli::output::{Output, read_or_not, rfc3339};
 use crate::cli::runner::{PersonVerb, Verb, as_person};
 use crate::cli::session::{Acknowledged, Session};
 use crate::cli::short_id::short_id;
@@ -131,19 +131,15 @@ impl Post {
         let mut lines = input::lines();
         let mut waiting: VecDeque<Result<Sent, Failure>> = VecDeque::new();
         let (mut is_input_open, mut first_failure) = (true, None);
-        // If nobody reads the answers any more, the rest is posted all the same.
-        let (mut is_output_open, mut last) = (true, 0);
+        let mut last = 0;
         while is_input_open || !waiting.is_empty() {
             tokio::select! {
                 biased;
                 result = first_answer(&mut waiting), if !waiting.is_empty() => {
                     waiting.pop_front();
                     match result {
-                        Ok((id, answer)) if is_output_open => match print_aside(output, id, answer).await {
-                            Err(failure) if failure.kind == Kind::OutputClosed => is_output_open = false,
-                            printed => printed?,
-                        },
-                        Ok(_) => {}
+                        // If nobody reads the answers any more, the rest is posted all the same.
+                        Ok((id, answer)) => read_or_not(print_aside(output, id, answer).await)?,
                         Err(failure) => {
                             let failure = of_batch(failure);
                             output.failure(&failure);

@@ -6,6 +6,7 @@ use tokio::time::timeout;
 
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
+use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::runtime::LocalNode;
 
@@ -39,7 +40,9 @@ async fn restart(context: &Context) -> Result<(), Failure> {
             let hint = "its log says why; the processes after it still run as before";
             return Err(Failure::failed(format!("{} was not restarted: {why}", node.id)).hint(hint));
         }
-        context.output.print(json!({"restarted": node.id.to_string()}), &format!("{} restarted", node.id))?;
+        read_or_not(
+            context.output.print(json!({"restarted": node.id.to_string()}), &format!("{} restarted", node.id)),
+        )?;
     }
     // Each starts the file that it came from: it does not follow a link that leads elsewhere by now.
     let own = std::env::current_exe().ok();

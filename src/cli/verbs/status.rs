@@ -8,6 +8,7 @@ use tokio::time::timeout;
 
 use crate::cli::context::{Context, TopologyFile};
 use crate::cli::failure::{Failure, Kind};
+use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::cli::screen::Screen;
 use crate::cli::session::{Credentials, Session};
@@ -48,7 +49,7 @@ async fn ask(session: &Session, file: Option<&TopologyFile>) -> Result<ClusterSt
 
 async fn show(context: &Context, session: &Session, file: Option<&TopologyFile>) -> Result<(), Failure> {
     let status = ask(session, file).await?;
-    context.output.print(status_json(&status), &status_text(context.output, session.cluster(), &status))?;
+    read_or_not(context.output.print(status_json(&status), &status_text(context.output, session.cluster(), &status)))?;
     if status.alarms.is_empty() { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
 }
 

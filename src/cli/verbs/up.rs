@@ -15,7 +15,7 @@ use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::latency::now;
 use crate::cli::options::LogOptions;
-use crate::cli::output::Paint;
+use crate::cli::output::{Paint, read_or_not};
 use crate::cli::runner::{Verb, on_one_thread};
 use crate::cli::screen::Screen;
 use crate::cli::session::{Credentials, Session};
@@ -334,7 +334,7 @@ impl View {
         let line = format!("ready in {seconds:.2} s");
         if self.screen.is_none() {
             let rounded = (seconds * 1000.0).round() / 1000.0;
-            self.context.output.print(json!({"ready": true, "seconds": rounded}), &line)?;
+            read_or_not(self.context.output.print(json!({"ready": true, "seconds": rounded}), &line))?;
         }
         self.ready = Some(line);
         Ok(())
@@ -345,7 +345,7 @@ impl View {
         self.link = link;
         match &self.link {
             Some(link) if self.screen.is_none() => {
-                self.context.output.print(json!({"url": link}), &format!("open {link}"))
+                read_or_not(self.context.output.print(json!({"url": link}), &format!("open {link}")))
             }
             Some(_) | None => self.draw(),
         }
