@@ -110,7 +110,8 @@ impl Client {
         self.session.shared.read(|snapshot| snapshot.served_by)
     }
 
-    /// Ends the session and tells the servers so. Calls still under way get [`ClientError::Closed`].
+    /// Ends the session and tells the servers so. Calls still under way get [`ClientError::Closed`], and writes
+    /// [`ClientError::OutcomeUnknown`].
     pub async fn close(self) {
         self.session.cancel.cancel();
         self.session.tasks.wait().await;
@@ -140,10 +141,18 @@ impl Client {
         let busy = |_| ClientError::Unreachable { why: "too many other calls wait for an answer".to_owned() };
         let permit = permit.map_err(busy)?.map_err(|_| ClientError::Closed)?;
         let (reply, answer) = oneshot::channel();
+        let lost = match &body {
+            RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => {
+                ClientError::OutcomeUnknown { id: id.clone(), why: "the client was closed".to_owned() }
+            }
+            RequestBody::Ask(_) | RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => {
+                ClientError::Closed
+            }
+        };
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
-        let response = answer.await.map_err(|_| ClientError::Closed)??;
+        let response = answer.await.map_err(|_| lost)??;
         take(response).ok_or_else(|| ClientError::Protocol("it answers another question".into()))
     }
 }

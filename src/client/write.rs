@@ -36,7 +36,8 @@ pub struct WriteRequest<'a> {
 
 impl WriteRequest<'_> {
     /// The idempotency key: writes with the same id take effect once, even if another client or a later run of the
-    /// program sends them. The cluster remembers ids for 7 days. Without this, each write gets a new id.
+    /// program sends them. An id that you choose is remembered for ever. Without this, each write gets a new id, which can be
+    /// repeated for 7 days.
     pub fn id(mut self, id: RequestId) -> Self {
         self.id = Some(id);
         self
