@@ -261,8 +261,11 @@ fn is_stored_anyway(Asker { rules, .. }: Asker<'_>, set: &Set) -> bool {
     match (&set.value, set.setting) {
         // Since when it is on matters.
         (Value::On, Setting::Join | Setting::FollowTag) => false,
-        // A boost or a like would be told again.
-        (Value::On, setting) => is_import || (may_lack && HIDING.contains(&setting)),
+        // A boost or a like would be told again. But whoever is kept out now must stay out, whatever the other side did before.
+        (Value::On, setting) => {
+            let keeps_out = HIDING.contains(&setting) || matches!(setting, Setting::Suspend | Setting::Remove);
+            is_import || (rules.is_cut_off && keeps_out)
+        }
         (Value::Off | Value::Text(_), _) => is_import || may_lack,
     }
 }

@@ -493,3 +493,15 @@ fn a_thief_does_not_stay_an_operator_and_cannot_lock_them_out() {
     host.wall.0 += (limits::INVITE_DAYS_MAX + 1) * 24 * 60 * MINUTE;
     assert_eq!(refused(host.login(8, "dan", Some("late"))), ErrorCode::NotInvited);
 }
+
+#[test]
+fn the_later_word_of_operators_counts_though_it_changes_nothing_on_its_side() {
+    let (mut a, mut b) = (posts::three_people(), Host::new("z", 9_000_000));
+    a.suspend("bob", Value::On);
+    b.pull(&a);
+    a.suspend("bob", Value::Off);
+    b.rules.is_cut_off = true;
+    b.suspend("bob", Value::On);
+    a.pull(&b);
+    assert_eq!(refused(a.try_ask(2, "i", say("back"))), ErrorCode::Suspended);
+}
