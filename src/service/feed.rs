@@ -30,7 +30,7 @@ use crate::service::operators;
 use crate::service::post::PostId;
 use crate::service::query::{FeedItem, LiveList, Notification, ShownPost};
 use crate::service::reader::{Audience, Lines, Marks};
-use crate::service::records::{self, Carrier, Cause, RequestRow};
+use crate::service::records::{self, Cause, RequestRow};
 use crate::service::revision::Revision;
 use crate::service::rows::{Rows, Walk};
 use crate::service::set::{self, Set, Setting, Subject, Value};
@@ -382,17 +382,13 @@ impl<'a> FeedWalk<'a> {
         let Some(indexes) = indexes.cloned() else { return 0 };
         let Some(row) = records::request(rows, entry.user, &entry.request) else { return 0 };
         let (now, then) = (View::new(rows, &self.reached), View::new(rows, &before));
-        let current =
-            now.setting(entry.user, Setting::Join, &Subject::Person(followee)).map(|(timestamp, _)| timestamp);
-        let (since, until) = (row.first_in(&self.reached), row.first_in(&before));
-        let Some(since) = since.filter(|_| current == row.entries.first().map(Carrier::timestamp) && since != until)
-        else {
-            return 0;
-        };
-        let was_told = |post: Timestamp| match until {
-            // The join was known before, with this later timestamp.
-            Some(until) => post > until,
-            None => then.had_joined(entry.user, followee, post),
+        let [since, until] =
+            [now, then].map(|view| view.on_since(entry.user, Setting::Join, &Subject::Person(followee)));
+        let Some(since) = since.filter(|_| since != until) else { return 0 };
+        // If this request was known before, with a later timestamp, its row has the earlier one by now.
+        let is_new = row.first_in(&before).is_none();
+        let was_told = |post: Timestamp| {
+            until.is_some_and(|until| post > until) || (is_new && then.had_joined(entry.user, followee, post))
         };
         let audience = Audience::new(now, entry.user);
         let mut lines = Vec::new();

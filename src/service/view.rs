@@ -3,7 +3,10 @@
 //! An effect is seen as soon as any entry that carries its request is known. It counts as seen before if any of them was: a
 //! retry that was taken twice during a partition is one post, whichever entry arrived first.
 
+use std::iter::successors;
+
 use crate::id::{UserId, VersionVector};
+use crate::limits;
 use crate::service::cache::Cache;
 use crate::service::entry::Timestamp;
 use crate::service::keys;
@@ -78,10 +81,12 @@ impl<'a> View<'a> {
         self.rows.has_any(Table::Settings, &prefix, &keys::end(&prefix))
     }
 
-    /// Since when a person has a setting on about a subject.
+    /// Since when a person has a setting on about a subject. Both sides of a split may have switched it on: the first counts.
     pub(super) fn on_since(&self, user: UserId, setting: Setting, subject: &Subject) -> Option<Timestamp> {
-        let (at, row) = self.setting(user, setting, subject)?;
-        (row.set.value == Value::On).then(|| self.first_seen(user, at, &row.cause))
+        let on =
+            |before| self.setting_before(user, setting, subject, before).filter(|(_, row)| row.set.value == Value::On);
+        let (at, row) = successors(on(None), |(at, _)| on(Some(*at))).take(limits::HOSTS_MAX).last()?;
+        Some(self.first_seen(user, at, &row.cause))
     }
 
     /// The smallest timestamp of the entries of an effect that are seen.
@@ -119,8 +124,10 @@ impl<'a> View<'a> {
                     && self.sees(at, &row.cause)
                 {
                     let Set { subject, value, .. } = row.set;
-                    changes = if last.pop_if(|(before, ..)| *before == subject).is_some() { changes + 1 } else { 0 };
-                    last.push((subject, self.first_seen(user, at, &row.cause), value));
+                    let before = last.pop_if(|(before, ..)| *before == subject);
+                    changes = if before.is_some() { changes + 1 } else { 0 };
+                    let earlier = before.filter(|(.., before)| *before == Value::On).map(|(_, since, _)| since);
+                    last.push((subject, earlier.unwrap_or_else(|| self.first_seen(user, at, &row.cause)), value));
                 }
                 if changes < CHANGES_WALKED {
                     return Walk::On;
@@ -130,9 +137,9 @@ impl<'a> View<'a> {
             });
             if from.is_some()
                 && let Some((subject, ..)) = last.pop()
-                && let Some((at, row)) = self.setting(user, setting, &subject)
+                && let Some(since) = self.on_since(user, setting, &subject)
             {
-                last.push((subject, self.first_seen(user, at, &row.cause), row.set.value));
+                last.push((subject, since, Value::On));
             }
         }
         last.retain(|(.., value)| *value == Value::On);

@@ -335,3 +335,19 @@ fn a_text_that_is_changed_back_at_a_host_that_is_cut_off_stays_so() {
         Ok(Answer::Text(String::new()))
     );
 }
+
+#[test]
+fn who_joins_on_both_sides_of_a_split_keeps_what_came_after_the_first_time() {
+    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 9_000_000));
+    a.register(1, "ann");
+    a.register(2, "bob");
+    b.pull(&a);
+    a.join(1, "bob");
+    b.post(2, "between");
+    b.join(1, "bob");
+    let from = b.store_state().vector;
+    b.pull(&a);
+    assert_eq!(b.texts(1, crate::service::query::PostList::Home), ["between"]);
+    let (mut steps, _) = crate::service::feed::advance(&b.rows, &from, &b.store_state().vector, &[home(1, 1)]);
+    assert_eq!(new_posts(steps.remove(0).items.unwrap())[0].text, "between", "a feed tells it late");
+}

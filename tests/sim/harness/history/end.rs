@@ -89,7 +89,11 @@ impl Model {
             *owner = (*owner).min((timestamp, user));
         }
         for ((user, setting, subject), changes) in switches {
-            let Some((timestamp, true)) = changes.into_values().max() else { continue };
+            let changes: BTreeSet<_> = changes.into_values().collect();
+            // Both sides of a split may have switched it on.
+            let Some((timestamp, _)) = changes.into_iter().rev().take_while(|(_, is_on)| *is_on).last() else {
+                continue;
+            };
             match (setting, subject) {
                 (Setting::Join, Subject::Person(followee)) => drop(model.joined.insert((user, *followee), timestamp)),
                 (Setting::Like, Subject::Post(post)) => *model.likes.entry(post.clone()).or_default() += 1,
