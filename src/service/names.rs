@@ -16,7 +16,7 @@ use crate::service::rows::{Rows, Table, Walk};
 
 /// The fewest digits of a suffix.
 const SUFFIX_DIGITS: usize = 4;
-/// The fewest bytes of an id that name somebody alone: nobody can make a key whose id begins like another's.
+/// The fewest bytes of an id that name somebody alone: nobody can make a key whose id begins like a given one.
 const ID_BYTES_MIN: usize = 7;
 
 /// A row of Users.
@@ -134,6 +134,11 @@ fn by_id(rows: &dyn Rows, digits: &str) -> Option<UserId> {
         Walk::Stop
     });
     found
+}
+
+/// Whether somebody else's id begins like this one. One can search for two keys of one's own that do.
+pub(super) fn has_twin(rows: &dyn Rows, user: UserId) -> bool {
+    by_id(rows, &HEXLOWER_PERMISSIVE.encode(&user.0[..ID_BYTES_MIN])).is_some_and(|other| other != user)
 }
 
 /// Whom a name means: `ann` its owner, `ann~3f2a` the claimant with that id, `~3f2a...` whoever has it; case does not matter.

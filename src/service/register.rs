@@ -146,6 +146,12 @@ impl Kind for Register {
                 format!("the name {name} is taken: choose another one, or, if it is yours, log in with {proof}");
             return Err(Refusal::new(ErrorCode::NameTaken, message));
         }
+        if asker.rules.source != Source::Import && names::has_twin(asker.rows, asker.user) {
+            return Err(Refusal::new(
+                ErrorCode::OtherName,
+                "this key is too like somebody else's: log in with a new key",
+            ));
+        }
         operators::check_registration(asker, invite.as_ref())?;
         Ok(Self { key: asker.key, name: name.clone() })
     }

@@ -351,3 +351,16 @@ fn who_joins_on_both_sides_of_a_split_keeps_what_came_after_the_first_time() {
     let (mut steps, _) = crate::service::feed::advance(&b.rows, &from, &b.store_state().vector, &[home(1, 1)]);
     assert_eq!(new_posts(steps.remove(0).items.unwrap())[0].text, "between", "a feed tells it late");
 }
+
+/// Apps know people by the beginnings of their ids. Two keys that begin alike take hours to find, and a block would hit the wrong one.
+#[test]
+fn no_two_ids_begin_alike() {
+    let mut host = Host::new("a", 1_000);
+    host.register(1, "ann");
+    let mut twin = user(1);
+    twin.0[7] ^= 1;
+    assert_eq!(
+        [twin, user(1), user(2)].map(|user| crate::service::names::has_twin(&host.rows, user)),
+        [true, false, false]
+    );
+}
