@@ -7,7 +7,8 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, header};
 use serde_json::json;
 
-use crate::client::{PASSWORD_CHARS_MIN, Setting, Value, WriteOp};
+use crate::client::{AckLevel, PASSWORD_CHARS_MIN, Setting, Value, WriteOp};
+use crate::convert::to_usize;
 use crate::id::UserId;
 use crate::web::caller::{self, Caller};
 use crate::web::entities;
@@ -78,9 +79,9 @@ pub(super) async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult 
     browsers_token(&caller)?;
     let devices = caller.client.devices().await?;
     let device = devices.iter().find(|device| device.key.to_string() == id).ok_or_else(ApiError::not_found)?;
-    caller.client.write(WriteOp::revoke_device(device.key)).await?;
+    let written = caller.client.write(WriteOp::revoke_device(device.key)).ack(AckLevel::All).await?;
     caller.door.forget(&caller.me()?.name);
-    Ok(caller::empty())
+    caller::json(&json!({"is_everywhere": to_usize(written.copies) >= caller.door.topology.hosts.len()}))
 }
 
 /// `DELETE /api/gaggle/account`: ends it, with all posts.

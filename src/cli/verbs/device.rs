@@ -44,7 +44,7 @@ enum Action {
     /// List your devices
     #[command(after_help = "Example:\n  gaggle device list")]
     List,
-    /// Shut a device out, at once and for good. If it was stolen, change the password, too
+    /// Shut a device out, at once at all hosts that can be reached. If it was stolen, change the password, too
     #[command(after_help = "Example:\n  gaggle device revoke 3f2a9c41")]
     Revoke {
         /// The device's id as `gaggle device list` shows it, or its beginning
@@ -149,6 +149,11 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
         // The answer to an earlier attempt was lost.
         Err(failure) if is_this && failure.kind == Kind::Refused(ErrorCode::NotRegistered) => {
             context.output.print(value, &text)
+        }
+        Ok(answer) if answer.lacks_copies() => {
+            let warning = "it still works at the hosts that cannot be reached. If it was stolen: once all are up, look at \
+                           your devices again, and change the password";
+            answer.print(context.output, value, &format!("{text}; {warning}"))
         }
         answer => answer?.print(context.output, value, &text),
     }

@@ -13,6 +13,10 @@ import { Save } from "./save.js";
 import { fullTime } from "./time.js";
 import { Top } from "./top.js";
 
+const NOT_EVERYWHERE =
+  "A machine of this service cannot be reached, and does not know of this yet. If the device was stolen: when Mesh shows that all is well, " +
+  "look here again, and change your password.";
+
 const PASSWORD_CHARS_MIN = 8;
 
 /** A field for a password. One that is new can be looked at: a slip would shut its owner out. */
@@ -222,13 +226,17 @@ function End({ hasPassword }) {
   </section>`;
 }
 
+const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
+
 export function Settings() {
   const [access, setAccess] = useState(null);
   const [error, setError] = useState("");
+  const [isPartly, setPartly] = useState(false);
   const read = () => readAccess().then(setAccess, (refusal) => setError(refusal.message));
   useEffect(() => void read(), []);
   const onRevoke = async ({ id }) => {
-    await remove(`/api/gaggle/access/${id}`).catch((refusal) => notice.set(refusal.message));
+    const answer = await remove(`/api/gaggle/access/${id}`).catch((refusal) => notice.set(refusal.message));
+    if (answer?.is_everywhere === false) setPartly(true);
     read();
   };
   const onPassword = () => {
@@ -253,6 +261,7 @@ export function Settings() {
         <section class="settings">
           <h2>Who has access</h2>
           <p>Browsers, apps and machines that can read and write in your name.</p>
+          ${isPartly && html`<p role="alert" ref=${bringIntoView}>${NOT_EVERYWHERE}</p>`}
           <ul class="devices">
             ${inOrder(access.devices).map((device) => html`<${Device} key=${device.id} device=${device} onRevoke=${onRevoke} />`)}
           </ul>
