@@ -64,6 +64,20 @@ impl<'a> Said<'a> {
     }
 }
 
+/// What is asked before a post that [`is_private`].
+const MEANT_AS_POST: &str = "this reads like a command; Enter again posts it";
+
+/// Whether a line reads like a command that others must not see, not even until it is deleted.
+fn is_private(line: &str) -> bool {
+    let line = line.trim().trim_start_matches(['.', '/']).to_lowercase();
+    let words: Vec<&str> = line.split_whitespace().collect();
+    match words[..] {
+        ["password", ..] | ["gaggle", "password" | "block" | "mute" | "login", ..] | ["block" | "mute", _] => true,
+        ["login", ref rest @ ..] => rest.iter().any(|word| word.starts_with("--")),
+        _ => false,
+    }
+}
+
 /// How the person left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Left {
@@ -261,7 +275,7 @@ impl Chat {
     /// Takes a key.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the editor knows the other keys")]
     pub(crate) fn handle_key(&mut self, key: KeyEvent, now: Wall) -> Vec<Effect> {
-        self.refusal = None;
+        let was_asked = self.refusal.take().is_some_and(|told| told == MEANT_AS_POST);
         if let Some(pasted) = self.pasted.take() {
             return self.handle_choice(key, &pasted, now);
         }
@@ -273,6 +287,9 @@ impl Chat {
         }
         self.completion = None;
         match key.code {
+            KeyCode::Enter if is_plain && !was_asked && self.would_publish(self.input.text()) => {
+                self.refusal = Some(MEANT_AS_POST.to_owned());
+            }
             KeyCode::Enter if is_plain => {
                 let typed = self.input.take();
                 return self.submit(&typed, now);
@@ -282,14 +299,19 @@ impl Chat {
             KeyCode::Down => self.step(Way::Down),
             _ if is_control('c') && self.input.text().is_empty() => return self.leave(Left::ByInterrupt),
             _ if is_control('c') => {
+                // The arrow key brings it back. But it may be a secret, so no file keeps it.
                 let typed = self.input.take();
-                return self.remember(&typed);
+                self.remember(&typed);
             }
             _ if is_control('d') && self.input.text().is_empty() => return self.leave(Left::ByCommand),
             _ if is_control('z') => return vec![Effect::Suspend],
             _ => self.input.handle_key(key),
         }
         Vec::new()
+    }
+
+    fn would_publish(&self, typed: &str) -> bool {
+        self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if is_private(text))
     }
 
     /// Takes what was pasted. Several lines may belong together, or each be a post or a command: unless they go on with what was typed,
@@ -357,13 +379,18 @@ impl Chat {
 
     fn remember(&mut self, typed: &str) -> Vec<Effect> {
         let texts = self.history.take_draft().into_iter().chain([typed.to_owned()]);
-        texts.filter(|text| self.history.add(text)).map(Effect::Remember).collect()
+        texts.filter(|text| self.history.add(text) && !is_private(text)).map(Effect::Remember).collect()
     }
 
     /// Does what was typed.
     fn submit(&mut self, typed: &str, now: Wall) -> Vec<Effect> {
         if typed.trim().is_empty() {
             return Vec::new();
+        }
+        let verb = typed.split_whitespace().next().unwrap_or_default().trim_start_matches('/');
+        let is_command = self.place == Place::Prompt || matches!(Said::of(typed), Said::Command(_));
+        if is_command && verb.eq_ignore_ascii_case("password") {
+            return vec![Effect::Print("to set a password, run `gaggle password` in a shell: it asks for it".into())];
         }
         let mut effects = self.remember(typed);
         if self.place == Place::Prompt {

@@ -80,6 +80,19 @@ fn a_line_is_a_post_and_a_slash_begins_a_command() {
 }
 
 #[test]
+fn a_secret_is_neither_posted_nor_kept_by_mistake() {
+    let mut chat = chat(Place::Chat);
+    for text in ["Password correct horse", "gaggle login ann --code secret", "block bob"] {
+        assert_eq!(say(&mut chat, text), [], "{text}");
+        assert_eq!(drawn(&mut chat, 60, NOON).0[1], MEANT_AS_POST);
+        assert_eq!(control(&mut chat, 'c'), [], "no file keeps it");
+    }
+    assert!(!format!("{:?}", say(&mut chat, "/password secret")).contains("secret"));
+    say(&mut chat, "block party");
+    assert_eq!(press(&mut chat, KeyCode::Enter), [Effect::Post(id("id-1"), "block party".parse().unwrap())]);
+}
+
+#[test]
 fn a_post_that_reads_like_a_command_has_a_hint() {
     let mut chat = chat(Place::Chat);
     let command = |name: &str, arguments: &str, names| CommandHelp {
@@ -143,7 +156,7 @@ fn nothing_typed_is_lost() {
     press(&mut chat, KeyCode::Enter);
     press(&mut chat, KeyCode::Char('x'));
     assert_eq!(chat.handle_answer(&id("id-2"), Err(refusal("no"))), [Effect::Print("one: no".into())]);
-    assert_eq!(control(&mut chat, 'c'), [Effect::Remember("x".into())]);
+    assert_eq!(control(&mut chat, 'c'), []);
     press(&mut chat, KeyCode::Up);
     assert_eq!(chat.input.text(), "x");
     press(&mut chat, KeyCode::Up);
@@ -233,7 +246,10 @@ fn a_draft_that_was_left_for_an_older_line_is_in_the_history() {
     say(&mut chat, "old");
     chat.handle_paste("draft");
     press(&mut chat, KeyCode::Up);
-    assert_eq!(control(&mut chat, 'c'), [Effect::Remember("draft".into()), Effect::Remember("old".into())]);
+    assert_eq!(
+        press(&mut chat, KeyCode::Enter)[..2],
+        [Effect::Remember("draft".into()), Effect::Remember("old".into())]
+    );
 }
 
 #[test]
