@@ -177,6 +177,14 @@ pub struct PostsKept {
     pub max_count: Option<u64>,
 }
 
+impl PostsKept {
+    /// Whether it may remove posts that the other keeps.
+    pub fn is_below(self, other: Self) -> bool {
+        self.max_age.unwrap_or(Duration::MAX) < other.max_age.unwrap_or(Duration::MAX)
+            || self.max_count.unwrap_or(u64::MAX) < other.max_count.unwrap_or(u64::MAX)
+    }
+}
+
 impl std::fmt::Display for Role {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.pad(match self {

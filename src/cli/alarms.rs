@@ -6,6 +6,7 @@ use crate::cli::context::{TopologyFile, shown};
 use crate::cli::when;
 use crate::client::{ClusterStatus, HostStatus};
 use crate::id::HostId;
+use crate::time::DAY;
 use crate::topology::{HostSpec, ProcessSpec};
 use crate::web::Certificate;
 
@@ -38,6 +39,14 @@ impl TopologyFile {
         let unknown = self.topology.hosts.iter().find(|host| !runs(host.id))?.id;
         let next = "if that lasts for more than some seconds, compare the files";
         Some(format!("{file} has the host {unknown}, and the host that answers does not: {next}"))
+    }
+
+    /// What `[posts]` takes away.
+    pub(crate) fn removals(&self) -> Vec<String> {
+        let kept = self.topology.posts;
+        let age = kept.max_age.map(|age| format!("older than {:.1} days", age.div_duration_f64(DAY)));
+        let count = kept.max_count.map(|count| format!("beyond the newest {count}"));
+        age.into_iter().chain(count).map(|which| format!("posts {which} are removed for good")).collect()
     }
 
     /// What is wrong with the certificate for browsers, if this machine has a door.

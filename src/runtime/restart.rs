@@ -58,6 +58,8 @@ enum Change {
     Something,
     /// It does not have this process any more.
     Removed,
+    /// It keeps fewer posts. A slip in a number would remove them for good, so to save the file is not enough.
+    KeepsFewer,
 }
 
 /// Environment variable of a trial: where the present process serves browsers and apps.
@@ -138,6 +140,9 @@ impl Restart {
                     refused.clear();
                     continue;
                 }
+                Ok(Change::KeepsFewer) if !asked => {
+                    "`[posts]` keeps fewer posts: `gaggle restart` confirms that".to_owned()
+                }
                 Ok(change) => match self.try_turn(&last) {
                     Ok(lock) if change == Change::Removed => {
                         drop(lock);
@@ -210,7 +215,7 @@ impl Restart {
                 return Err(cannot_use(error));
             }
         }
-        Ok(Change::Something)
+        Ok(if topology.posts.is_below(self.topology.posts) { Change::KeepsFewer } else { Change::Something })
     }
 
     /// The lock, if it is this process's turn. `text` is the topology file.
@@ -424,5 +429,14 @@ mod tests {
             Ok(Change::Something)
         );
         assert!(change("worker", "boss").is_err());
+    }
+
+    #[test]
+    fn a_lower_limit_of_posts_needs_a_word_of_the_operator() {
+        let with = |limit: &str| format!("{TWO_HOSTS}\n[posts]\n{limit}\n");
+        let restart = restart(&with("max_count = 100"), PathBuf::new());
+        let changes =
+            ["max_count = 10", "max_age = \"9d\"", "max_count = 1000", ""].map(|new| restart.change(&with(new)));
+        assert_eq!(changes, [Change::KeepsFewer, Change::KeepsFewer, Change::Something, Change::Something].map(Ok));
     }
 }

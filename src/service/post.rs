@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::error::{ErrorCode, Refusal};
+use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::{Hashtag, Language, PostText, RequestId, UserId};
 use crate::limits;
 use crate::service::entry::{Entry, Timestamp};
@@ -176,6 +176,6 @@ pub(super) fn check_shown(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal>
 }
 
 fn missing(post: &PostId) -> Refusal {
-    let message = format!("there is no post {}: it was deleted, or is on a host that is down", post.request);
+    let message = format!("there is no post {}: {WHY_MISSING}", post.request);
     Refusal::new(ErrorCode::UnknownPost, message)
 }

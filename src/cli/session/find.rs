@@ -7,7 +7,7 @@ use crate::cli::posts::{self, KnownPost};
 use crate::cli::profile::Profile;
 use crate::cli::short_id::short_id;
 use crate::client::{PostId, PostList, Setting};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, WHY_MISSING};
 use crate::id::RequestId;
 use crate::time::Hlc;
 
@@ -33,7 +33,7 @@ impl Session {
                     return Ok(post.post_id());
                 }
             }
-            return Err(unknown(format!("there is no post {text}: it was deleted, or is on a host that is down")));
+            return Err(unknown(format!("there is no post {text}: {WHY_MISSING}")));
         }
         let (shown, me) = (self.shown_posts(), self.0.profile.as_ref().map(|profile| profile.file.name.as_str()));
         if text != "last"
@@ -64,10 +64,8 @@ impl Session {
                 && post.as_ref().is_none_or(|post| post.details.made < at && post.post_id() != newest)
             {
                 let id = short_id(newest.request.as_str());
-                return Err(unknown(format!(
-                    "your last post, {id}, is not there: it was deleted, or is on a host that is down"
-                ))
-                .hint("name the post that you mean by its id"));
+                return Err(unknown(format!("your last post, {id}, is not there: {WHY_MISSING}"))
+                    .hint("name the post that you mean by its id"));
             }
             let done = if self.0.profile.is_some() { "posted" } else { "removed" };
             return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));

@@ -36,9 +36,9 @@ impl Verb for Config {
         let (hosts, processes) = (topology.hosts.len(), topology.processes().count());
         let value =
             json!({"cluster": cluster, "hosts": hosts, "processes": processes, "ack": ack.to_string(), "hash": hash});
-        let file = file.shown();
+        let (removals, file) = (file.removals(), file.shown());
         let text =
             format!("{file}: right: cluster {cluster}, {hosts} hosts, {processes} processes, ack {ack}, hash {hash}");
-        context.output.print(value, &text)
+        context.output.print(value, &[vec![text], removals].concat().join("\n"))
     }
 }

@@ -84,6 +84,8 @@ struct View {
     status: Option<ClusterStatus>,
     /// When that was.
     answered: Instant,
+    /// Which posts the processes remove.
+    removals: Vec<String>,
 }
 
 /// Runs until it is interrupted, or cannot go on.
@@ -101,6 +103,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     if Screen::of(context.output).is_none() && !context.output.is_json() {
         context.output.notice("starting", &format!("starting {}", file.cluster()));
     }
+    file.removals().iter().for_each(|removal| context.output.notice("retention", removal));
     let (topology_path, topology) = (file.path.clone(), file.topology.clone());
     let options = UpOptions { topology_path, topology, hosts: hosts.clone(), log: Some(log) };
     let (supervisor, events) =
@@ -174,6 +177,7 @@ async fn watch(
         lines: Vec::new(),
         ready: None,
         link: None,
+        removals: file.removals(),
         children: BTreeSet::new(),
         failed: BTreeSet::new(),
         missing: BTreeMap::new(),
@@ -358,6 +362,7 @@ impl View {
         if let Some(link) = &self.link {
             text.push_str(&format!("open {link}\n"));
         }
+        text.extend(self.removals.iter().map(|removal| format!("{removal}\n")));
         for line in self.missing.values() {
             text.push_str(&format!("{}\n", self.context.output.paint(Paint::Bad, &escape(line))));
         }
