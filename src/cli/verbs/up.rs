@@ -3,6 +3,7 @@
 mod page_link;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -295,8 +296,11 @@ impl View {
     }
 
     fn tell(&mut self, line: &str) -> Result<(), Failure> {
-        if self.screen.is_none() {
+        // The screen shows only the last lines. `2>>FILE` keeps all.
+        if self.screen.is_none() || !std::io::stderr().is_terminal() {
             self.context.output.notice("log", line);
+        }
+        if self.screen.is_none() {
             return Ok(());
         }
         if self.lines.len() >= LINES_SHOWN {
