@@ -145,7 +145,7 @@ function Device({ device, onRevoke }) {
 }
 
 /** This browser first, then the newest. */
-const inOrder = (devices) => devices.toReversed().sort((one, other) => other.this - one.this);
+const inOrder = (devices) => [...devices].reverse().sort((one, other) => other.this - one.this);
 
 /** People of whom one wants to hear less, and the way back. */
 function Silenced({ title, list, action, text }) {

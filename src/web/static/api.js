@@ -85,7 +85,7 @@ async function attempt(count, method, path, body, headers, until) {
 }
 
 const askHealth = () =>
-  fetch(`/api/v1/streaming/health?${Math.random()}`, { cache: "no-store", signal: AbortSignal.timeout(1_000) }).catch(() => {});
+  fetch(`/api/v1/streaming/health?${Math.random()}`, { cache: "no-store", signal: limitSilence(1_000).signal }).catch(() => {});
 
 let asking = null;
 

@@ -59,7 +59,7 @@ export class List {
     const shown = this.keep === keepPost ? originalOf : (id) => id;
     const known = new Set([...ids, ...waiting].map(shown));
     const isNew = (id) => !known.has(shown(id)) && known.add(shown(id));
-    return read.toReversed().filter(isNew).toReversed();
+    return [...read].reverse().filter(isNew).reverse();
   }
 
   #change(part) {
@@ -124,7 +124,7 @@ export class List {
     } else {
       this.#dropGone(read, known);
       const top = this.state.value.ids.find((id) => known.has(id));
-      for (const id of fresh.toReversed()) if (!isBefore(id, top)) this.add(id);
+      for (const id of [...fresh].reverse()) if (!isBefore(id, top)) this.add(id);
     }
   }
 

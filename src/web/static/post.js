@@ -97,7 +97,7 @@ const showVersions = ({ id }) =>
     get(`/api/v1/statuses/${id}/history`),
     (versions) =>
       html`<div class="versions">
-        ${versions.toReversed().map(
+        ${[...versions].reverse().map(
           (version) =>
             html`<section key=${version.created_at}>
               <p class="when">${fullTime(version.created_at)}</p>

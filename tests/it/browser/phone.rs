@@ -23,11 +23,6 @@ const SLOW_ANSWER: &str = r#"
     let [now, asked] = [0, 0];
     window.setTimeout = (run, after) => timers.push({ run, at: now + after });
     window.clearTimeout = (id) => delete timers[id - 1];
-    AbortSignal.timeout = (after) => {
-        const control = new AbortController();
-        setTimeout(() => control.abort(), after);
-        return control.signal;
-    };
     const pass = (time) => {
         now += time;
         timers.forEach(({ run, at }, index) => at <= now && (delete timers[index], run()));
