@@ -270,7 +270,7 @@ async fn log_in(visitor: &Visitor, params: &Params, token: Token) -> ApiResult<C
     let Visitor { door, addr, .. } = visitor;
     door.budgets.login(*addr)?;
     // Apps ask for an address of e-mail where we have names.
-    let name = params.required("username")?.trim_start_matches('@');
+    let name = params.required("username")?.trim().trim_start_matches('@');
     let name = name.split_once('@').map_or(name, |(name, _)| name);
     let password = params.filled("password").unwrap_or_default();
     let op = match params.filled("code") {
@@ -437,6 +437,7 @@ async fn sign_up(visitor: &Visitor, params: &Params, token: &Token) -> ApiResult
     let Visitor { door, addr, .. } = visitor;
     let name: UserName = params
         .required("username")?
+        .trim()
         .parse()
         .map_err(|error| ApiError::unprocessable(format!("Validation failed: {error}")))?;
     let password = params.filled("password");
@@ -486,7 +487,8 @@ fn authorize_page(params: &Params, request: &Request, me: Option<&str>, error: &
             escape(&query)
         ),
         None => format!(
-            "<label>Name <input name=\"username\" value=\"{}\" autocomplete=\"username\" required autofocus></label>\
+            "<label>Name <input name=\"username\" value=\"{}\" autocomplete=\"username\" autocapitalize=\"none\" spellcheck=\"false\" \
+             required autofocus></label>\
              <label>Password <input name=\"password\" type=\"password\" autocomplete=\"current-password\"></label>\
              <details><summary>Without a password</summary><label>Code from <code>gaggle device add</code> \
              <input name=\"code\" autocomplete=\"one-time-code\"></label></details>",

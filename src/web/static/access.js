@@ -28,6 +28,9 @@ export function PasswordField({ label, isNew, ...rest }) {
       <input
         name="password"
         type=${isShown ? "text" : "password"}
+        autocapitalize="none"
+        autocorrect=${false}
+        spellcheck=${false}
         minlength=${isNew ? PASSWORD_CHARS_MIN : undefined}
         autocomplete=${isNew ? "new-password" : "current-password"}
         ...${rest}
