@@ -102,6 +102,18 @@ export async function leave(next) {
   );
 }
 
+/** A link works once, and may have opened in the browser of a messenger. */
+async function offerPassword() {
+  const { password, devices } = await readAccess();
+  if (password || devices.some(isMachine)) return;
+  openDialog(
+    "Set a password",
+    () =>
+      html`<p class="hint">Your link is used up. With a password, you can log in as <b>@${me.value.acct}</b> elsewhere, too.</p>
+        <${PasswordForm} action="Set it" isFocused onDone=${closeDialog} />`,
+  );
+}
+
 /** Goes on with logging out where another tab, or this one before it was loaded anew, has begun to. */
 export function goOnLeaving() {
   const goOn = () => {
@@ -109,9 +121,10 @@ export function goOnLeaving() {
     if (id && id === me.value?.id) isSure ? logOut(id) : leave();
   };
   // Whoever has come in by a link wants to stay.
-  if (new URLSearchParams(location.search).has("entered")) {
+  if (me.value && new URLSearchParams(location.search).has("entered")) {
     setLeaving(null);
     go("/", { replace: true });
+    offerPassword().catch(() => {});
   }
   goOn();
   return leaving.watch(() => setTimeout(goOn, TAKEN_OVER));

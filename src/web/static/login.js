@@ -26,7 +26,7 @@ export function Login({ children }) {
   const [chosen, setNew] = useState(invite || place.value.path === "/signup" ? true : null);
   const [isBusy, setBusy] = useState(false);
   const isOldLink = place.value.query.has("old-link");
-  const [error, setError] = useState(isOldLink ? "This link was used, or is too old. Log in here, or make a new one." : "");
+  const [error, setError] = useState(isOldLink ? "This link was used, or is too old. Log in here, or get a new one from where you had it." : "");
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
   const rules = instance?.registrations;
