@@ -21,8 +21,9 @@ use crate::time::Hlc;
 
 /// Reads notifications, newest first. What one person does over and over, or is hidden, takes no place among them.
 pub(super) fn read(view: View<'_>, user: UserId, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> Answer {
+    let place = |setting| view.text(user, setting).parse().map_or(Hlc::ZERO, Hlc);
     let marker = match read {
-        ReadOnes::LeftOut => view.text(user, Setting::NotificationsRead).parse().map_or(Hlc::ZERO, Hlc),
+        ReadOnes::LeftOut => place(Setting::NotificationsRead).max(place(Setting::NotificationsCleared)),
         ReadOnes::Included => Hlc::ZERO,
     };
     let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();

@@ -56,7 +56,9 @@ export function takeNotification(notification) {
   const isKnown = notifications.has(notification.id);
   const id = keep(notification);
   list.add(id);
-  if (notification.type === "mention") listAt(MENTIONS, keep).add(id);
+  const mentions = listAt(MENTIONS, keep);
+  // In a list that was never read, it would stand above newer ones.
+  if (notification.type === "mention" && mentions.isBegun) mentions.add(id);
   if (isKnown) return;
   recount(notification.status?.in_reply_to_id);
   if (isSeen(list)) markRead(list);
