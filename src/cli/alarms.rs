@@ -6,6 +6,7 @@ use crate::cli::context::{TopologyFile, shown};
 use crate::cli::when;
 use crate::client::{ClusterStatus, HostStatus};
 use crate::id::HostId;
+use crate::runtime::LocalNode;
 use crate::time::DAY;
 use crate::topology::{HostSpec, ProcessSpec};
 use crate::web::Certificate;
@@ -25,7 +26,15 @@ impl TopologyFile {
         file.missing_keys().into_iter().chain(certificate).chain(file.difference(status)).collect()
     }
 
-    /// An alarm if the file names a cluster or a host that does not run.
+    /// An alarm if a process of this machine refuses the file: then no other change of it counts, either.
+    fn outdated(&self) -> Option<String> {
+        let nodes = LocalNode::all(&self.topology, &self.base()).ok()?;
+        nodes
+            .iter()
+            .find_map(|node| Some(format!("{} has not taken over {}: {}", node.id, self.shown(), node.outdated()?)))
+    }
+
+    /// An alarm if the file names a cluster or a host that does not run, or is refused.
     pub(crate) fn difference(&self, status: &ClusterStatus) -> Option<String> {
         let runs = |host: HostId| status.hosts.iter().any(|known| known.name == host);
         let is_renamed =
@@ -36,7 +45,9 @@ impl TopologyFile {
                 "{file} has another name for {name}: its processes could not start again, so change it back"
             ));
         }
-        let unknown = self.topology.hosts.iter().find(|host| !runs(host.id))?.id;
+        let Some(unknown) = self.topology.hosts.iter().map(|host| host.id).find(|host| !runs(*host)) else {
+            return self.outdated();
+        };
         let next = "if that lasts for more than some seconds, compare the files";
         Some(format!("{file} has the host {unknown}, and the host that answers does not: {next}"))
     }

@@ -111,9 +111,10 @@ impl Restart {
     }
 
     async fn wait(&self, mut signal: Signal) -> Successor {
+        let pid_path = self.turn.with_file_name(self.me.to_string());
+        let _ = std::fs::remove_file(outdated_path(&pid_path));
         self.settle().await;
         let (mut last, mut refused, mut asked) = (String::new(), String::new(), false);
-        // A text that is known to change nothing: to parse it at each look would be a twelfth of all that an idle process does.
         let mut harmless = None;
         let door = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
@@ -124,20 +125,13 @@ impl Restart {
             }
             pause = LOOK;
             let mut is_waiting = false;
-            let text = std::fs::read_to_string(&self.file).map_err(|error| error.to_string());
-            let change = text.and_then(|text| {
-                // Half a file may be a topology, too. So it must look the same twice.
-                if last != text || harmless.as_ref() == Some(&text) {
-                    last = text;
-                    return Ok(Change::Nothing);
-                }
-                let change = self.change(&text)?;
-                harmless = (change == Change::Nothing).then_some(text);
-                Ok(change)
-            });
+            let change = self.look(&mut last, &mut harmless);
+            let is_changed = change != Ok(Change::Nothing);
             let reason = match change {
                 Ok(Change::Nothing) if !asked => {
-                    refused.clear();
+                    if !std::mem::take(&mut refused).is_empty() {
+                        let _ = std::fs::remove_file(outdated_path(&pid_path));
+                    }
                     continue;
                 }
                 Ok(Change::KeepsFewer) if !asked => {
@@ -169,15 +163,30 @@ impl Restart {
             };
             if reason != refused {
                 tracing::warn!(file = %self.file.display(), reason, "does not start again: all stays as it was");
+                let _ = is_changed.then(|| std::fs::write(outdated_path(&pid_path), &reason));
             }
             // It may be mended since.
             let is_asked_again = asked && signal.recv().now_or_never().is_some();
             if asked && !is_asked_again {
                 // The log has it, too.
-                let _ = std::fs::write(refusal_path(&self.turn.with_file_name(self.me.to_string())), &reason);
+                let _ = std::fs::write(refusal_path(&pid_path), &reason);
             }
             (refused, asked) = (reason, is_asked_again || is_waiting);
         }
+    }
+
+    /// What the file means now. `last` is its text at the look before, and `harmless` one that is known to change nothing: to parse it
+    /// at each look would be a twelfth of all that an idle process does.
+    fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
+        let text = std::fs::read_to_string(&self.file).map_err(|error| error.to_string())?;
+        // Half a file may be a topology, too. So it must look the same twice.
+        if *last != text || harmless.as_ref() == Some(&text) {
+            *last = text;
+            return Ok(Change::Nothing);
+        }
+        let change = self.change(&text)?;
+        *harmless = (change == Change::Nothing).then_some(text);
+        Ok(change)
     }
 
     /// What this text means for this process, or why it could not start with it.
@@ -270,6 +279,11 @@ fn refusal_path(pid_path: &Path) -> PathBuf {
     pid_path.with_extension("refused")
 }
 
+/// Where it says why it runs with another topology than the file has, for as long as it does.
+fn outdated_path(pid_path: &Path) -> PathBuf {
+    pid_path.with_extension("outdated")
+}
+
 /// Lets the next process of the host go, if this one has its standard input from its predecessor.
 fn release_turn() {
     if let Err(error) = File::open("/dev/null").and_then(|null| Ok(rustix::stdio::dup2_stdin(null)?)) {
@@ -307,6 +321,11 @@ impl LocalNode {
     pub fn program(&self) -> Option<PathBuf> {
         let pid = running(&self.pid_path).ok()??.process().pid;
         std::fs::read_link(format!("/proc/{pid}/exe")).ok()
+    }
+
+    /// Why it has not taken over what the topology file says now, if it has not.
+    pub fn outdated(&self) -> Option<String> {
+        std::fs::read_to_string(outdated_path(&self.pid_path)).ok()
     }
 
     /// Has it start again in its place. Returns when it runs again, has ended, or refuses.
