@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::budget::Budget;
 use crate::id::PublicKey;
 use crate::net::close::{CloseCode, CloseReason};
 use crate::net::identity::Identity;
@@ -24,6 +25,7 @@ use crate::net::link::{Alpn, Link};
 use crate::net::places::Places;
 use crate::net::socket::{self, BindError};
 use crate::net::{tls, transport};
+use crate::time::Instant;
 use crate::{convert, limits};
 
 /// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
@@ -31,6 +33,10 @@ use crate::{convert, limits};
 const HANDSHAKES_VERIFIED_MAX: usize = 16 * limits::HANDSHAKES_MAX;
 /// Of these, from one address: it may begin handshakes and finish none.
 const ADDRESS_HANDSHAKES_MAX: usize = HANDSHAKES_VERIFIED_MAX / 4;
+/// Connections that were closed and still take room. QUIC keeps each for as long as its other side's parameters say, up to a minute, and some round trips.
+const CLOSED_MAX: usize = limits::CLIENTS_MAX / 8;
+/// While there are more of them, an address gets so many new connections in so long.
+const ADDRESS_RATE: (u64, Duration) = (100, Duration::from_secs(5));
 /// Connections between processes, in both directions. They do not count as clients.
 const PEER_LINKS_MAX: usize = 2 * limits::HOSTS_MAX * limits::HOST_PROCESSES_MAX;
 /// Established connections that wait for [`NodeEndpoint::accept`].
@@ -298,6 +304,7 @@ fn dial_error(addr: SocketAddr, error: ConnectionError) -> DialError {
 async fn accept_all(endpoint: Endpoint, accepted: mpsc::Sender<Link>, expected: Arc<OnceLock<BTreeSet<SocketAddr>>>) {
     let clients = Places::new(limits::CLIENTS_MAX, limits::ADDRESS_CLIENTS_MAX);
     let verified = Places::new(HANDSHAKES_VERIFIED_MAX, ADDRESS_HANDSHAKES_MAX);
+    let (mut rates, start) = (Budget::new(ADDRESS_RATE.0, ADDRESS_RATE.1), tokio::time::Instant::now());
     let mut handshakes = JoinSet::new();
     loop {
         let incoming = tokio::select! {
@@ -315,10 +322,12 @@ async fn accept_all(endpoint: Endpoint, accepted: mpsc::Sender<Link>, expected: 
         let (source, place) = match (incoming.may_retry(), is_peer) {
             (true, _) => (Source::Unverified, None),
             (false, true) => (Source::Peer, None),
-            (false, false) => match verified.take(convert::network(addr.ip())) {
-                Some(place) => (Source::Verified, Some(place)),
-                None => (Source::OverShare, None),
-            },
+            (false, false) => {
+                let (now, network) = (Instant::default() + start.elapsed(), convert::network(addr.ip()));
+                let is_hasty = load.has_many_closed() && rates.take(now, network, 1).is_err();
+                let place = verified.take(network).filter(|_| !is_hasty);
+                (if place.is_some() { Source::Verified } else { Source::OverShare }, place)
+            }
         };
         match decide(load, source) {
             Decision::Accept => {
@@ -344,6 +353,13 @@ pub(crate) struct Load {
     pub(crate) free_clients: usize,
 }
 
+impl Load {
+    fn has_many_closed(self) -> bool {
+        let open = self.handshakes + (limits::CLIENTS_MAX - self.free_clients) + PEER_LINKS_MAX;
+        self.connections > open + CLOSED_MAX
+    }
+}
+
 /// What is known about the source address of a new connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Source {
@@ -351,7 +367,7 @@ pub(crate) enum Source {
     Unverified,
     /// It has answered a Retry.
     Verified,
-    /// It has answered a Retry, and has as many handshakes under way as one address may.
+    /// It has answered a Retry, and has begun as many handshakes as one address may.
     OverShare,
     /// It has answered a Retry, and is the address of another process.
     Peer,
@@ -368,7 +384,7 @@ pub(crate) enum Decision {
 /// Under load, Retry stops forged addresses, and clients above the limits are refused. Other processes are always
 /// accepted, so that a rush of clients after a failure does not keep the hosts apart.
 pub(crate) fn decide(load: Load, source: Source) -> Decision {
-    let busy = load.handshakes >= limits::HANDSHAKES_MAX || load.free_clients == 0;
+    let busy = load.handshakes >= limits::HANDSHAKES_MAX || load.free_clients == 0 || load.has_many_closed();
     let full = load.connections >= limits::CLIENTS_MAX + PEER_LINKS_MAX || load.handshakes >= HANDSHAKES_VERIFIED_MAX;
     match source {
         Source::Unverified if busy || full => Decision::Retry,

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use quinn::{Connection, RecvStream, SendDatagramError, SendStream};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::id::PublicKey;
 use crate::limits;
@@ -49,6 +49,9 @@ pub enum DatagramError {
     #[error("the connection is closed: {0}")]
     Closed(CloseReason),
 }
+
+/// A closed connection is kept for three timeouts, each of up to ten round trips.
+const DRAIN_ROUND_TRIPS: u32 = 30;
 
 /// Why a stream was not opened.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -95,6 +98,12 @@ impl Link {
     pub fn remote_addr(&self) -> SocketAddr {
         let addr = self.connection.remote_address();
         SocketAddr::new(addr.ip().to_canonical(), addr.port())
+    }
+
+    /// Waits after the end, for as long as QUIC keeps a connection with this round trip. The other side can make that hours, by
+    /// acknowledging late, so its place must last as long.
+    pub(crate) async fn drained(&self) {
+        sleep(self.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
     }
 
     /// Has at most so many bytes on their way to the other side: each connection keeps them until they have arrived.

@@ -189,6 +189,8 @@ fn processes_are_accepted_when_clients_are_not() {
     let refused = [Decision::Retry, Decision::Refuse, Decision::Accept];
     assert_eq!(sources.map(|source| decide(flood, source)), refused);
     assert_eq!(sources.map(|source| decide(full, source)), refused);
+    let closed = Load { connections: limits::CLIENTS_MAX / 2, free_clients: limits::CLIENTS_MAX, ..calm };
+    assert_eq!(sources.map(|source| decide(closed, source)), crowded);
     assert_eq!(decide(crowd, Source::OverShare), Decision::Refuse);
 }
 

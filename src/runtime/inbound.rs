@@ -48,6 +48,9 @@ async fn serve(shared: Arc<Shared>, readers: Arc<Readers>, link: Link) {
             }
         } => {}
     }
+    if link.alpn() == Alpn::Client {
+        shared.cancel.run_until_cancelled(link.drained()).await;
+    }
 }
 
 /// The current reader of each process's messages. A newer connection replaces it, and waits until it has stopped.
