@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use quinn::{Connection, RecvStream, SendDatagramError, SendStream};
 use tokio::time::{sleep, timeout};
@@ -52,6 +53,9 @@ pub enum DatagramError {
 
 /// A closed connection is kept for three timeouts, each of up to ten round trips.
 const DRAIN_ROUND_TRIPS: u32 = 30;
+/// An honest client retires an id when its address changes.
+const RETIRED_IDS_MAX: u64 = 1_000;
+const RETIRED_IDS_LOOK: Duration = Duration::from_secs(5);
 
 /// Why a stream was not opened.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -104,6 +108,13 @@ impl Link {
     /// acknowledging late, so its place must last as long.
     pub(crate) async fn drained(&self) {
         sleep(self.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
+    }
+
+    /// Returns when the other side has retired far more connection ids than it can have used. quinn queues a new one for each, without a limit.
+    pub(crate) async fn wastes_ids(&self) {
+        while self.connection.stats().frame_rx.retire_connection_id < RETIRED_IDS_MAX {
+            sleep(RETIRED_IDS_LOOK).await;
+        }
     }
 
     /// Has at most so many bytes on their way to the other side: each connection keeps them until they have arrived.

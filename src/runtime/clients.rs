@@ -85,6 +85,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
             }
             Err(error) => (CloseCode::TooSlow, error.to_string()),
         },
+        () = link.wastes_ids() => (CloseCode::BadFrame, "too many connection ids were retired".to_owned()),
         _ = link.closed() => end(CloseCode::Goodbye),
     };
     let _ = shared.client_events.send(Event::Input(Input::ClientClosed { client })).await;
