@@ -8,10 +8,10 @@ use quinn::{Connection, RecvStream, SendDatagramError, SendStream};
 use tokio::time::{sleep, timeout};
 
 use crate::id::PublicKey;
-use crate::limits;
 use crate::net::close::{CloseCode, CloseReason};
 use crate::net::places::Place;
 use crate::wire::{ALPN_CLIENT, ALPN_PEER};
+use crate::{convert, limits};
 
 /// The protocol that was agreed on in the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,16 +75,16 @@ pub struct Link {
     alpn: Alpn,
     peer_key: Option<PublicKey>,
     /// Counts the connections of clients.
-    _place: Option<Arc<Place<IpAddr>>>,
+    place: Option<Arc<Place<IpAddr>>>,
 }
 
 impl Link {
     pub(crate) fn new(connection: Connection, alpn: Alpn, peer_key: Option<PublicKey>) -> Self {
-        Self { connection, alpn, peer_key, _place: None }
+        Self { connection, alpn, peer_key, place: None }
     }
 
     pub(crate) fn with_place(mut self, place: Place<IpAddr>) -> Self {
-        self._place = Some(Arc::new(place));
+        self.place = Some(Arc::new(place));
         self
     }
 
@@ -102,6 +102,11 @@ impl Link {
     pub fn remote_addr(&self) -> SocketAddr {
         let addr = self.connection.remote_address();
         SocketAddr::new(addr.ip().to_canonical(), addr.port())
+    }
+
+    /// Whom a client is counted for: the address of its handshake. A later one may be forged.
+    pub(crate) fn network(&self) -> IpAddr {
+        self.place.as_ref().map_or_else(|| convert::network(self.remote_addr().ip()), |place| *place.user())
     }
 
     /// Waits after the end, for as long as QUIC keeps a connection with this round trip. The other side can make that hours, by

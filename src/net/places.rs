@@ -49,6 +49,13 @@ pub struct Place<K: Ord + Clone> {
     user: K,
 }
 
+impl<K: Ord + Clone> Place<K> {
+    /// Whose it is.
+    pub fn user(&self) -> &K {
+        &self.user
+    }
+}
+
 impl<K: Ord + Clone> Drop for Place<K> {
     fn drop(&mut self) {
         let mut taken = self.places.taken.lock().unwrap_or_else(PoisonError::into_inner);

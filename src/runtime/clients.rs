@@ -13,7 +13,6 @@ use tokio::time::timeout;
 
 use super::event::Event;
 use super::shared::Shared;
-use crate::convert;
 use crate::core::io::{Input, Rank};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId};
@@ -65,7 +64,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     }
     let client = shared.next_client();
     let key = link.peer_key();
-    let (rank, addr) = (shared.rank_of(key.as_ref()), convert::network(link.remote_addr().ip()));
+    let (rank, addr) = (shared.rank_of(key.as_ref()), link.network());
     match rank {
         Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
         Rank::Operator => link.widen(),
