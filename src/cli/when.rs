@@ -13,7 +13,7 @@ pub(crate) fn now() -> Wall {
 /// Reads a date, a time, both, `today`, `yesterday`, or a span before now such as `2h`.
 pub(crate) fn parse(text: &str, now: &Zoned) -> Option<Wall> {
     let text = text.trim();
-    let days_ago = |days: i64| now.start_of_day().ok()?.checked_sub(days.days()).ok();
+    let days_ago = |days: i64| now.checked_sub(days.days()).ok()?.start_of_day().ok();
     let zoned = match text.to_lowercase().as_str() {
         "today" => days_ago(0),
         "yesterday" => days_ago(1),

@@ -21,6 +21,8 @@ const SUGGESTED_MAX: usize = 5;
 const HELP: &str = "For scripts: with --follow, a post that was shown comes again when it is edited. `-n 0 --since CURSOR --follow` also tells the edits since then, and the deletes among the last 1,000 posts that this profile was shown. Authors choose their ids, even 'last' or a link: name a post to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
 
 /// Show your timeline, or other posts, oldest first
+///
+/// Your timeline has the posts of those whom you have joined, from then on, without their answers to others whom you have not.
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Timeline {
@@ -122,7 +124,12 @@ fn period(since: Option<&str>, until: Option<&str>) -> Result<Period, Failure> {
         let cursor = cursor.map(|text| convert::from_text(text).ok_or_else(|| unknown(text))).transpose()?;
         Ok::<_, Failure>((time, cursor))
     };
-    let ((from, since), (until, upto)) = (read(since, when::parse_start)?, read(until, when::parse)?);
+    let (from, since) = read(since, when::parse_start)?;
+    let (until, upto) = match read(until, when::parse_start)? {
+        // At 08:00, both 20:00 and 22:00 were yesterday.
+        (Some(past), _) if from.is_some_and(|from| from < past) => (Some(past), None),
+        _ => read(until, when::parse)?,
+    };
     Ok(Period { since, from, until, upto })
 }
 
