@@ -96,6 +96,14 @@ pub(crate) fn post_text(text: &str) -> Result<PostText, Failure> {
     })
 }
 
+/// Whether a text is nothing but what looks like an option.
+pub(crate) fn is_option(text: &str) -> bool {
+    match text.as_bytes() {
+        [b'-', first] | [b'-', b'-', first, ..] => first.is_ascii_lowercase() && !text.contains(' '),
+        _ => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -99,11 +99,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// A text may begin with a hyphen. But a mistyped option must not be published.
 fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failure> {
     let text = matches.subcommand().and_then(|(_, verb)| verb.try_get_one::<String>("text").ok()?);
-    let is_option = |text: &&String| match text.as_bytes() {
-        [b'-', first] | [b'-', b'-', first, ..] => first.is_ascii_lowercase() && !text.contains(' '),
-        _ => false,
-    };
-    match text.filter(is_option) {
+    match text.filter(|text| input::is_option(text)) {
         Some(text) if !arguments.contains(&"--".into()) => {
             Err(Failure::usage(format!("there is no option {text}")).hint("if it is the text, write -- before it"))
         }

@@ -8,6 +8,7 @@ use clap::{ArgMatches, Command};
 use crate::cli::chat::{CommandHelp, Names};
 use crate::cli::escape::escape;
 use crate::cli::failure::Failure;
+use crate::cli::input::is_option;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::{
@@ -113,6 +114,11 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
         let texts = rest.trim().splitn(command.get_positionals().count(), char::is_whitespace);
         words.push("--");
         words.extend(texts.map(str::trim).filter(|word| !word.is_empty()));
+        if let Some(text) = words.last().filter(|text| is_option(text)) {
+            return Err(
+                Failure::usage(format!("there is no option {text} here")).hint("if it is the text, put it in quotes")
+            );
+        }
         if let Some((text, after)) = words.last().copied().and_then(quoted) {
             if after.trim_start().starts_with("--") {
                 return Err(Failure::usage("options have no place here: the text reaches to the end of the line"));
