@@ -25,7 +25,7 @@ pub const THREAD_AUTHOR_POSTS_MAX: usize = THREAD_POSTS_MAX / 2;
 /// Answers to one post that a thread looks at: half of them the newest, half the oldest.
 pub const THREAD_REPLIES_MAX: usize = 2_000;
 /// Answers beyond their authors' shares that a thread passes over: at most so many, and then two for each post.
-pub const THREAD_PASSED_MAX: usize = 100_000;
+pub const THREAD_PASSED_MAX: usize = 4 * ANSWER_EFFECTS_MAX;
 /// Likes of a post, posts of a person and the like are counted up to here: a read walks over a row for each.
 pub const COUNT_MAX: u32 = 10_000;
 /// Posts and boosts that one answer looks at: a reader may have hidden most of them.
