@@ -7,7 +7,6 @@ use crate::cli::when;
 use crate::client::{ClusterStatus, HostStatus};
 use crate::id::HostId;
 use crate::runtime::LocalNode;
-use crate::time::DAY;
 use crate::topology::{HostSpec, ProcessSpec};
 use crate::web::Certificate;
 
@@ -52,10 +51,19 @@ impl TopologyFile {
         Some(format!("{file} has the host {unknown}, and the host that answers does not: {next}"))
     }
 
+    /// The [`removals`](Self::removals) of the file as it is now, if the processes have taken it over.
+    pub(crate) fn removals_now(&self, status: &ClusterStatus) -> Option<Vec<String>> {
+        Self::read(&self.path).ok().filter(|now| now.difference(status).is_none()).map(|now| now.removals())
+    }
+
     /// What `[posts]` takes away.
     pub(crate) fn removals(&self) -> Vec<String> {
         let kept = self.topology.posts;
-        let age = kept.max_age.map(|age| format!("older than {:.1} days", age.div_duration_f64(DAY)));
+        let age = kept.max_age.map(|age| match age.as_secs() / 3_600 {
+            1 => "older than an hour".to_owned(),
+            hours if hours > 24 && hours % 24 == 0 => format!("older than {} days", hours / 24),
+            hours => format!("older than {hours} hours"),
+        });
         let count = kept.max_count.map(|count| format!("beyond the newest {count}"));
         age.into_iter().chain(count).map(|which| format!("posts {which} are removed for good")).collect()
     }
