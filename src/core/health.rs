@@ -67,7 +67,8 @@ impl Monitor {
     /// These writes came back. If they were stored, the disk took so long for it: what the machine did besides does not count.
     pub(crate) fn on_persisted(&mut self, now: Instant, writes: &[WriteId], sync: Option<Duration>) {
         self.busy = self.busy.filter(|(last, _)| !writes.contains(last)).map(|(last, _)| (last, now));
-        if let Some(sync) = sync {
+        // A slow host is sent much twice, and the second time writes nothing.
+        if let Some(sync) = sync.filter(|sync| !sync.is_zero()) {
             if self.commits.len() == COMMITS {
                 self.commits.pop_front();
             }

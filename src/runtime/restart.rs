@@ -270,7 +270,7 @@ async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), Str
             cannot(&format!("{} ({})", reason.trim(), output.status))
         }
         Ok(Err(error)) => cannot(&error),
-        Err(error) => cannot(&error),
+        Err(_) => Err(format!("{} has not answered within {PROGRAM_WAIT:?}: is the disk busy?", program.display())),
     }
 }
 

@@ -67,7 +67,7 @@ pub struct StoreDisk {
     pub used: u64,
     /// Bytes by which its rows can still grow.
     pub free: u64,
-    /// How long the disk took for the last commit.
+    /// How long the disk took for the last commit; zero if that changed nothing.
     pub sync: Duration,
 }
 

@@ -163,7 +163,7 @@ impl LmdbStore {
                 self.fill_tables(txn, &next.newer)?;
             }
         }
-        let sync = begun.elapsed();
+        let sync = if record.is_empty() { Default::default() } else { begun.elapsed() };
         let bytes = self.files.check().map_err(StoreError::Failed)?;
         self.clear_dead_readers_after_growth(bytes);
         Ok((value, StoreDisk { used: bytes, free: self.room(bytes), sync }))
