@@ -46,13 +46,10 @@ const ALL_ANSWER_PARTS_MAX: usize = 8 * ANSWER_PARTS_MAX;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Payer {
     Address(IpAddr),
-    Person([u8; 16]),
-}
-
-impl Payer {
-    pub(super) fn person(user: UserId) -> Self {
-        Self::Person(user.0)
-    }
+    /// All apps of a person.
+    Apps(UserId),
+    /// The browsers of a person, apart from them: else an app could keep its owner from revoking it.
+    Browsers(UserId),
 }
 
 /// What is left to everybody.
@@ -61,7 +58,7 @@ pub(super) struct Budgets {
     /// Requests of an address without a valid token: 1,000 at once, then 100 a second.
     strangers: Mutex<Budget<IpAddr>>,
     /// Requests of a person: 2,000 at once, then 500 a second.
-    people: Mutex<Budget<[u8; 16]>>,
+    people: Mutex<Budget<Payer>>,
     /// Names registered from an address.
     registrations: Mutex<Budget<IpAddr>>,
     /// Apps registered from an address: some do so at each login.
@@ -115,7 +112,7 @@ impl Budgets {
     pub(super) fn request(&self, payer: Payer) -> ApiResult<()> {
         match payer {
             Payer::Address(addr) => self.take(&self.strangers, addr),
-            Payer::Person(person) => self.take(&self.people, person),
+            Payer::Apps(_) | Payer::Browsers(_) => self.take(&self.people, payer),
         }
     }
 
@@ -262,12 +259,13 @@ mod tests {
         let taken = (0..2_000).take_while(|_| budgets.request(Payer::Address(addr(1))).is_ok()).count();
         assert!(taken >= 1_000, "{taken}");
         assert!(budgets.request(Payer::Address(addr(2))).is_ok());
-        assert!(budgets.request(Payer::person(UserId([1; 16]))).is_ok());
+        assert!((0..100_000).any(|_| budgets.request(Payer::Apps(UserId([1; 16]))).is_err()));
+        assert!(budgets.request(Payer::Browsers(UserId([1; 16]))).is_ok());
     }
 
     #[tokio::test]
     async fn who_reads_much_waits_alone() {
-        let (budgets, [ann, bob]) = (Budgets::new(300), [1, 2].map(|byte| Payer::Person([byte; 16])));
+        let (budgets, [ann, bob]) = (Budgets::new(300), [1, 2].map(|byte| Payer::Apps(UserId([byte; 16]))));
         let mut turns: Vec<_> = (0..100).map_while(|_| budgets.turn(ann).now_or_never()).collect();
         assert_eq!(turns.len(), TURNS_MAX);
         assert!(budgets.turn(bob).now_or_never().is_some());
@@ -284,7 +282,7 @@ mod tests {
     #[test]
     fn a_stream_too_many_for_the_door_is_refused() {
         let budgets = Budgets::new(300);
-        let payers = (0..10_000_u128).map(|number| Payer::Person(number.to_be_bytes()));
+        let payers = (0..10_000_u128).map(|number| Payer::Apps(UserId(number.to_be_bytes())));
         let streams: Vec<_> = payers.map_while(|payer| budgets.stream(payer).ok()).collect();
         assert_eq!(streams.len(), limits::DOOR_FEEDS_MAX);
     }

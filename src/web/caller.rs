@@ -149,7 +149,7 @@ impl Caller {
     pub(super) async fn of_token(door: Arc<Door>, base: Arc<str>, token: Token) -> ApiResult<Self> {
         let client = door.client().on_behalf_of(token.key());
         let me = door.person_of(&client, &token).await?;
-        let payer = Payer::person(me.user);
+        let payer = if token.scopes.account { Payer::Browsers(me.user) } else { Payer::Apps(me.user) };
         Ok(Self { door, base, client, token: Some(token), payer, me: Some(me), _share: None })
     }
 
