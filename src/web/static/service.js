@@ -17,7 +17,8 @@ addEventListener("activate", (event) => event.waitUntil(registration.navigationP
 async function keep(answer) {
   const text = (await answer.text()).replace(/data-session="\w*"/, 'data-session=""');
   const files = text.match(/\/static\/[^"]+/g) ?? [];
-  if (files.length === 0) return;
+  // A form shows what its link says, and may name files so.
+  if (files.length === 0 || !text.includes('data-session=""')) return;
   const version = files[0].split("/")[2];
   const cache = await caches.open(version);
   if (!(await cache.match("/"))) await cache.addAll(files);
