@@ -9,7 +9,7 @@ import { me } from "./me.js";
 import { nameOf } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPost, keepPost, recount, signalOf, written } from "./posts.js";
-import { isReturn } from "./router.js";
+import { go, isReturn } from "./router.js";
 import { useSignal } from "./signal.js";
 import { Top } from "./top.js";
 
@@ -64,7 +64,8 @@ export function Thread({ id }) {
       try {
         const [context, post] = await Promise.all([get(`/api/v1/statuses/${id}/context`), get(`/api/v1/statuses/${id}`)]);
         if (isLeft) return;
-        keepPost(post);
+        // A post that two hosts took has the earlier id of the two, once they know of each other.
+        if (keepPost(post) !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
         setThread({ above: context.ancestors.map(keepPost), below: context.descendants.map(entry), isRead: true });
         // What was read may be older than what came meanwhile.
         arrived.slice(length).forEach(add);
