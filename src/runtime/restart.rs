@@ -55,6 +55,8 @@ pub(super) enum Successor {
 #[derive(Debug, PartialEq, Eq)]
 enum Change {
     Nothing,
+    /// Not known yet: half a file may be a topology, too. So it must look the same twice.
+    Unsettled,
     Something,
     /// It does not have this process any more.
     Removed,
@@ -128,6 +130,7 @@ impl Restart {
             let change = self.look(&mut last, &mut harmless);
             let is_changed = change != Ok(Change::Nothing);
             let reason = match change {
+                Ok(Change::Unsettled) => continue,
                 Ok(Change::Nothing) if !asked => {
                     if !std::mem::take(&mut refused).is_empty() {
                         let _ = std::fs::remove_file(outdated_path(&pid_path));
@@ -179,9 +182,11 @@ impl Restart {
     /// at each look would be a twelfth of all that an idle process does.
     fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
         let text = std::fs::read_to_string(&self.file).map_err(|error| error.to_string())?;
-        // Half a file may be a topology, too. So it must look the same twice.
-        if *last != text || harmless.as_ref() == Some(&text) {
+        if *last != text {
             *last = text;
+            return Ok(Change::Unsettled);
+        }
+        if harmless.as_ref() == Some(&text) {
             return Ok(Change::Nothing);
         }
         let change = self.change(&text)?;
