@@ -297,6 +297,17 @@ async def connection_ids(scene):
 
 
 @attack
+async def retired_ids(scene):
+    conn = await client(scene.port)
+    # aioquic does not know that they are retired.
+    conn._quic._local_active_connection_id_limit = 10_000
+    for seq in range(1, 1100):
+        conn.raw(b"\x19" + (seq | 0x80000000).to_bytes(4, "big"))
+        await asyncio.sleep(0.003)
+    return "RETIRE_CONNECTION_ID of each new id, 1,099 times", await all_end([conn], 7)
+
+
+@attack
 async def odd_frames(scene):
     odd = {"unknown frame": b"\x7f\xff", "ACK of what was not sent": b"\x02\x80\x0f\xff\xff\x00\x00\x00",
            "HANDSHAKE_DONE": b"\x1e", "CRYPTO far ahead": b"\x06\xc0\x00\x00\xff\xff\xff\xff\xff\x04abcd",

@@ -179,6 +179,8 @@ class Conn(QuicConnectionProtocol):
             builder.start_frame(payload[0], len(payload)).push_bytes(payload[1:])
         datagrams, _ = builder.flush()
         quic._packet_number = builder.packet_number
+        # Or aioquic would end the connection itself, when the server acknowledges them.
+        quic._spaces[tls.Epoch.ONE_RTT].largest_sent_packet = builder.packet_number - 1
         for datagram in datagrams:
             self._transport.sendto(datagram, quic.get_peer_address())
 
