@@ -26,7 +26,7 @@ use crate::service::register::{Login, Source};
 use crate::service::rows::{Rows, Table, Walk};
 use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
 use crate::service::view::View;
-use crate::time::{Hlc, Wall, micros};
+use crate::time::{Hlc, Wall};
 use crate::topology::Readers;
 
 /// How the code begins that a person grants to an app. Only front doors may exchange it: they see to it that the app may do no
@@ -279,10 +279,9 @@ fn is_offered(asker: Asker<'_>, person: UserId, code: &str) -> bool {
     let key = code_key(code);
     let offered = set::last(asker.rows, person, Setting::DeviceCode, &Subject::Key(key));
     let end = operators::shut_out(asker.rows, person);
-    // Whoever offers a code names its end, and might name one that never comes.
-    let is_new = |at: Timestamp| at.hlc > end && asker.wall.0 <= at.hlc.wall().0 + micros(limits::DEVICE_CODE_MAX);
-    let is_offered = offered
-        .is_some_and(|(at, row)| is_new(at) && row.holds_at(asker.wall) && !is_outdated(asker, person, code, at));
+    let is_offered = offered.is_some_and(|(at, row)| {
+        at.hlc > end && row.holds_at(at, limits::DEVICE_CODE_MAX, asker.wall) && !is_outdated(asker, person, code, at)
+    });
     *asker.id == code_id(key) && (is_offered || operators::have_invited_back(asker, person, code))
 }
 

@@ -8,6 +8,8 @@
 //! uses it has an id made from it, so a second use is somebody else's request with the same id, and refused. During a partition
 //! one invite may serve a person on each side.
 
+use std::time::Duration;
+
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PostText, PublicKey, RequestId, UserId};
 use crate::limits;
@@ -18,9 +20,12 @@ use crate::service::names;
 use crate::service::post::{Post, PostId};
 use crate::service::records::{self, Cause, RequestRow};
 use crate::service::rows::{Rows, Table, Walk};
-use crate::service::set::{self, Set, SetRow, Setting, Subject, Value};
-use crate::time::{DAY, Hlc, Wall, micros};
+use crate::service::set::{self, Set, Setting, Subject, Value};
+use crate::time::{Hlc, Wall};
 use crate::topology::Registration;
+
+/// How long an invite holds at most.
+const INVITE_MAX: Duration = Duration::from_hours(24 * limits::INVITE_DAYS_MAX);
 
 /// The key in whose name all operators speak.
 pub(crate) fn key() -> PublicKey {
@@ -154,15 +159,10 @@ pub(super) fn have_invited_back(asker: Asker<'_>, person: UserId, code: &str) ->
     let is_as_made = code == code.trim().to_lowercase();
     made.is_some_and(|(at, made)| {
         is_as_made
-            && holds(at, made, asker.wall)
+            && made.holds_at(at, INVITE_MAX, asker.wall)
             && at.hlc > shut_out(asker.rows, person)
             && password.is_none_or(|password| password < at)
     })
-}
-
-/// Whether an invite that was made then has not ended. Whoever makes one might name an end that never comes.
-fn holds(at: Timestamp, made: SetRow, now: Wall) -> bool {
-    now.0 <= at.hlc.wall().0.saturating_add(micros(DAY) * limits::INVITE_DAYS_MAX) && made.holds_at(now)
 }
 
 /// What is stored of an invite. People may type it in capitals.
@@ -192,7 +192,10 @@ pub(super) fn check_registration(asker: Asker<'_>, invite: Option<&PostText>) ->
                      host may be cut off from the one that made it",
                 );
             };
-            if *asker.id == invite_id(invite) && holds(at, made, asker.wall) && used_by(asker, asker.id).is_none() {
+            if *asker.id == invite_id(invite)
+                && made.holds_at(at, INVITE_MAX, asker.wall)
+                && used_by(asker, asker.id).is_none()
+            {
                 return Ok(());
             }
             refuse("this invite is too old or used: ask for a new one")

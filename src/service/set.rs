@@ -5,6 +5,7 @@
 mod table;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use unicode_normalization::char::is_combining_mark;
@@ -28,7 +29,7 @@ use crate::service::text;
 use crate::service::topic::Topic;
 use crate::service::view::View;
 use crate::service::{device, names, operators};
-use crate::time::Wall;
+use crate::time::{Wall, micros};
 
 /// What one use of a setting is about. Clients name people as they are shown, entries by their ids.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -128,10 +129,11 @@ impl SetRow {
         }
     }
 
-    /// Whether what was offered until the time that was filled in still holds.
-    pub(super) fn holds_at(self, wall: Wall) -> bool {
+    /// Whether what was offered then, until the time that was filled in, still holds. Whoever offers it might name an end that never comes,
+    /// so it holds for `longest` at most.
+    pub(super) fn holds_at(self, offered: Timestamp, longest: Duration, wall: Wall) -> bool {
         let until = self.text().and_then(|until| until.as_str().parse().ok());
-        until.is_some_and(|until: u64| wall.0 <= until)
+        until.is_some_and(|until: u64| wall.0 <= until.min(offered.hlc.wall().0.saturating_add(micros(longest))))
     }
 }
 
