@@ -16,13 +16,22 @@ pub(crate) const RENEW: &str = "put a valid certificate and its key there, for t
 impl TopologyFile {
     /// The alarms that the running cluster does not know of.
     pub(crate) fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
+        self.look(status).0
+    }
+
+    /// The same, and the file as it is now, if the processes have taken it over.
+    pub(crate) fn look(&self, status: &ClusterStatus) -> (Vec<String>, Option<Self>) {
         // `up` and `status --watch` outlive changes of the file.
         let file = match Self::read(&self.path) {
             Ok(file) => file,
-            Err(failure) => return vec![format!("{}: no process could start again, so correct it", failure.message)],
+            Err(failure) => {
+                return (vec![format!("{}: no process could start again, so correct it", failure.message)], None);
+            }
         };
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
-        file.missing_keys().into_iter().chain(certificate).chain(file.difference(status)).collect()
+        let difference = file.difference(status);
+        let is_taken_over = difference.is_none();
+        (file.missing_keys().into_iter().chain(certificate).chain(difference).collect(), is_taken_over.then_some(file))
     }
 
     /// An alarm if a process of this machine refuses the file: then no other change of it counts, either.
@@ -49,11 +58,6 @@ impl TopologyFile {
         };
         let next = "if that lasts for more than some seconds, compare the files";
         Some(format!("{file} has the host {unknown}, and the host that answers does not: {next}"))
-    }
-
-    /// The [`removals`](Self::removals) of the file as it is now, if the processes have taken it over.
-    pub(crate) fn removals_now(&self, status: &ClusterStatus) -> Option<Vec<String>> {
-        Self::read(&self.path).ok().filter(|now| now.difference(status).is_none()).map(|now| now.removals())
     }
 
     /// What `[posts]` takes away.

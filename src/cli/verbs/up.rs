@@ -213,8 +213,9 @@ async fn watch(
             },
             Some(status) = statuses.recv() => {
                 if let Some(mut status) = status {
-                    status.alarms.extend(file.alarms(&status));
-                    view.removals = file.removals_now(&status).unwrap_or(view.removals);
+                    let (alarms, in_force) = file.look(&status);
+                    status.alarms.extend(alarms);
+                    view.removals = in_force.map_or(view.removals, |file| file.removals());
                     // It may have been taken out of the topology file.
                     view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
                     (view.status, view.answered) = (Some(status), now());
