@@ -141,18 +141,15 @@ impl Client {
         let busy = |_| ClientError::Unreachable { why: "too many other calls wait for an answer".to_owned() };
         let permit = permit.map_err(busy)?.map_err(|_| ClientError::Closed)?;
         let (reply, answer) = oneshot::channel();
-        let lost = match &body {
-            RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => {
-                ClientError::OutcomeUnknown { id: id.clone(), why: "the client was closed".to_owned() }
-            }
-            RequestBody::Ask(_) | RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => {
-                ClientError::Closed
-            }
+        let write = match &body {
+            RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => Some(id.clone()),
+            RequestBody::Ask(_) | RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => None,
         };
+        let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
-        let response = answer.await.map_err(|_| lost)??;
+        let response = answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))??;
         take(response).ok_or_else(|| ClientError::Protocol("it answers another question".into()))
     }
 }
