@@ -36,8 +36,17 @@ function convert(node) {
 
 const isTag = ({ pathname }) => pathname.startsWith("/tags/");
 
+/** Anybody can write `http://[`. And many browsers in use lack `URL.parse`. */
+function address(text) {
+  try {
+    return new URL(text);
+  } catch {
+    return null;
+  }
+}
+
 function link(node, children) {
-  const url = URL.parse ? URL.parse(node.getAttribute("href")) : new URL(node.getAttribute("href"), location.href);
+  const url = address(node.getAttribute("href"));
   if (!/^https?:$/.test(url?.protocol)) return node.textContent;
   if (node.classList.contains("mention") && url.origin === location.origin) {
     return h("a", { href: url.pathname, class: "mention", dir: isTag(url) ? "auto" : "ltr" }, children());

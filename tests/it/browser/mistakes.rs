@@ -296,3 +296,14 @@ async fn whoever_was_suspended_by_mistake_comes_back() {
         ann.wait_for(".compose-here textarea");
     });
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", "");
+        ann.ask("delete URL.parse");
+        answer(&ann, "", "see http://localhost:PORT");
+        ann.wait_until("document.querySelector('main article')?.innerText.includes('localhost:PORT')");
+    })
+    .await;
+}
