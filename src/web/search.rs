@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::client::{PostList, Profile, ShownPost};
+use crate::client::{Part, PostList, Profile, ShownPost, parts};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::web::accounts::{self, local_name};
@@ -24,7 +24,7 @@ pub(super) async fn all(caller: Caller, params: Params) -> ApiResult {
             Some(id) => posts.extend(statuses::find(&caller.client, &id).await.ok()),
             None => people.extend(caller.client.profile(Some(name)).await.ok()),
         }
-    } else {
+    } else if !is_link_to_open(&text, &params) {
         if is_wanted("accounts") && !text.starts_with('#') {
             people = find_people(&caller, &text, skipped, limit).await?;
         }
@@ -59,6 +59,11 @@ pub(super) async fn directory(caller: Caller, params: Params) -> ApiResult {
 /// How many of the first results are left out.
 fn offset(params: &Params) -> usize {
     to_usize(u32::try_from(params.number("offset").unwrap_or(0)).unwrap_or(u32::MAX))
+}
+
+/// Whether an app asks what is behind a link. It would open a post that only has the link in its text.
+fn is_link_to_open(text: &str, params: &Params) -> bool {
+    params.flag("resolve") == Some(true) && matches!(parts(text)[..], [Part::Link(_)])
 }
 
 /// The name and the post in an address of this service.

@@ -168,6 +168,10 @@ fn check_profile(ann: &App, carl: &App) {
     assert_eq!((&found["statuses"][0]["id"], &found["statuses"][1]), (&first, &Value::Null));
     let found = ann.get(&format!("/api/v2/search?q=party&account_id={}&min_id={}", carl.id, text(&first)));
     assert_eq!(found["statuses"], json!([]));
+    // Apps ask what is behind a link, and open a browser only if they find nothing.
+    carl.post("see https://example.org/@films");
+    let found = |resolve| ann.get(&format!("/api/v2/search?q=https://example.org/@films&resolve={resolve}"));
+    assert_eq!([false, true].map(|resolve| contents(&found(resolve)["statuses"]).len()), [1, 0]);
 }
 
 /// The answer to a reply was lost. When the app asks again, what it answers is gone.
