@@ -75,6 +75,7 @@ impl Params {
             Value::String(text) => self.add(name, text),
             // Nothing is left of the list: that says something, too.
             Value::Array(values) if values.is_empty() => self.add(name, String::new()),
+            Value::Object(values) if values.is_empty() && !name.is_empty() => self.add(name, String::new()),
             Value::Array(values) => {
                 for (at, value) in values.into_iter().enumerate() {
                     let inner = if value.is_object() { format!("{name}[{at}]") } else { name.to_owned() };

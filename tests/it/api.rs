@@ -42,11 +42,12 @@ fn check_people(ann: &App, bob: &App) {
     assert_eq!(ann.get("/api/v1/preferences")["posting:default:language"], "en");
     // Some apps send an array, others keys of their own.
     let (fields, expected) = (json!([{"name": "t\u{1b}ea", "value": "green"}]), json!({"name": "tea"}));
-    for fields in [&fields, &json!({"420": fields[0]})] {
+    let (empty, keyed) = (json!({"0": {"name": "", "value": ""}}), json!({"420": fields[0]}));
+    for (fields, nothing) in [(&fields, &empty), (&keyed, &json!({}))] {
         let me = ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"fields_attributes": fields}));
         assert_eq!(me["source"]["fields"][0]["name"], expected["name"], "{me}");
         // The last one goes, too.
-        let nothing = json!({"fields_attributes": {"0": {"name": "", "value": ""}}});
+        let nothing = json!({"fields_attributes": nothing});
         let me = ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &nothing);
         assert_eq!(me["source"]["fields"], json!([]));
     }
