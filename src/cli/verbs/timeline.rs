@@ -74,7 +74,7 @@ impl PersonVerb for Timeline {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let list = LiveList::from(self.list);
         let posts = list.posts().unwrap_or(PostList::Home);
-        let period = period(self.since.as_deref(), self.until.as_deref())?;
+        let period = period(self.since.as_deref(), self.until.as_deref(), &Zoned::now())?;
         let since = period.since.clone();
         let default = if self.since.is_some() { limits::TIMELINE_POSTS_MAX } else { limits::TIMELINE_POSTS };
         let count = self.count.unwrap_or(default);
@@ -111,23 +111,23 @@ impl PersonVerb for Timeline {
     }
 }
 
-fn period(since: Option<&str>, until: Option<&str>) -> Result<Period, Failure> {
-    let now = Zoned::now();
+fn period(since: Option<&str>, until: Option<&str>, now: &Zoned) -> Result<Period, Failure> {
     let unknown = |text: &str| {
         Failure::usage(format!("{text:?} is no time that is understood"))
             .hint("write a date (2026-12-01), a time (09:30), both, 'yesterday', or a span such as 2h")
     };
     // A time, or else a cursor.
     let read = |text: Option<&str>, parse: fn(&str, &Zoned) -> Option<Wall>| {
-        let time = text.and_then(|text| parse(text, &now));
+        let time = text.and_then(|text| parse(text, now));
         let cursor = text.filter(|_| time.is_none());
         let cursor = cursor.map(|text| convert::from_text(text).ok_or_else(|| unknown(text))).transpose()?;
         Ok::<_, Failure>((time, cursor))
     };
+    let today = read(since, when::parse)?.0;
     let (from, since) = read(since, when::parse_start)?;
     let (until, upto) = match read(until, when::parse_start)? {
         // At 08:00, both 20:00 and 22:00 were yesterday.
-        (Some(past), _) if from.is_some_and(|from| from < past) => (Some(past), None),
+        (Some(past), _) if from != today && from.is_some_and(|from| from < past) => (Some(past), None),
         _ => read(until, when::parse)?,
     };
     Ok(Period { since, from, until, upto })
@@ -148,4 +148,20 @@ pub(super) async fn about_empty(session: &Session, prefix: &str) -> Result<Strin
             format!("your timeline is empty: you could join {} ({prefix}join {first})", others.join(", "))
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_end_is_of_yesterday_only_if_the_beginning_is() {
+        let now: Zoned = "2026-12-17T08:00:00+02:00[+02:00]".parse().unwrap();
+        for (since, until, day) in
+            [("20:00", "22:00", 16), ("23:00", "22:00", 17), ("07:00", "22:00", 17), ("3d", "22:00", 17)]
+        {
+            let found = period(Some(since), Some(until), &now).unwrap().until;
+            assert_eq!(found, when::parse(&format!("2026-12-{day} {until}"), &now), "since {since}");
+        }
+    }
 }
