@@ -148,9 +148,10 @@ async fn what_is_stored_is_done_whatever_becomes_of_the_profile() {
     assert!(ended.err.contains(r#""notice":"not-kept""#), "{ended:?}");
     std::fs::remove_dir(&lock).unwrap();
     // Nor if the answer cannot be printed.
-    let mut command = cluster.command(&["post", "stored, too"]);
-    let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-    assert_eq!(command.stdout(full).status().await.unwrap().code(), Some(0));
+    for command in [["post", "stored, too"], ["post", "not for long"], ["delete", "last"]] {
+        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
+        assert_eq!(cluster.command(&command).stdout(full).status().await.unwrap().code(), Some(0), "{command:?}");
+    }
 
     // A profile that is broken does not stop what needs none, nor anybody else; a login mends it, with its old key.
     std::fs::write(cluster.path("home/profiles/bob/profile.toml"), "").unwrap();

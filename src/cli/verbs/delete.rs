@@ -39,7 +39,11 @@ impl PersonVerb for Delete {
         let answer = session.write(id, WriteOp::delete(post), None).await?;
         let deleted = &answer.written.accepted.name;
         answer.print(output, json!({"id": deleted}), &(told_deleted(deleted) + &text))?;
-        if self.post == "last" { tell_last(session).await } else { Ok(()) }
+        if self.post == "last" {
+            // It is deleted. After a failure, people would ask again, and delete the next one.
+            let _ = tell_last(session).await;
+        }
+        Ok(())
     }
 }
 
