@@ -5,9 +5,12 @@ use std::process::Stdio;
 
 use gaggle::client::{ClientError, Identity};
 use gaggle::error::ErrorCode;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+use tokio::io::AsyncReadExt;
+use tokio::time::timeout;
 
-use crate::harness::{Cluster, Person, Status, Ups, cli, skip};
+use crate::harness::{Cluster, PATIENCE, Person, Status, Ups, cli, skip};
 
 /// Runs a command that must fail so: its exit status, its error's name, and a part of its message.
 async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {
@@ -369,9 +372,26 @@ async fn a_closed_pipe_loses_no_input_and_no_verdict() {
         let (input, (_, closed)) = (std::fs::File::open(cluster.path("input")).unwrap(), std::io::pipe().unwrap());
         cluster.command(&[verb]).stdin(input).stdout(closed).status().await.unwrap().code()
     };
-    assert_eq!(unread(&cluster, "chat", "second\nthird\n").await, Some(0));
-    assert_eq!(cluster.gaggle(&["timeline", "--json"]).await.out.lines().count(), 3);
+    assert_eq!(unread(&cluster, "chat", &"more\n".repeat(300)).await, Some(0));
+    assert_eq!(cluster.gaggle(&["timeline", "--json", "-n", "400"]).await.out.lines().count(), 301);
     cluster.kill_host("lenss4").await;
     cluster.wait("degraded", |status| !status.is_healthy()).await;
     assert_eq!(unread(&cluster, "doctor", "").await, Some(8));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_signal_is_heard_while_a_pipe_is_full() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "first", "--json"]).await.json();
+    for verb in [&["chat"][..], &["timeline", "--follow"]] {
+        let mut command = cluster.command(verb);
+        let mut reader = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+        let (_input, mut unread) = (reader.stdin.take(), reader.stdout.take().unwrap());
+        unread.read_u8().await.unwrap();
+        let lines = format!("{}\n", "long ".repeat(199)).repeat(200);
+        assert_eq!(cli::run(&mut cluster.command(&["post", "-"]), &lines).await.status, Some(0));
+        kill_process(Pid::from_raw(reader.id().unwrap().try_into().unwrap()).unwrap(), Signal::TERM).unwrap();
+        assert_eq!(timeout(PATIENCE, reader.wait()).await.expect("an end").unwrap().code(), Some(130), "{verb:?}");
+    }
 }

@@ -15,6 +15,7 @@ use crate::cli::input::{self, Line, post_text};
 use crate::cli::output::{Output, captured, read_or_not};
 use crate::cli::runner::{Verb, as_person};
 use crate::cli::session::Session;
+use crate::cli::tasks::print_aside;
 use crate::cli::verbs::post::WAITING_MAX;
 use crate::cli::verbs::{commands, prompt};
 use crate::client::{FeedItem, LiveList, WriteOp};
@@ -49,11 +50,12 @@ struct Lines {
     /// Those that the feed has not shown yet.
     unseen: BTreeSet<RequestId>,
     first_failure: Option<Kind>,
+    has_told_unprinted: bool,
 }
 
 impl Lines {
     fn new(output: Output) -> Self {
-        Self { output, writes: JoinSet::new(), unseen: BTreeSet::new(), first_failure: None }
+        Self { output, writes: JoinSet::new(), unseen: BTreeSet::new(), first_failure: None, has_told_unprinted: false }
     }
 
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
@@ -69,7 +71,7 @@ impl Lines {
             tokio::select! {
                 Some(joined) = self.writes.join_next() => self.on_answer(joined),
                 item = feed.next() => match item {
-                    Some(item) => self.show(session, &item?)?,
+                    Some(item) => self.show(session, &item?).await?,
                     None => break,
                 },
                 line = lines.recv(), if is_input_open && self.writes.len() < WAITING_MAX => match line {
@@ -149,16 +151,25 @@ impl Lines {
         }
     }
 
-    fn show(&mut self, session: &Session, item: &FeedItem) -> Result<(), Failure> {
+    async fn show(&mut self, session: &Session, item: &FeedItem) -> Result<(), Failure> {
         if let FeedItem::Post(post) = item {
             self.unseen.remove(&post.id);
         }
-        self.unless_input_waits(session.line_of(item).map_or(Ok(()), |line| self.output.line(&line)))
+        let (Some(line), output) = (session.line_of(item), self.output) else { return Ok(()) };
+        self.unless_input_waits(print_aside(move || output.line(&line)).await)
     }
 
     /// Lines that come from a program are all posted, also if nobody reads any more.
-    fn unless_input_waits(&self, printed: Result<(), Failure>) -> Result<(), Failure> {
-        if stdin().is_terminal() { printed } else { read_or_not(printed) }
+    fn unless_input_waits(&mut self, printed: Result<(), Failure>) -> Result<(), Failure> {
+        if stdin().is_terminal() {
+            return printed;
+        }
+        if let Err(failure) = read_or_not(printed)
+            && !std::mem::replace(&mut self.has_told_unprinted, true)
+        {
+            self.output.notice("not-printed", &failure.message);
+        }
+        Ok(())
     }
 
     fn fail(&mut self, failure: &Failure) {

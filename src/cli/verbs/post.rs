@@ -18,6 +18,7 @@ use crate::cli::output::{Output, read_or_not, rfc3339};
 use crate::cli::runner::{PersonVerb, Verb, as_person};
 use crate::cli::session::{Acknowledged, Session};
 use crate::cli::short_id::short_id;
+use crate::cli::tasks::print_aside;
 use crate::client::{self, Presentation, WriteOp};
 use crate::id::RequestId;
 use crate::topology::AckLevel;
@@ -101,12 +102,6 @@ pub(super) fn print(output: Output, id: &RequestId, answer: &Acknowledged) -> Re
     )
 }
 
-/// The same on another thread: this one must go on while a reader is slow, or the posts under way would run out of time.
-async fn print_aside(output: Output, id: RequestId, answer: Acknowledged) -> Result<(), Failure> {
-    let printed = tokio::task::spawn_blocking(move || print(output, &id, &answer)).await;
-    printed.map_err(|error| Failure::failed(format!("an answer was not printed: {error}")))?
-}
-
 /// A line of standard input, on its way.
 struct Sent {
     number: u64,
@@ -139,7 +134,7 @@ impl Post {
                     waiting.pop_front();
                     match result {
                         // If nobody reads the answers any more, the rest is posted all the same.
-                        Ok((id, answer)) => read_or_not(print_aside(output, id, answer).await)?,
+                        Ok((id, answer)) => read_or_not(print_aside(move || print(output, &id, &answer)).await)?,
                         Err(failure) => {
                             let failure = of_batch(failure);
                             output.failure(&failure);

@@ -9,6 +9,7 @@ use crate::cli::failure::Failure;
 use crate::cli::output::prefix;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::{Period, Session};
+use crate::cli::tasks::print_aside;
 use crate::cli::when::{self, Reading};
 use crate::client::{FeedItem, ListPart, LiveList, PostList, Setting};
 use crate::convert;
@@ -104,7 +105,8 @@ impl PersonVerb for Timeline {
                 session.keep_ids(std::slice::from_ref(post));
             }
             if let Some(line) = session.line_of(&item) {
-                session.output().text_line(&line)?;
+                let output = session.output();
+                print_aside(move || output.text_line(&line)).await?;
             }
         }
         Ok(())
