@@ -152,14 +152,9 @@ impl Output {
         !self.is_json() && std::io::stdout().is_terminal() && knows_screens()
     }
 
-    /// Whether a person types at a terminal.
-    pub(crate) fn is_typed(self) -> bool {
-        !self.is_json() && std::io::stdin().is_terminal()
-    }
-
     /// Whether a person types and reads at a terminal on which anything can be drawn.
     pub(crate) fn is_interactive(self) -> bool {
-        self.is_typed() && self.is_screen()
+        std::io::stdin().is_terminal() && self.is_screen()
     }
 
     /// Prints a line whose text is escaped already.

@@ -152,6 +152,13 @@ async fn a_terminal_that_knows_only_lines_gets_lines_and_takes_commands() {
     ann.shows("ann: yebo").await;
     ann.types("//quit is a command\n");
     ann.shows("ann: /quit is a command").await;
+    ann.types("password secret\nblock party\nblock party\n");
+    ann.shows("ann: block party").await;
+    let timeline = cluster.gaggle(&["timeline"]).await.out;
+    assert_eq!((timeline.matches("secret").count(), timeline.matches("party").count()), (0, 1), "{timeline}");
+    let mut program = Terminal::start(&cluster, &["chat", "--json"]);
+    program.types("/quit\n");
+    assert_eq!(program.status().await, Some(0));
     ann.types("/Help\n");
     ann.shows("Leave").await;
     ann.types("/Quit for today\n");

@@ -68,7 +68,7 @@ impl<'a> Said<'a> {
 const MEANT_AS_POST: &str = "this reads like a command; Enter again posts it";
 
 /// Whether a line reads like a command that others must not see, not even until it is deleted.
-fn is_private(line: &str) -> bool {
+pub(crate) fn is_private(line: &str) -> bool {
     let line = line.trim().trim_start_matches(['.', '/']).to_lowercase();
     let words: Vec<&str> = line.split_whitespace().collect();
     match words[..] {

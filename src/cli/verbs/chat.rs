@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::task::{JoinError, JoinSet};
 
-use crate::cli::chat::{Bell, CommandHelp, Place, Said};
+use crate::cli::chat::{Bell, CommandHelp, Place, Said, is_private};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
@@ -51,11 +51,20 @@ struct Lines {
     unseen: BTreeSet<RequestId>,
     first_failure: Option<Kind>,
     has_told_unprinted: bool,
+    /// The line before, if it was held back.
+    asked: Option<String>,
 }
 
 impl Lines {
     fn new(output: Output) -> Self {
-        Self { output, writes: JoinSet::new(), unseen: BTreeSet::new(), first_failure: None, has_told_unprinted: false }
+        Self {
+            output,
+            writes: JoinSet::new(),
+            unseen: BTreeSet::new(),
+            first_failure: None,
+            has_told_unprinted: false,
+            asked: None,
+        }
     }
 
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
@@ -87,11 +96,17 @@ impl Lines {
 
     /// Posts a line, or does what it says. Returns whether there is more to read.
     async fn take(&mut self, session: &Session, mut line: Line) -> Result<bool, Failure> {
-        if self.output.is_typed()
+        let asked = self.asked.take();
+        if stdin().is_terminal()
             && let Ok(text) = &mut line.text
         {
             match Said::of(text) {
                 Said::Command(command) => return self.command(session, command).await,
+                Said::Post(post) if is_private(post) && asked.as_deref() != Some(post) => {
+                    self.output.notice("not-posted", "this reads like a command; the same line again posts it");
+                    self.asked = Some(post.to_owned());
+                    return Ok(true);
+                }
                 Said::Post(post) => *text = post.to_owned(),
             }
         }
