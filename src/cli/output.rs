@@ -85,6 +85,11 @@ fn knows_screens() -> bool {
     std::env::var_os("TERM").is_none_or(|name| name != "dumb")
 }
 
+/// Whether a terminal is to be shown colours.
+pub(crate) fn wants_colours() -> bool {
+    std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()) && knows_screens()
+}
+
 /// Prints for a program or a person.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Output {
@@ -123,10 +128,9 @@ impl Output {
 
     /// For people; with colours if standard output is a terminal that knows them and NO_COLOR is not set.
     pub(crate) fn for_people() -> Self {
-        let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()) || !knows_screens();
         match std::io::stdout().is_terminal() {
-            true if no_color => Self::new(Reader::Plain, Times::Short),
-            true => Self::new(Reader::Coloured, Times::Short),
+            true if wants_colours() => Self::new(Reader::Coloured, Times::Short),
+            true => Self::new(Reader::Plain, Times::Short),
             false => Self::new(Reader::Plain, Times::Full),
         }
     }

@@ -13,7 +13,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use crate::cli::context::{Context, TopologyFile};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::LogOptions;
-use crate::cli::output::is_journal;
+use crate::cli::output::{is_journal, wants_colours};
 use crate::cli::runner::Verb;
 use crate::id::ProcessId;
 use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node, tell_removed};
@@ -75,7 +75,7 @@ fn start_log(filter: String) {
     } else if is_journal() {
         log.compact().with_ansi(false).without_time().with_writer(Journal).try_init()
     } else {
-        log.compact().with_ansi(io::stderr().is_terminal()).try_init()
+        log.compact().with_ansi(io::stderr().is_terminal() && wants_colours()).try_init()
     };
 }
 
