@@ -39,7 +39,13 @@ pub(super) async fn measure(client: Client, time: Duration) -> Result<Vec<Value>
 #[expect(clippy::cast_precision_loss, reason = "figures for people")]
 fn line(process: &str, ticks: u64, memory_bytes: u64, time: Duration) -> Value {
     let percent = ticks as f64 * 100.0 / (rustix::param::clock_ticks_per_second() as f64 * time.as_secs_f64());
-    json!({"process": process, "cpu_percent": (percent * 100.0).round() / 100.0, "memory_bytes": memory_bytes})
+    json!({
+        "workload": "idle",
+        "seconds": time.as_secs_f64(),
+        "process": process,
+        "cpu_percent": (percent * 100.0).round() / 100.0,
+        "memory_bytes": memory_bytes,
+    })
 }
 
 fn processes(status: &ClusterStatus) -> Result<Vec<Process>, Failure> {
