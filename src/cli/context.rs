@@ -236,7 +236,7 @@ fn is_trusted(path: &Path) -> bool {
 }
 
 impl Context {
-    /// The file that was named, or else the one in this folder: it wins over what a profile remembers.
+    /// The file that was named, or else the one in this folder. For people, [`Self::target_of_profile`] says how far that counts.
     fn topology_path(&self) -> Result<Option<PathBuf>, Failure> {
         if let Some(named) = &self.options.topology {
             return Ok(Some(named.clone()));

@@ -18,7 +18,7 @@ use crate::topology::AckLevel;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Options of all commands")]
 pub(crate) struct GlobalOptions {
-    /// The topology file [env: GAGGLE_TOPOLOGY]; default: topology/lenss.toml, else that of the profile, else /etc/gaggle/topology.toml
+    /// The topology file [env: GAGGLE_TOPOLOGY]; default: topology/lenss.toml, else that of the profile, else /etc/gaggle/topology.toml. What people do goes to the cluster of their profile
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) topology: Option<PathBuf>,
     /// Use this profile instead of the current one [env: GAGGLE_AS]
