@@ -150,10 +150,7 @@ impl Membership {
 
     /// This process, or a sibling, hands over and leaves.
     pub(crate) fn leave(&mut self, process: ProcessId) {
-        // The kernel may have told of its end before its last word is read. That must not count for its next start.
-        if !self.is_down(process) {
-            self.set_drain(process, Drain::Leaving);
-        }
+        self.set_drain(process, Drain::Leaving);
     }
 
     pub(crate) fn is_leaving(&self) -> bool {
@@ -166,9 +163,13 @@ impl Membership {
     }
 
     fn set_drain(&mut self, process: ProcessId, drain: Drain) {
+        let is_down = self.is_down(process);
         if process == self.me {
             self.drain = drain;
-        } else if let Some(sibling) = self.siblings.get_mut(&process) {
+        } else if let Some(sibling) = self.siblings.get_mut(&process)
+            // The kernel may have told of its end before its last word is read. That must not count for its next start.
+            && (!is_down || sibling.boot_id.is_some())
+        {
             sibling.drain = drain;
         }
     }
@@ -513,11 +514,13 @@ mod tests {
         seen(&mut members, &[(Life::Up, 8, false)]);
         // One that is stopped as soon as it starts.
         seen(&mut members, &[(Life::Up, 8, true), (Life::Dead, 0, false), (Life::Stopped, 9, false)]);
-        // One whose goodbye is read after its end.
-        members.on_life(at(1).mono, process, Life::Left, 0);
-        members.leave(process);
-        members.on_life(at(1).mono, process, Life::Up, 10);
-        assert_eq!(members.health(at(1).mono, process), Health::Fit);
+        // One whose last word is read after its end.
+        for word in [Membership::leave, Membership::drain] {
+            members.on_life(at(1).mono, process, Life::Left, 0);
+            word(&mut members, process);
+            members.on_life(at(1).mono, process, Life::Up, 10);
+            assert_eq!(members.health(at(1).mono, process), Health::Fit);
+        }
         // One that starts again under the same pid.
         members.drain(process);
         let boots = [1, 1, 2].map(|boot_id| (members.on_boot_id(process, boot_id), members.is_drained(process)));
