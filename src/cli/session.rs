@@ -129,8 +129,9 @@ impl Acknowledged {
     pub(crate) fn warn_of_copies(&self, output: Output) {
         if self.lacks_copies() {
             let (copies, wanted) = (self.written.copies, self.written.ack.copies(self.hosts));
-            let message =
-                format!("safe on {copies} of {wanted} hosts now; the rest follows as soon as it can be reached");
+            let message = format!(
+                "only {copies} of {wanted} copies so far; the other hosts get it as soon as they can be reached"
+            );
             output.notice("few-copies", &message);
         }
     }

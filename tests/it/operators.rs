@@ -113,10 +113,10 @@ async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
     let invite = invite(&cluster).await;
     cluster.kill_host("lenss4").await;
     let undone = cluster.gaggle(&["invite", "--undo", &invite]).await;
-    assert!(undone.out.contains("except at hosts") && undone.err.contains("safe on 2 of 3 hosts"), "{undone:?}");
+    assert!(undone.out.contains("except at hosts") && undone.err.contains("only 2 of 3 copies"), "{undone:?}");
     let early = cluster.gaggle(&["invite", "--back", "jonas"]).await;
     assert!(
-        early.out.contains("this again once all hosts are up") && early.err.contains("safe on 2 of 3 hosts"),
+        early.out.contains("this again once all hosts are up") && early.err.contains("only 2 of 3 copies"),
         "{early:?}"
     );
     cluster.start_host("lenss4");

@@ -175,7 +175,7 @@ async fn chat_says_when_a_post_has_one_copy() {
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
-    let (chat, warning) = (["chat", "--via", "lenss3"], "safe on 1 of 2 hosts");
+    let (chat, warning) = (["chat", "--via", "lenss3"], "only 1 of 2 copies");
     let piped = cli::run(&mut cluster.command(&chat), "from a script\n").await;
     assert!(piped.err.contains(warning), "{piped:?}");
 

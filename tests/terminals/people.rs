@@ -180,7 +180,7 @@ impl<'a> People<'a> {
             let mut printed = self.tmux.printed(name, Reach::Whole).await;
             let is_day = |line: &str| line.split(' ').next().is_some_and(|word| word.ends_with("day,"));
             // While a host is down, an author is told that the post has fewer copies for now.
-            let is_notice = |line: &str| line.starts_with("gaggle: safe on ");
+            let is_notice = |line: &str| line.starts_with("gaggle: only ");
             let is_greeting = |line: &str| line.starts_with("You are ") || line.starts_with("nothing new yet");
             // Whoever comes back is told how much was missed.
             let is_count = |line: &str| line.ends_with(" /notifications");
