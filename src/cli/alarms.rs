@@ -13,6 +13,9 @@ use crate::web::Certificate;
 /// What to do about a certificate that browsers refuse.
 pub(crate) const RENEW: &str = "put a valid certificate and its key there, for the user of the processes";
 
+/// The processes look at their file twice a second, and twice before they judge it.
+const REFUSED_WITHIN_SECONDS: u64 = 3;
+
 impl TopologyFile {
     /// The alarms that the running cluster does not know of.
     pub(crate) fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
@@ -30,8 +33,14 @@ impl TopologyFile {
         };
         let certificate = file.certificate_trouble().map(|trouble| format!("{trouble}: {RENEW}"));
         let difference = file.difference(status);
-        let is_taken_over = difference.is_none();
+        let is_taken_over = difference.is_none() && !file.is_new();
         (file.missing_keys().into_iter().chain(certificate).chain(difference).collect(), is_taken_over.then_some(file))
+    }
+
+    /// Whether it was changed so lately that the processes may yet refuse it.
+    fn is_new(&self) -> bool {
+        let changed = self.path.metadata().ok().and_then(|found| u64::try_from(found.ctime()).ok());
+        changed.is_some_and(|changed| (when::now().0 / 1_000_000).abs_diff(changed) < REFUSED_WITHIN_SECONDS)
     }
 
     /// An alarm if a process of this machine refuses the file: then no other change of it counts, either.
