@@ -113,6 +113,8 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     supervisor.stop().await;
     if Screen::of(context.output).is_some() {
         context.output.line("\nstopped")?;
+    } else if result.is_ok() {
+        context.output.notice("log", "stopped");
     }
     result
 }
