@@ -150,10 +150,13 @@ fn check_search(ann: &Page) {
 /// A long word leaves room for the button that shows what is behind a warning.
 fn check_warning(ann: &Page) {
     ann.set_size(320, 640);
+    ann.write(".compose-here textarea", "some ");
     ann.click("main [data-action=warn]");
     // Enter leads to the text.
     ann.write("main .about", &format!("{}\n", "long".repeat(20)));
-    ann.wait_until("document.activeElement.matches('.compose-here textarea')");
+    ann.wait_until(
+        "document.activeElement.matches('.compose-here textarea') && document.activeElement.value === 'some '",
+    );
     ann.post("word");
     ann.click("main [data-action=unfold]");
     ann.wait_for("main [data-action=unfold][aria-expanded=true]");
