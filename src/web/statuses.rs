@@ -73,7 +73,7 @@ pub(super) async fn read_several(caller: Caller, params: Params) -> ApiResult {
 fn check_possible(params: &Params) -> ApiResult<()> {
     for (name, what) in [
         ("media_ids", FILES),
-        ("poll", "polls"),
+        ("poll[options]", "polls"),
         ("scheduled_at", "posts at a later time"),
         ("quoted_status_id", "quotes"),
         ("quote_id", "quotes"),

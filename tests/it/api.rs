@@ -128,7 +128,9 @@ fn check_edits(ann: &App) {
     for key in ["visibility", "language", "spoiler_text", "sensitive"] {
         assert_eq!(edited[key], post[key], "{key}");
     }
-    let open = ann.call("PUT", &path, "", &json!({"status": "quieter"}));
+    // An app sends a part of a poll with each edit.
+    let open = ann.call("PUT", &path, "", &json!({"status": "quieter", "poll": {"multiple_answers": false}}));
+    assert_eq!(ann.ask("PUT", &path, r#"{"status": "which?", "poll": {"options": ["a", "b"]}}"#).0, 422);
     assert_eq!((&open["spoiler_text"], &open["sensitive"]), (&json!(""), &json!(false)));
 }
 
