@@ -253,6 +253,7 @@ export function Settings() {
   const onRevoke = async ({ id }) => {
     const answer = await remove(`/api/gaggle/access/${id}`).catch((refusal) => notice.set(refusal.message));
     if (answer?.is_everywhere === false) setPartly(true);
+    if (answer?.wasUnknown) notice.set("This one was gone here already. If it shows up later, end its access again.");
     read();
   };
   const onPassword = () => {

@@ -109,8 +109,8 @@ async function request(method, path, body, headers, until) {
     } catch (error) {
       if (error instanceof Refusal) {
         isReached.set(true);
-        // An earlier attempt may have deleted it, or another tab.
-        if (method === "DELETE" && error.status === 404) return { answer: {} };
+        // An earlier attempt may have deleted it, or another tab. Or it is on the other side of a split.
+        if (method === "DELETE" && error.status === 404) return { answer: { wasUnknown: true } };
         throw error;
       }
       if (until?.aborted) break;

@@ -165,9 +165,12 @@ export async function flip(status, kind) {
 export async function deletePost(id) {
   const signal = signalOf(id);
   const before = signal.value;
+  const deleting = act(`/api/v1/statuses/${id}`, "DELETE");
   signal.set(null);
-  if (await act(`/api/v1/statuses/${id}`, "DELETE")) recount(before?.in_reply_to_id);
-  else signal.set(before);
+  const answer = await deleting;
+  if (!answer) return signal.set(before);
+  recount(before?.in_reply_to_id);
+  if (answer.wasUnknown) notice.set("This post was gone here already. If it shows up later, delete it again.");
 }
 
 /** A tab that was closed, or has no connection, leaves to the others after this time what it has begun. */

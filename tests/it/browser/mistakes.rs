@@ -307,3 +307,17 @@ async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
     })
     .await;
 }
+
+/// It may be on the other side of a split.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", "");
+        open_menu(&ann, door, &answer(&ann, "", "hello"));
+        ann.click("[data-action=trash]");
+        ann.ask(r#"const send = fetch; window.fetch = (path, how) => send(how?.method === "DELETE" ? "/api/v1/statuses/1" : path, how)"#);
+        ann.click("[data-action=confirm]");
+        ann.wait_until("document.querySelector('.notice').innerText.includes('delete it again')");
+    })
+    .await;
+}
