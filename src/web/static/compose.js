@@ -40,7 +40,7 @@ function draftOf(purpose) {
 const editOf = ({ id, edited_at: at }) => `edit ${id} ${at ?? ""}`;
 
 /** Whether an answer to a post was begun. */
-export const isBegun = (id) => draftOf(`reply ${id}`).value !== "";
+export const isBegun = (id) => Boolean(me.value) && draftOf(`reply ${id}`).value !== "";
 
 /** Adds a text to a new post that was begun, unless it stands there. A mention alone was begun from a profile, and left. */
 function begin(text) {
