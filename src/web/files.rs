@@ -43,6 +43,7 @@ const FILES: &[(&str, &[u8])] = files![
     "manifest.webmanifest",
     "me.js",
     "mesh.js",
+    "needs.js",
     "notifications.js",
     "outbox.js",
     "page.css",

@@ -1,5 +1,6 @@
 // The page: it opens the place that the address names, and keeps what is live in step.
 
+import "./needs.js";
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { Settings, askToSwitch, goOnLeaving } from "./access.js";
 import { AccountMenu } from "./account.js";

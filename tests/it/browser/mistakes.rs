@@ -321,3 +321,17 @@ async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", "");
+        let source =
+            "Object.defineProperty(window, 'localStorage', { get() { throw new DOMException('', 'SecurityError'); } })";
+        let command = json!({"cmd": "Page.addScriptToEvaluateOnNewDocument", "params": {"source": source}});
+        ann.send("/goog/cdp/execute", &command);
+        ann.send("/refresh", &json!({}));
+        ann.wait_until("document.body.innerText.includes('needs cookies')");
+    })
+    .await;
+}
