@@ -122,6 +122,10 @@ async fn the_doctor_finds_what_is_wrong_here() {
     assert!(ended.out.contains("lenss1 does not know the present keys of this machine"), "{}", ended.out);
 
     let key = cluster.path("certs/private/W5.key");
+    fs::rename(&key, cluster.path("aside")).unwrap();
+    let found = find().await;
+    assert!(found.len() == 1 && found[0].contains("W5.key is missing"), "{found:?}");
+    fs::rename(cluster.path("aside"), &key).unwrap();
     fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();
     fs::remove_file(cluster.path("certs/W6.pub")).unwrap();
     let status = cluster.gaggle(&["status"]).await;

@@ -5,7 +5,7 @@ use std::fs::{self, File, Metadata};
 use std::io::{ErrorKind, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -75,6 +75,12 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
     let mut findings = check_keys(file, is_here);
     findings.push(check_buffers());
     findings.extend(file.certificate_trouble().map(|trouble| bad("web", trouble, RENEW)));
+    if file.topology.hosts.iter().any(|host| here.contains(&host.id) && !has_key(host)) {
+        findings.push(good(
+            "data",
+            "not checked for hosts without a private key in reach: root can check those of this machine",
+        ));
+    }
     let mut stopped = Vec::new();
     for host in file.topology.hosts.iter().filter(|host| is_here(host.id) && has_key(host)) {
         let found = occupied(&file.topology, &file.base(), host.id);
@@ -83,7 +89,7 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
             findings.extend(check_doors(host));
         }
         findings.push(check_ports(file, host, found));
-        let folder = file.base().join(&file.topology.data).join(host.id.to_string());
+        let folder = data_folder(file, host.id);
         let there = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
         findings.extend(check_disk(&there.canonicalize().unwrap_or_else(|_| there.to_owned())));
         findings.extend(check_rows(file, host.id));
@@ -108,6 +114,10 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
     }
     let is_well = findings.iter().all(|finding| finding.hint.is_none());
     if is_well { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
+}
+
+fn data_folder(file: &TopologyFile, host: HostId) -> PathBuf {
+    file.base().join(&file.topology.data).join(host.to_string())
 }
 
 /// Whether a folder belongs to whoever asks.
@@ -161,6 +171,11 @@ fn check_keys(file: &TopologyFile, is_here: impl Fn(HostId) -> bool) -> Vec<Find
             let hint =
                 format!("restore it, or delete it and {known_at} on every machine, and start {} again", process.id);
             findings.push(bad("keys", format!("{own} is damaged"), hint));
+        }
+        let has_run = known.is_some() && is_here(process.host) && data_folder(file, process.host).exists();
+        if has_run && matches!(found, Err(IdentityError::Missing { .. })) {
+            let hint = format!("restore it, or delete {known_at} on every machine and start {} again", process.id);
+            findings.push(bad("keys", format!("{own} is missing"), hint));
         }
         // Whoever does not run the processes cannot read it, and need not.
         if matches!(found, Err(IdentityError::File { .. })) && is_mine(&file.certs()) {
