@@ -94,7 +94,10 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
         findings.extend(check_disk(&there.canonicalize().unwrap_or_else(|_| there.to_owned())));
         findings.extend(check_rows(file, host.id));
         let (key, certs) = (file.private_key(host.processes[0].id), file.certs());
-        let right = if file.is_of_package() { Path::new(SYSTEM_HOME) } else { &certs };
+        // Root may keep `certs`, or have copied the keys there.
+        let is_of_user = |path: &&PathBuf| fs::metadata(path).is_ok_and(|found| found.uid() != 0);
+        let own = [&certs, &key, &folder].into_iter().find(is_of_user).unwrap_or(&certs);
+        let right = if file.is_of_package() { Path::new(SYSTEM_HOME) } else { own };
         findings.extend(check_owner(right, &key, &folder));
     }
     let known = file.known_processes().unwrap_or_default().into_iter().filter(|row| is_here(row.host));
