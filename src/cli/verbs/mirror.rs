@@ -111,8 +111,18 @@ fn described(error: &dyn std::error::Error) -> String {
 
 async fn mirror(session: &Session, config: &Config, cluster: &str) -> Result<(), Failure> {
     let mut database = connect(config).await.map_err(|error| {
-        let hint = "is the address right? A server without encryption, or with a certificate that this machine does not know, needs sslmode=disable in its address";
-        Failure::failed(described(&error)).hint(hint)
+        let message = described(&error);
+        // The library has no other way to tell these apart.
+        let hint = match &message {
+            text if text.contains("does not support TLS") => {
+                "if nobody can read along on the way, add sslmode=disable to the address"
+            }
+            text if text.contains("certificate") => {
+                "if that certificate is right, name the file of its issuer in SSL_CERT_FILE"
+            }
+            _ => "is the address right?",
+        };
+        Failure::failed(message).hint(hint)
     })?;
     session.output().notice("mirroring", &format!("everything of {cluster} goes into the database from now on"));
     loop {
