@@ -111,7 +111,8 @@ impl TopologyFile {
 
     /// Whether the units of the package run the processes of this file.
     pub(crate) fn is_of_package(&self) -> bool {
-        self.path == Path::new(SYSTEM_TOPOLOGY) && Path::new(SYSTEM_TARGET).exists()
+        let is_same = |system| self.path.canonicalize().is_ok_and(|own| own == system);
+        Path::new(SYSTEM_TOPOLOGY).canonicalize().is_ok_and(is_same) && Path::new(SYSTEM_TARGET).exists()
     }
 
     /// Refuses to make files as root that the package's processes could not use.
