@@ -125,9 +125,9 @@ impl Node {
     /// A node that knows nothing yet. The process must be in the topology.
     pub fn new(config: NodeConfig, now: Now) -> Self {
         let (me, topology, at) = (config.me, &config.topology, now.mono);
-        let process = topology.process(me);
-        assert!(process.is_some(), "{me} is not in the topology");
-        let (host, role) = process.map_or((topology.hosts[0].id, Role::Worker), |process| (process.host, process.role));
+        #[expect(clippy::panic, reason = "the caller must name a process of the topology")]
+        let Some(process) = topology.process(me) else { panic!("{me} is not in the topology") };
+        let (host, role) = (process.host, process.role);
         let masters = topology.processes().filter(|other| other.role == Role::Master && other.host != host);
         let remote_masters = masters.filter(|_| role == Role::Master).map(|master| master.id).collect();
         let others = topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != host).collect();
@@ -309,9 +309,13 @@ impl Node {
         }
     }
 
-    /// All machines are done: tells clients if this process begins or ceases to serve, and the time with each answer, notes which write is the
-    /// last, and drops what its receiver does not understand.
-    fn conclude(&mut self, now: Now, first: usize, out: &mut Outputs) {
+    /// The last step of every call. In order, it
+    /// - turns "not known" into `Behind` if another host may know it,
+    /// - tells clients if this process begins or ceases to serve,
+    /// - tells the monitor of the last write,
+    /// - puts the time into each answer's token,
+    /// - drops messages that their receiver's version does not understand.
+    fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
         self.doubt_refusals(now.mono, &mut out[first..]);
         self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
         let written = |output: &Output| if let Output::Persist { id, .. } = output { Some(*id) } else { None };
@@ -329,7 +333,7 @@ impl Node {
         out.extract_if(first.., unknown).for_each(drop);
     }
 
-    /// Handles this node's messages to itself, until there are none.
+    /// Handles this node's messages to itself until there are none, then amends the outputs.
     fn finish(&mut self, now: Now, first: usize, out: &mut Outputs) {
         let me = self.config.me;
         // A message to oneself may cause another, but no chain is longer than committed, read, progress, committed.
@@ -337,7 +341,7 @@ impl Node {
             let to_me = |output: &mut Output| matches!(output, Output::Send { to, .. } if *to == me);
             let mine: Vec<Output> = out.extract_if(first.., to_me).collect();
             if mine.is_empty() {
-                return self.conclude(now, first, out);
+                return self.amend_outputs(now, first, out);
             }
             for output in mine {
                 if let Output::Send { message, .. } = output {

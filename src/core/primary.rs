@@ -4,7 +4,7 @@
 //! store has persisted it. A write that has not got its copies after `ACK_WAIT` is answered with how many there are.
 //! Requests of one connection are taken in order, also while one of them waits for its token.
 //!
-//! Invariants: `store_state.vector` never falls; every request that came in is answered or handed back (`NotServing`)
+//! Invariants: `store_state.vector` never falls; every request of a client that stays is answered or handed back (`NotServing`)
 //! exactly once. What a primary holds in memory it has learnt in its own epoch: promotion starts from the store.
 
 mod feeds;
@@ -78,7 +78,7 @@ pub(crate) struct Primary {
     room: Room,
     /// The incarnation that the store has not begun yet. No request is taken before: the old one's seqs may be taken.
     beginning: Option<Origin>,
-    /// Asked of the store, which may not have done it yet.
+    /// How far the store was asked to cut the log. It may not have done so yet.
     cut: VersionVector,
     trimming: Trimming,
     /// What was held when posts were removed last.
@@ -129,7 +129,7 @@ impl Primary {
         self.room == Room::Enough
     }
 
-    /// The store has said how much room there is.
+    /// Judges the free space that the store has told. Once short of room, it needs twice the reserve, so that it does not flap.
     fn look_for_room(&mut self) {
         let needed = if self.is_writable() { limits::DISK_RESERVE } else { limits::DISK_RESERVE * 2 };
         let is_short = self.store_state.disk.free < needed;
@@ -204,7 +204,7 @@ impl Primary {
                     source,
                     is_cut_off,
                     in_debt: self.budget.in_debt(),
-                    ..self.settings.names.clone()
+                    ..self.settings.admission.clone()
                 };
                 let write = WriteRequest { key, id, op, rules };
                 return self.write(AtStore { client, number, level, key, bytes }, write, out);
@@ -518,7 +518,7 @@ impl Primary {
         self.receiver.on_link_down(now, peer, out);
     }
 
-    /// A client is gone: it gets no answers. Its writes and reads go on.
+    /// A client is gone: its feeds and its waiting requests are dropped. What the store has already goes on.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
         self.waiting.on_client_closed(client);
         self.feeds.on_client_closed(client);

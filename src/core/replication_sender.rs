@@ -181,7 +181,7 @@ impl ReplicationSender {
         // An answer must not shorten the pause after a failed read.
         stream.timer_from = stream.timer_from.max(now);
         if let Some(asked_at) = stream.asked_at.take() {
-            stream.wait_like(now.since(asked_at));
+            stream.adapt_answer_wait(now.since(asked_at));
         }
         let mut held = false;
         match message {
@@ -221,7 +221,8 @@ impl ReplicationSender {
         if stream.state != State::Streaming || stream.is_crowded() {
             return;
         }
-        // What others lack may be what the receiver waits for: it may exceed the usual bound, up to twice that.
+        // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it can acknowledge
+        // anything. Twice the window stops both.
         let full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
         let lacked = stream.lacked_for_long(now, &foreign(&self.committed, self.host));
         let is_forwarded = |origin: Origin| {
@@ -229,7 +230,7 @@ impl ReplicationSender {
         };
         let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
         let unsent: Vec<Origin> = unsent.map(|(origin, _)| origin).collect();
-        // Each may depend on what the other has: they go together, or not at all.
+        // Forwarded entries may depend on own ones, and the reverse. So the own ones go with them, even if the window is full.
         let with_own = !full || unsent.iter().any(|origin| is_forwarded(*origin));
         let wanted =
             unsent.into_iter().filter(|origin| is_forwarded(*origin) || (origin.host == self.host && with_own));
@@ -337,8 +338,8 @@ impl ReplicationSender {
             if stream.is_stuck(now) {
                 stream.warn_of_standstill(now, host);
                 if stream.asked_at.is_some() {
-                    // The answer may have been on its way, and is not taken for one to the next question.
-                    stream.wait_like(stream.answer_wait);
+                    // Double the wait: the answer may be on its way, and the new stream will ignore it.
+                    stream.adapt_answer_wait(stream.answer_wait);
                 }
                 stream.open(now, &mut self.ids, out);
             } else if matches!(stream.state, State::Offering { .. }) {
@@ -394,8 +395,9 @@ impl Stream {
         }
     }
 
-    /// The receiver took so long to answer. If it was far longer than before, this process did not run meanwhile.
-    fn wait_like(&mut self, took: Duration) {
+    /// Waits twice as long for the next answer as this one took. The wait at most doubles: a far longer time may mean that this process
+    /// was paused.
+    fn adapt_answer_wait(&mut self, took: Duration) {
         self.answer_wait = (took.min(self.answer_wait) * 2).clamp(limits::FORWARD_AFTER, limits::CONNECT_TIMEOUT);
     }
 
@@ -457,7 +459,7 @@ impl Stream {
             if was_full {
                 self.pace.on_acknowledged(now.since(sent_at));
             }
-            self.wait_like(now.since(sent_at));
+            self.adapt_answer_wait(now.since(sent_at));
             self.progress_at = now;
             if self.in_flight.is_empty() {
                 self.patience = limits::REPLICATION_STALL;

@@ -75,8 +75,8 @@ struct Leadership {
     ready_by: Instant,
     /// Another host that serves holds much more.
     is_nearly_empty: bool,
-    /// Another host said that it holds so much of this host's log, which is more than this process knows of. The store is asked whether
-    /// that was written here, by a write that does nothing.
+    /// Hosts that claim more of this host's log than this process knows of, with their vectors. A commit may just not be reported yet, so
+    /// an empty write goes to the store. If they still hold more when it returns, this machine was put back.
     doubt: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
 }
 
@@ -129,10 +129,11 @@ impl Leadership {
     fn fitness(&self, now: Instant) -> Fitness {
         let state = self.primary.store_state();
         let caught_up = state.snapshot.is_none() && state.vector.covers(&self.wanted);
-        let is_open = self.comparison.is_none() && self.disk == Disk::Works;
+        // Stricter than `is_open`: while its disk is full or hangs, a host attracts no clients.
+        let is_sound = self.comparison.is_none() && self.disk == Disk::Works;
         if !self.primary.is_writable() {
             Fitness::DiskFull
-        } else if is_open && !self.is_nearly_empty && (caught_up || now >= self.ready_by) {
+        } else if is_sound && !self.is_nearly_empty && (caught_up || now >= self.ready_by) {
             Fitness::Ready
         } else {
             Fitness::CatchingUp
@@ -294,7 +295,7 @@ impl Serving {
         let Some(leadership) = self.leadership_mut() else { return };
         let is_settled = leadership.comparison.is_none() && leadership.primary.has_begun();
         if is_settled && leadership.holds_more(vector) {
-            // Until that is known, its entries may be others of the same names, and no copies.
+            // They do not count as copies yet: they may be other entries with the same ids.
             let doubt = leadership.doubt.get_or_insert_with(|| (leadership.primary.ask_store(out), BTreeMap::new()));
             doubt.1.insert(host, vector.clone());
         } else {

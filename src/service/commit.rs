@@ -1,7 +1,7 @@
 //! Commits: the one procedure by which anything is written to a store.
 //!
-//! Everything here runs inside one transaction that a store opened. `take_epoch` and `commit` check the fence inside
-//! that transaction (P6): a check before it is not enough. A store runs them and decides nothing.
+//! Everything here runs inside one transaction that a store opened. `take_epoch` raises the epoch, and `commit` checks it
+//! inside its transaction (P6): a check before it is not enough. A store runs them and decides nothing.
 
 use std::collections::BTreeMap;
 
@@ -246,7 +246,8 @@ impl Commit<'_> {
         let next = EntryId { origin, seq: self.meta.vector.get(origin).next() };
         let Meta { hlc, trim, version, vector: held, .. } = &self.meta;
         let context = AdmissionContext { next, hlc: *hlc, wall: self.wall, trim: *trim, held, version: *version };
-        // A refusal is free, and may take thousands of looks. Of whoever had some of those, only quick requests are taken.
+        // A refused request costs its sender no budget, but may read thousands of rows. Once a person's refusals have read too many in
+        // this commit, each further request may read only a few.
         let person = || {
             let person = device::speaker(&self.rows, UserId::of(&request.key)).ok();
             person.filter(|person| names::registration(&self.rows, *person).is_some())

@@ -15,7 +15,7 @@ pub(crate) struct PrimarySettings {
     pub(crate) retention: Retention,
     pub(crate) posts: PostsKept,
     pub(crate) bytes_per_day: u64,
-    pub(crate) names: AdmissionRules,
+    pub(crate) admission: AdmissionRules,
     pub(crate) readers: Readers,
 }
 
@@ -33,7 +33,7 @@ impl PrimarySettings {
             retention: Retention { kept: topology.log_entries_kept, max: topology.log_entries_max },
             posts: topology.posts,
             bytes_per_day: topology.budgets.bytes_per_day,
-            names: AdmissionRules {
+            admission: AdmissionRules {
                 registration: topology.registration,
                 cluster: topology.cluster.as_str().into(),
                 ..AdmissionRules::default()

@@ -31,7 +31,7 @@ fn settings(others: &[HostId]) -> PrimarySettings {
         retention: Retention { kept: 1_000, max: 1_000 },
         posts: PostsKept::default(),
         bytes_per_day: 1 << 40,
-        names: Default::default(),
+        admission: Default::default(),
         readers: Readers::Everybody,
     }
 }

@@ -352,7 +352,7 @@ fn a_receiver_on_the_other_side_of_the_world_is_waited_for() {
 #[test]
 fn a_way_that_has_become_short_is_noticed() {
     let mut rig = Rig::in_flight();
-    rig.sender.streams.values_mut().for_each(|stream| stream.wait_like(Duration::from_millis(900)));
+    rig.sender.streams.values_mut().for_each(|stream| stream.adapt_answer_wait(Duration::from_millis(900)));
     rig.now = rig.now + Duration::from_millis(10);
     rig.held(9);
     let c = Origin { host: "c".parse().unwrap(), incarnation: 1 };
