@@ -6,6 +6,7 @@ use std::io::{IsTerminal, stdin};
 use std::time::Duration;
 
 use clap::Args;
+use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 
 use crate::cli::chat::{Bell, CommandHelp, Place, Said, is_private};
@@ -120,7 +121,9 @@ impl Lines {
             "quit" | "exit" => return Ok(false),
             "help" | "?" => {
                 let mut all = commands::help().into_iter().chain([CommandHelp::plain("quit", "Leave")]);
-                all.try_for_each(|help| self.output.line(&help.line("/", self.output)))?;
+                all.try_for_each(|help| {
+                    self.output.print(json!({"command": help.name}), &help.line("/", self.output))
+                })?;
             }
             _ => {
                 // `last` means the post before.
@@ -128,7 +131,8 @@ impl Lines {
                     self.on_answer(joined);
                 }
                 let run = async { commands::parse("/", line, &session.new_id())?.run(session).await };
-                let (answer, printed) = captured("/", run).await;
+                let (answer, printed) =
+                    if self.output.is_json() { (run.await, String::new()) } else { captured("/", run).await };
                 self.output.raw(&printed)?;
                 answer.unwrap_or_else(|failure| self.output.failure(&failure));
             }

@@ -90,13 +90,12 @@ impl PersonVerb for Timeline {
         if page.posts.is_empty() && count > 0 && !self.follow && !(is_whole && list == LiveList::Home) {
             session.output().aside("no posts");
         }
-        if count > 0 {
-            let reading = if self.follow { Reading::Later } else { Reading::Now };
-            session.show_list(&page.posts, reading)?;
-        }
+        let (posts, output) = (if count > 0 { page.posts } else { Vec::new() }, session.output());
         if !self.follow {
-            return Ok(());
+            return session.show_list(&posts, Reading::Now);
         }
+        session.keep_ids(&posts);
+        print_aside(move || output.posts(&posts, Reading::Later)).await?;
         let mut feed = session.client().follow(list, cursor).await;
         while let Some(item) = feed.next().await {
             let item = item?;
@@ -105,7 +104,6 @@ impl PersonVerb for Timeline {
                 session.keep_ids(std::slice::from_ref(post));
             }
             if let Some(line) = session.line_of(&item) {
-                let output = session.output();
                 print_aside(move || output.text_line(&line)).await?;
             }
         }
