@@ -391,14 +391,16 @@ fn token_json(token: &str, scope: &str) -> ApiResult {
 
 /// `POST /oauth/revoke`
 pub(super) async fn revoke(visitor: Visitor, params: Params) -> ApiResult {
-    let Visitor { door, base, .. } = visitor;
+    let Visitor { door, base, addr, .. } = visitor;
     let token = params.filled("token").ok_or_else(|| {
         ApiError::oauth(StatusCode::FORBIDDEN, "unauthorized_client", "You are not authorized to revoke this token")
     })?;
-    if let Some(token) = Token::parse(token)
-        && let Ok(caller) = Caller::of_token(door, base, token).await
-    {
-        end(&caller).await?;
+    let Some(token) = Token::parse(token) else { return Ok(caller::empty()) };
+    match Caller::of_shown_token(door, base, token, addr).await {
+        Ok(caller) => end(&caller).await?,
+        // It has ended already. After any other error it still holds, and the app must know.
+        Err(error) if error.is_unauthorized() => {}
+        Err(error) => return Err(error),
     }
     Ok(caller::empty())
 }

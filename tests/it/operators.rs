@@ -1,6 +1,7 @@
 //! Those who run a cluster let people in, and shut them out, at every host and at the web's door.
 
 use serde_json::{Value, json};
+use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use crate::harness::app::text;
@@ -156,25 +157,25 @@ async fn whoever_deletes_the_account_is_gone_at_every_host_and_keeps_the_name() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn authors_delete_what_was_removed_and_nothing_else() {
     let cluster = Cluster::start(Ups::One).await;
-    let ann = tokio::task::block_in_place(|| App::register(cluster.doors().to_vec(), "ann"));
+    let ann = block_in_place(|| App::register(cluster.doors().to_vec(), "ann"));
     let logged_in = cli::run(&mut cluster.command(&["login", "ann", "--password", "--json"]), "correct horse\n").await;
     assert_eq!(logged_in.status, Some(0), "{logged_in:?}");
     let texts = ["first", "second", "third"];
-    let [first, second, third] = tokio::task::block_in_place(|| texts.map(|text| ann.post(text)));
+    let [first, second, third] = block_in_place(|| texts.map(|text| ann.post(text)));
     let path = |post: &Value| format!("/api/v1/statuses/{}", post["id"].as_str().unwrap());
     wait_for_posts(&cluster, &texts).await;
     for post in [&second, &third] {
         cluster.gaggle(&["remove", post["url"].as_str().unwrap(), "--json"]).await.json();
     }
     wait_for_posts(&cluster, &["first"]).await;
-    let deleted = tokio::task::block_in_place(|| ann.call("DELETE", &path(&third), "", &Value::Null));
+    let deleted = block_in_place(|| ann.call("DELETE", &path(&third), "", &Value::Null));
     assert_eq!(deleted["text"], "third");
     let last = cluster.gaggle(&["delete", "last", "--as", "ann", "--json"]).await;
     assert!(last.err.contains("was removed by those who run this cluster"), "{last:?}");
     cluster.gaggle(&["delete", second["url"].as_str().unwrap(), "--as", "ann", "--json"]).await.json();
     assert_eq!(cluster.gaggle(&["remove", "--json"]).await.out, "", "nothing is left of what was removed");
 
-    let boost = tokio::task::block_in_place(|| ann.call("POST", &format!("{}/reblog", path(&first)), "", &Value::Null));
+    let boost = block_in_place(|| ann.call("POST", &format!("{}/reblog", path(&first)), "", &Value::Null));
     let refused = cluster.gaggle(&["delete", boost["url"].as_str().unwrap(), "--as", "ann", "--json"]).await;
     assert_eq!((refused.status, refused.err.contains("--undo` takes your boost back")), (Some(2), true), "{refused:?}");
     wait_for_posts(&cluster, &["first"]).await;
@@ -186,7 +187,7 @@ async fn apps_register_with_an_invite_and_learn_of_a_suspension() {
     let [first, second, _] = cluster.doors();
     let ask = |door: &str, method: &str, path: &str, token: &str, body: &Value| {
         let app = App::at(vec![door.to_owned()], token);
-        tokio::task::block_in_place(|| app.ask(method, path, &body.to_string()))
+        block_in_place(|| app.ask(method, path, &body.to_string()))
     };
     let (_, instance) = ask(&first, "GET", "/api/v2/instance", "", &Value::Null);
     assert_eq!(instance["registrations"]["enabled"], false);
@@ -225,10 +226,26 @@ async fn apps_show_the_answers_to_a_post_that_was_removed() {
     }
     cluster.wait("converged", Status::is_converged).await;
     cluster.gaggle(&["remove", "rude", "--json"]).await.json();
-    let context = tokio::task::block_in_place(|| {
+    let context = block_in_place(|| {
         let bob = App::register(cluster.doors().to_vec(), "bob");
         let first = text(&bob.get("/api/v1/timelines/public")[1]["id"]);
         bob.get(&format!("/api/v1/statuses/{first}/context"))
     });
     assert_eq!(context["descendants"][0]["content"], "<p>kind</p>", "{context}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_app_is_told_that_its_token_is_revoked_only_if_it_is() {
+    let cluster = Cluster::start(Ups::One).await;
+    let [door, other, _] = cluster.doors();
+    let ann = block_in_place(|| App::register(vec![door], "ann"));
+    // This door does not remember the token.
+    let (app, body) = (App::at(vec![other], ""), json!({"token": ann.token}).to_string());
+    let revoke = || block_in_place(|| app.ask("POST", "/oauth/revoke", &body).0);
+    cluster.gaggle(&["suspend", "ann", "--json"]).await.json();
+    assert_eq!(revoke(), 403);
+    cluster.gaggle(&["suspend", "ann", "--undo", "--json"]).await.json();
+    assert_eq!(revoke(), 200);
+    let ann = App::at(app.doors.clone(), &ann.token);
+    assert_ne!(block_in_place(|| ann.ask("GET", "/api/v1/accounts/verify_credentials", "").0), 200);
 }
