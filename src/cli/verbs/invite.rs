@@ -114,7 +114,7 @@ async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str
     let text = new_code(4)?;
     let op = WriteOp::invite(&text, until).map_err(invalid)?;
     // Whoever is invited may ask any host.
-    session.write_anew(op, Some(AckLevel::All)).await?;
+    session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
     let words = format!("one person may register, within {span}:\n{link}  gaggle login NAME --invite {text}");
