@@ -7,7 +7,7 @@ use crate::convert::to_usize;
 use crate::limits;
 use crate::web::accounts::{self, local_name};
 use crate::web::caller::{self, Caller};
-use crate::web::error::ApiResult;
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::page::{self, Page};
 use crate::web::params::Params;
 use crate::web::{entities, ids, statuses, tags};
@@ -20,10 +20,12 @@ pub(super) async fn all(caller: Caller, params: Params) -> ApiResult {
     let limit = page::limit(&params, 20, 40);
     let (mut people, mut posts, mut found_tags) = (Vec::new(), Vec::new(), Vec::new());
     if let Some((name, id)) = address(&caller, &text) {
-        match id {
-            Some(id) => posts.extend(statuses::find(&caller.client, &id).await.ok()),
-            None => people.extend(caller.client.profile(Some(name)).await.ok()),
-        }
+        let looked = match id {
+            Some(id) => statuses::find(&caller.client, &id).await.map(|post| posts.push(post)),
+            None => caller.client.profile(Some(name)).await.map(|person| people.push(person)).map_err(ApiError::from),
+        };
+        // An outage does not mean that there is nothing.
+        looked.or_else(|error| if error.is_refusal() && !error.is_too_many() { Ok(()) } else { Err(error) })?;
     } else if !is_link_to_open(&text, &params) {
         if is_wanted("accounts") && !text.starts_with('#') {
             people = find_people(&caller, &text, skipped, limit).await?;
