@@ -322,6 +322,12 @@ impl LocalNode {
         Ok(nodes)
     }
 
+    /// Its pid, if a signal or a debugger has stopped it.
+    pub fn stopped(&self) -> Option<u32> {
+        let handle = running(&self.pid_path).ok()??;
+        (handle.state() == ProcessState::Stopped).then(|| handle.process().pid)
+    }
+
     /// The file of the program that it runs, if that can be seen.
     pub fn program(&self) -> Option<PathBuf> {
         let pid = running(&self.pid_path).ok()??.process().pid;

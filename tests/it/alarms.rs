@@ -4,8 +4,10 @@ use std::fs;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 
 use gaggle::client::Identity;
+use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 
+use crate::harness::cluster::signal;
 use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli, skip};
 
 #[path = "../chaos/clock.rs"]
@@ -165,4 +167,23 @@ async fn a_host_with_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     assert!(timeline.status == Some(0) && timeline.out.contains("needle"), "another host has it: {timeline:?}");
     let pids = |status: &Status| status.processes().map(|process| process.pid).collect::<Vec<_>>();
     assert_eq!(pids(&cluster.status().await.unwrap()), pids(&before), "nobody died of it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_doctor_says_once_why_a_host_is_down() {
+    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    fs::create_dir_all(cluster.path("certs")).unwrap();
+    let told = cluster.gaggle(&["doctor"]).await.out;
+    assert!(told.contains("has never run here") && !told.contains(".pub"), "{told}");
+    cluster.start_again().await;
+    let frozen = cluster.pids_of("lenss3").await;
+    cluster.kill_host("lenss4").await;
+    frozen.iter().for_each(|pid| signal(*pid, Signal::STOP));
+    cluster.wait("two hosts are down", |status| !status.host("lenss3").up && !status.host("lenss4").up).await;
+    let told = cluster.gaggle(&["doctor"]).await.out;
+    frozen.iter().for_each(|pid| signal(*pid, Signal::CONT));
+    assert!(told.contains("W5, W6, W7 of lenss3") && told.contains("no process of lenss4 runs"), "{told}");
+    for wrong in ["gaggle doctor", "cannot be reached", "every process"] {
+        assert!(!told.contains(wrong), "{wrong}: {told}");
+    }
 }

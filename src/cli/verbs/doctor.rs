@@ -1,6 +1,6 @@
 //! `doctor`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io::{ErrorKind, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
@@ -23,9 +23,9 @@ use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::client::{
     Client, ClientOptions, ClusterStatus, HostReport, HostStatus, Identity, IdentityError, Life, ServerAddr,
 };
-use crate::id::HostId;
+use crate::id::{HostId, ProcessId};
 use crate::limits;
-use crate::runtime::{HostPlace, Occupied, check_data, disk_bytes, occupied};
+use crate::runtime::{HostPlace, LocalNode, Occupied, check_data, disk_bytes, occupied};
 use crate::time::micros;
 use crate::topology::{HostSpec, ProcessSpec};
 
@@ -68,10 +68,29 @@ impl Verb for Doctor {
 }
 
 async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> {
+    let findings = find(file).await;
+    for Finding { check, message, hint } in &findings {
+        let value = json!({"check": check, "ok": hint.is_none(), "message": message, "hint": hint});
+        let mark = match hint {
+            Some(_) => context.output.paint(Paint::Bad, "!"),
+            None => context.output.paint(Paint::Good, "ok"),
+        };
+        let hint = hint.as_ref().map(|hint| format!(": {hint}")).unwrap_or_default();
+        read_or_not(context.output.print(value, &format!("{mark} {check}: {}", escape(&(message.clone() + &hint)))))?;
+    }
+    let is_well = findings.iter().all(|finding| finding.hint.is_none());
+    if is_well { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
+}
+
+async fn find(file: &TopologyFile) -> Vec<Finding> {
     let here = file.hosts_here();
-    // If none is here, an address is wrong.
-    let is_here = |host: HostId| here.is_empty() || here.contains(&host);
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
+    let has_run = file.topology.hosts.iter().any(|host| has_key(host) || data_folder(file, host.id).exists());
+    if !has_run && file.known_processes().unwrap_or_default().is_empty() {
+        return vec![check_buffers(), never_run(file, &here)];
+    }
+    // If none is here any more, an address is wrong.
+    let is_here = |host: HostId| here.contains(&host) || (here.is_empty() && has_run);
     let mut findings = check_keys(file, is_here);
     findings.push(check_buffers());
     findings.extend(file.certificate_trouble().map(|trouble| bad("web", trouble, RENEW)));
@@ -84,11 +103,17 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
     let mut stopped = Vec::new();
     for host in file.topology.hosts.iter().filter(|host| is_here(host.id) && has_key(host)) {
         let found = occupied(&file.topology, &file.base(), host.id);
-        stopped.extend(matches!(found, Ok(None)).then_some(host.id));
-        if matches!(found, Ok(Some(Occupied::Running(_)))) {
-            findings.extend(check_doors(host));
+        let frozen = frozen(file, host);
+        match &found {
+            Ok(Some(Occupied::Running(running))) if frozen.len() < running.len() => {
+                findings.extend(check_doors(host, &frozen))
+            }
+            // The other program may be this host under another name, and then it tells so.
+            Ok(Some(Occupied::InUse(_, addr))) if host.processes.iter().any(|process| process.addr == *addr) => {}
+            Ok(None | Some(Occupied::Running(_) | Occupied::InUse(..))) => stopped.push(host.id),
+            Ok(Some(Occupied::Elsewhere(..))) | Err(_) => {}
         }
-        findings.push(check_ports(file, host, found));
+        findings.push(check_frozen(host, &frozen).unwrap_or_else(|| check_ports(file, host, found)));
         let folder = data_folder(file, host.id);
         let there = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
         findings.extend(check_disk(&there.canonicalize().unwrap_or_else(|_| there.to_owned())));
@@ -106,17 +131,18 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
     });
     let own = own.collect();
     findings.extend(check_cluster(file, &stopped, own).await);
-    for Finding { check, message, hint } in &findings {
-        let value = json!({"check": check, "ok": hint.is_none(), "message": message, "hint": hint});
-        let mark = match hint {
-            Some(_) => context.output.paint(Paint::Bad, "!"),
-            None => context.output.paint(Paint::Good, "ok"),
-        };
-        let hint = hint.as_ref().map(|hint| format!(": {hint}")).unwrap_or_default();
-        read_or_not(context.output.print(value, &format!("{mark} {check}: {}", escape(&(message.clone() + &hint)))))?;
+    findings
+}
+
+/// What to do on a machine without keys and data, where these hosts belong.
+fn never_run(file: &TopologyFile, here: &[HostId]) -> Finding {
+    if here.is_empty() {
+        let hint =
+            "if it is to run a host, correct the address (`ip address` shows its own); else copy the *.pub files here";
+        return bad("keys", format!("no address in {} is of this machine, and it has no keys", file.shown()), hint);
     }
-    let is_well = findings.iter().all(|finding| finding.hint.is_none());
-    if is_well { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
+    let hint = format!("`{}` makes its keys, and starts it", file.start_command(here));
+    bad("keys", format!("{} has never run here", file.topology.cluster), hint)
 }
 
 fn data_folder(file: &TopologyFile, host: HostId) -> PathBuf {
@@ -242,9 +268,23 @@ fn check_ports(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Opti
     }
 }
 
+/// The processes of a host that a signal has stopped, with their pids. Their ports stay open.
+fn frozen(file: &TopologyFile, host: &HostSpec) -> BTreeMap<ProcessId, u32> {
+    let nodes = LocalNode::all(&file.topology, &file.base()).unwrap_or_default();
+    let nodes = nodes.iter().filter(|node| host.processes.iter().any(|process| process.id == node.id));
+    nodes.filter_map(|node| Some((node.id, node.stopped()?))).collect()
+}
+
+fn check_frozen(host: &HostSpec, frozen: &BTreeMap<ProcessId, u32>) -> Option<Finding> {
+    let (ids, pids): (Vec<_>, Vec<_>) = frozen.iter().map(|(id, pid)| (id.to_string(), pid.to_string())).unzip();
+    let message = format!("a signal has stopped {} of {}", ids.join(", "), host.id);
+    (!frozen.is_empty()).then(|| bad("ports", message, format!("`kill -CONT {}`", pids.join(" "))))
+}
+
 /// A process goes on if it cannot serve browsers and apps, so its door is tried.
-fn check_doors(host: &HostSpec) -> Vec<Finding> {
-    let doors = host.processes.iter().filter_map(|process| Some((process.id, process.http?)));
+fn check_doors(host: &HostSpec, frozen: &BTreeMap<ProcessId, u32>) -> Vec<Finding> {
+    let awake = host.processes.iter().filter(|process| !frozen.contains_key(&process.id));
+    let doors = awake.filter_map(|process| Some((process.id, process.http?)));
     let check = |(id, addr)| match TcpStream::connect_timeout(&addr, ANSWER_WAIT) {
         Ok(_) => good("web", format!("{id} takes browsers and apps at {addr}")),
         Err(error) => {
@@ -349,6 +389,7 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
         asked.spawn(async move { (server, ask(server, key).await) });
     }
     let (mut findings, mut status, mut strange) = (Vec::new(), None, BTreeSet::new());
+    let mut silent = BTreeMap::<_, BTreeSet<String>>::new();
     while let Some(answer) = asked.join_next().await {
         match answer {
             Ok((ServerAddr { id, .. }, Ok(mut found))) => {
@@ -358,21 +399,30 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
                 }
                 status = Some(found);
             }
-            Ok((ServerAddr { id, addr, .. }, Err(error))) => {
-                let hint = "start it, correct its address in the topology file, open its UDP port, copy its present *.pub here, or let \
-                            packets of 1,280 bytes pass (`ip link` shows the MTU)";
-                findings.push(bad("network", format!("{id} cannot be reached at {addr} ({error})"), hint));
+            Ok((ServerAddr { id, addr, .. }, Err(_))) => {
+                let host = file.topology.process(id).map(|process| process.host);
+                silent.entry(host).or_default().insert(format!("{id} at {addr}"));
             }
             Err(_) => {}
         }
     }
+    findings.extend(silent.into_values().map(|processes| {
+        let hint = "start what does not run, correct the address in the topology file, open the UDP port, copy the present *.pub here, or \
+                    let packets of 1,280 bytes pass (`ip link` shows the MTU)";
+        bad("network", format!("no answer from {}", Vec::from_iter(processes).join(", ")), hint)
+    }));
     findings.extend(strange.into_iter().map(|host| {
         let message = format!("{host} does not know the present keys of this machine, and refuses its processes");
         bad("keys", message, format!("copy the *.pub files of this machine's processes to that of {host}"))
     }));
     findings.sort_by(|one, other| one.message.cmp(&other.message));
     if findings.is_empty() && status.is_some() {
-        findings.push(good("network", "every process with a known key answers"));
+        let who = if stopped.is_empty() { "every process with a known key answers" } else { "the other hosts answer" };
+        findings.push(good("network", who));
+    }
+    if let Some(status) = &mut status {
+        // It has been said why.
+        status.alarms.retain(|alarm| !stopped.iter().any(|host| alarm.starts_with(&format!("{host} is down"))));
     }
     findings.extend(status.iter().flat_map(check_status));
     findings
