@@ -86,7 +86,7 @@ async fn find(file: &TopologyFile) -> Vec<Finding> {
     let here = file.hosts_here();
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
     let has_run = file.topology.hosts.iter().any(|host| has_key(host) || data_folder(file, host.id).exists());
-    if !has_run && file.known_processes().unwrap_or_default().is_empty() {
+    if !has_run && file.known_processes().is_ok_and(|known| known.is_empty()) {
         return vec![check_buffers(), never_run(file, &here)];
     }
     // If none is here any more, an address is wrong.
@@ -158,33 +158,9 @@ fn is_mine(folder: &Path) -> bool {
 fn check_keys(file: &TopologyFile, is_here: impl Fn(HostId) -> bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     let known = file.known_processes().unwrap_or_default();
-    let folder = fs::metadata(file.certs()).ok();
-    let can_read = |key: &Metadata| {
-        let is_of =
-            |folder: &Metadata| folder.uid() == key.uid() || (folder.gid() == key.gid() && key.mode() & 0o040 != 0);
-        key.mode() & 0o004 != 0 || folder.as_ref().is_some_and(is_of)
-    };
     for process in file.topology.processes() {
         let public = file.certs().join(format!("{}.pub", process.id));
-        match fs::metadata(&public) {
-            // Root copied it and can read it, but the processes run as another user.
-            Ok(found) if !can_read(&found) => {
-                let path = public.display();
-                findings.push(bad("keys", format!("the processes cannot read {path}"), format!("`chmod 644 {path}`")));
-            }
-            Ok(_) => {}
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                let hint = match is_here(process.host) {
-                    true => format!("start {} again, which writes it", process.id),
-                    false => format!("copy it from the machine of {}, where the first start makes it", process.host),
-                };
-                findings.push(bad("keys", format!("{} is missing", public.display()), hint));
-            }
-            Err(error) => {
-                let message = format!("cannot read {}: {error}", public.display());
-                findings.push(bad("keys", message, "let people read that folder, but not `private` in it"));
-            }
-        }
+        findings.extend(check_public_key(&public, process, &known, &is_here));
         let private = file.private_key(process.id);
         let known = known.iter().find(|row| row.id == process.id).and_then(ProcessRow::public_key);
         let found = Identity::load(&private);
@@ -224,6 +200,42 @@ fn check_keys(file: &TopologyFile, is_here: impl Fn(HostId) -> bool) -> Vec<Find
         findings.push(bad("keys", format!("the processes cannot use {path}"), format!("`chmod 700 {path}`")));
     }
     if findings.is_empty() { vec![good("keys", "all are here, and the private ones are private")] } else { findings }
+}
+
+/// The file must be there, hold a key, and be readable for the processes.
+fn check_public_key(
+    public: &Path,
+    process: &ProcessSpec,
+    known: &[ProcessRow],
+    is_here: impl Fn(HostId) -> bool,
+) -> Option<Finding> {
+    let (is_known, is_here) = (known.iter().any(|row| row.id == process.id), is_here(process.host));
+    let folder = public.parent().and_then(|folder| fs::metadata(folder).ok());
+    let can_read = |key: &Metadata| {
+        let is_of =
+            |folder: &Metadata| folder.uid() == key.uid() || (folder.gid() == key.gid() && key.mode() & 0o040 != 0);
+        key.mode() & 0o004 != 0 || folder.as_ref().is_some_and(is_of)
+    };
+    let (path, ProcessSpec { id, host, .. }) = (public.display(), process);
+    let (message, hint) = match File::open(public).and_then(|file| file.metadata()) {
+        // Root copied it and can read it, but the processes run as another user.
+        Ok(found) if !can_read(&found) => (format!("the processes cannot read {path}"), format!("`chmod 644 {path}`")),
+        Ok(_) if is_known => return None,
+        Ok(_) if is_here => {
+            (format!("{path} holds no key of {id}"), format!("delete it, and start {id} again, which writes it"))
+        }
+        Ok(_) => (format!("{path} holds no key of {id}"), format!("copy it again from the machine of {host}")),
+        Err(error) if error.kind() != ErrorKind::NotFound => (
+            format!("cannot read {path}: {error}"),
+            "let people read it and its folder, but not `private` in that".to_owned(),
+        ),
+        Err(_) if is_here => (format!("{path} is missing"), format!("start {id} again, which writes it")),
+        Err(_) => (
+            format!("{path} is missing"),
+            format!("copy it from the machine of {host}, where the first start makes it"),
+        ),
+    };
+    Some(bad("keys", message, hint))
 }
 
 fn check_buffers() -> Finding {
@@ -505,6 +517,14 @@ mod tests {
         fs::write(file.private_key("A1".parse().unwrap()), "").unwrap();
         let found = check_keys(&file, |_| true);
         assert!(found.len() == 1 && found[0].message.ends_with("A1.key is damaged"), "{found:?}");
+    }
+
+    #[test]
+    fn a_public_key_that_is_cut_short_is_named() {
+        let (_folder, file) = cluster_of_one();
+        fs::write(file.certs().join("A1.pub"), "").unwrap();
+        let found = check_keys(&file, |_| true);
+        assert!(found.len() == 1 && found[0].message.contains("A1.pub holds no key"), "{found:?}");
     }
 
     #[test]
