@@ -1,5 +1,6 @@
 //! Which cluster a command talks to, by which processes, and for whom.
 
+use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
@@ -12,7 +13,7 @@ use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{Occupied, occupied};
-use crate::topology::{ProcessSpec, Topology};
+use crate::topology::{HostSpec, ProcessSpec, Topology};
 
 /// Used if nobody names another one.
 const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -104,9 +105,12 @@ impl TopologyFile {
 
     /// The hosts that run on this machine, by their addresses.
     pub(crate) fn hosts_here(&self) -> Vec<HostId> {
-        let is_here =
-            |host: &HostId| !matches!(occupied(&self.topology, &self.base(), *host), Ok(Some(Occupied::Elsewhere(..))));
-        self.topology.hosts.iter().map(|host| host.id).filter(is_here).collect()
+        let is_here = |host: &&HostSpec| match occupied(&self.topology, &self.base(), host.id) {
+            Ok(found) => !matches!(found, Some(Occupied::Elsewhere(..))),
+            // Only the user of the processes can see what runs.
+            Err(_) => host.processes.iter().all(|process| UdpSocket::bind((process.addr.ip(), 0)).is_ok()),
+        };
+        self.topology.hosts.iter().filter(is_here).map(|host| host.id).collect()
     }
 
     /// Whether the units of the package run the processes of this file.
