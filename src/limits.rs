@@ -28,6 +28,8 @@ pub const THREAD_REPLIES_MAX: usize = 2_000;
 pub const THREAD_PASSED_MAX: usize = 4 * ANSWER_EFFECTS_MAX;
 /// Likes of a post, posts of a person and the like are counted up to here: a read walks over a row for each.
 pub const COUNT_MAX: u32 = 10_000;
+/// Words of a search: each is looked for in each post.
+pub const SEARCH_WORDS_MAX: usize = 32;
 /// Posts and boosts that one answer looks at: a reader may have hidden most of them.
 pub const ANSWER_EFFECTS_MAX: usize = 10_000;
 /// Profiles in one answer.

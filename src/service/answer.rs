@@ -10,6 +10,7 @@ use crate::service::people;
 use crate::service::query::{Answer, PostList, Query, QueryResult, Question};
 use crate::service::reader::{Filter, Reader};
 use crate::service::rows::{Rows, Table};
+use crate::service::search::Words;
 use crate::service::set::{self, Setting, Subject};
 use crate::service::timeline::{self, Source};
 use crate::service::topic::Topic;
@@ -38,9 +39,13 @@ fn answer_in(view: View<'_>, readers: Readers, query: &Query) -> QueryResult {
         Question::Timeline { of: PostList::Thread(post), limit, .. } => thread::read(view, user, post, *limit),
         Question::Timeline { of: PostList::Versions(post), limit, .. } => history::read(view, user, post, *limit),
         Question::Timeline { of: PostList::At(hlc), .. } => Ok(timeline::at(view, user, *hlc)),
-        Question::Timeline { of: PostList::Search(words), limit, before, .. } => {
-            Ok(timeline::search(view, &mut Reader::new(view, user, Filter::Hidden), words, *before, *limit))
-        }
+        Question::Timeline { of: PostList::Search(words), limit, before, .. } => Ok(timeline::search(
+            view,
+            &mut Reader::new(view, user, Filter::Hidden),
+            &Words::new(words)?,
+            *before,
+            *limit,
+        )),
         Question::Timeline { of, limit, since, before, after } => {
             let (sources, filter) = sources(view, user, of)?;
             let reader = &mut Reader::new(view, user, filter);

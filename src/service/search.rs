@@ -8,7 +8,9 @@ use std::cell::Cell;
 use memchr::memmem::Finder;
 use unicode_normalization::UnicodeNormalization;
 
+use crate::error::{ErrorCode, Refusal};
 use crate::id::PostText;
+use crate::limits;
 use crate::service::post::PostRow;
 use crate::service::records;
 
@@ -36,7 +38,10 @@ struct Word {
 }
 
 impl Words {
-    pub(super) fn new(text: &str) -> Self {
+    pub(super) fn new(text: &str) -> Result<Self, Refusal> {
+        if text.chars().count() > limits::POST_CHARS_MAX {
+            return Err(too_many());
+        }
         let text = folded(text);
         let word = |word: &str| {
             let text = word.to_owned();
@@ -49,9 +54,18 @@ impl Words {
         let (phrases, single): (Vec<&str>, Vec<&str>) =
             parts(&text).into_iter().filter(|part| !part.is_empty()).partition(is_phrase);
         let all: Vec<Word> = phrases.iter().flat_map(|phrase| runs(phrase)).chain(single).map(word).collect();
+        if all.len() > limits::SEARCH_WORDS_MAX {
+            return Err(too_many());
+        }
         let phrases = phrases.into_iter().map(without_signs).collect();
-        let runs = all.iter().flat_map(|word| runs(&word.text)).map(|run| Finder::new(run).into_owned()).collect();
-        Self { all, phrases, runs, missing: Cell::new(0) }
+        // They only rule blocks of posts out, so the first ones will do.
+        let runs = all
+            .iter()
+            .flat_map(|word| runs(&word.text))
+            .take(limits::SEARCH_WORDS_MAX)
+            .map(|run| Finder::new(run).into_owned())
+            .collect();
+        Ok(Self { all, phrases, runs, missing: Cell::new(0) })
     }
 
     /// Whether there are none: somebody wrote spaces, or quotes with nothing between them.
@@ -82,6 +96,12 @@ impl Words {
     pub(super) fn may_be_among(&self, known: &[u8]) -> bool {
         self.runs.iter().all(|run| run.find(known).is_some())
     }
+}
+
+fn too_many() -> Refusal {
+    let message =
+        format!("a search has up to {} words, and is no longer than a post: leave some out", limits::SEARCH_WORDS_MAX);
+    Refusal::new(ErrorCode::BadRequest, message)
 }
 
 /// What is searched of a post: its text, and the warning before it.

@@ -315,18 +315,16 @@ pub(super) fn newest(
 pub(super) fn search(
     view: View<'_>,
     reader: &mut Reader<'_>,
-    words: &str,
+    words: &Words,
     before: Option<Timestamp>,
     limit: u32,
 ) -> Answer {
-    let words = Words::new(words);
     if words.is_empty() {
         return Answer::Posts { posts: Vec::new(), more: false, cursor: view.upto.clone() };
     }
     let before = before.map_or(vec![u8::MAX], |before| keys::timestamp(before).to_vec());
-    let ranges = Candidates::new(view.rows, &words, before).map(|(from, to)| Range { table: Table::Posts, from, to });
-    let found =
-        ranges.flat_map(|range| Merged::of(view, Order::Newest, std::iter::once(Run::new(range)), Some(&words)));
+    let ranges = Candidates::new(view.rows, words, before).map(|(from, to)| Range { table: Table::Posts, from, to });
+    let found = ranges.flat_map(|range| Merged::of(view, Order::Newest, std::iter::once(Run::new(range)), Some(words)));
     newest_of(view, reader, found, view.upto.clone(), limit)
 }
 

@@ -195,3 +195,16 @@ proptest! {
         assert_finds_all(&host);
     }
 }
+
+#[test]
+fn a_search_of_very_many_words_is_refused() {
+    let host = three_people();
+    let search = |words: String| {
+        let found = host.read(&Query { user: user(1), question: newest_posts(PostList::Search(words), 9) });
+        found.map(drop).map_err(|refusal| refusal.code)
+    };
+    assert_eq!(search("e ".repeat(32)), Ok(()));
+    for words in ["e ".repeat(33), format!("\"{}\"", "e ".repeat(33)), "e.".repeat(501)] {
+        assert_eq!(search(words), Err(ErrorCode::BadRequest));
+    }
+}
