@@ -65,6 +65,8 @@ pub const BOOST_APART: Duration = DAY;
 pub const ANSWER_NAMES_MAX: u32 = 10_000;
 /// Log entries that one read for live feeds covers. The next read goes on from there.
 pub const FEED_ENTRIES_MAX: usize = 1_024;
+/// Such a read stops once it has looked at so many rows: all others wait for it.
+pub const FEED_LOOKS_MAX: usize = 50_000;
 /// Such a read stops after this many bytes. A stalled feed holds one frame of this size.
 pub const FEED_BYTES_MAX: usize = 64 << 10;
 /// Lines in one answer to an export. The client asks again for more.

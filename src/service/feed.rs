@@ -32,7 +32,7 @@ use crate::service::query::{FeedItem, LiveList, Notification, ShownPost};
 use crate::service::reader::{Audience, Lines, Marks};
 use crate::service::records::{self, Cause, RequestRow};
 use crate::service::revision::Revision;
-use crate::service::rows::{Rows, Walk};
+use crate::service::rows::{Limited, Rows, Walk};
 use crate::service::set::{self, Set, Setting, Subject, Value};
 use crate::service::timeline;
 use crate::service::topic::Topic;
@@ -74,19 +74,23 @@ pub fn advance(
         // Anybody can make keys, and must not have the log read for nothing.
         return (ended, from.clone());
     }
-    let (steps, reached) = advance_by(limits::FEED_ENTRIES_MAX, rows, from, high_watermark, &going);
+    let (steps, reached) =
+        advance_by((limits::FEED_ENTRIES_MAX, limits::FEED_LOOKS_MAX), rows, from, high_watermark, &going);
     (ended.into_iter().chain(steps).collect(), reached)
 }
 
-/// [`advance`], by this many entries at most.
+/// [`advance`], by this many entries at most, and by no further one after this many looks at rows.
 pub(super) fn advance_by(
-    entries_max: usize,
+    (entries_max, looks_max): (usize, usize),
     rows: &dyn Rows,
     from: &VersionVector,
     high_watermark: &VersionVector,
     feeds: &[Subscription],
 ) -> (Vec<FeedStep>, VersionVector) {
-    let mut walk = FeedWalk::new(View::new(rows, high_watermark), from, feeds);
+    // It only counts: an entry is passed whole.
+    let counted = Limited::new(rows, usize::MAX);
+    let mut walk = FeedWalk::new(View::new(&counted, high_watermark), from, feeds);
+    let before = counted.left();
     let mut source = FeedSource::new(rows, from, high_watermark, entries_max, &walk.subscribers);
     let mut bytes = 0;
     for _ in 0..entries_max {
@@ -95,7 +99,10 @@ pub(super) fn advance_by(
             break;
         };
         bytes += walk.pass(&entry);
-        if bytes >= limits::FEED_BYTES_MAX || walk.told >= limits::FEEDS_ITEMS_MAX {
+        if bytes >= limits::FEED_BYTES_MAX
+            || walk.told >= limits::FEEDS_ITEMS_MAX
+            || before - counted.left() >= looks_max
+        {
             break;
         }
     }
@@ -201,10 +208,15 @@ impl<'a> FeedWalk<'a> {
         let view = View::new(self.view.rows, &self.reached);
         // Whoever listens to somebody wants all posts but some replies and boosts.
         let is_plain = post.details.boosted_by.is_none() && post.details.reply_to.is_none();
-        let wants = |index: &usize| Audience::new(view, self.feeds[*index].user).wants(by, post);
-        let tagged = self.subscribers.tag_listeners(view, topics);
-        let listeners = listening(&listeners, at).filter(|index| is_plain || wants(index));
-        listeners.chain(listening(&tagged, at).filter(wants)).collect()
+        // A person may have many feeds, and follow many of the hashtags.
+        let mut decided = BTreeMap::new();
+        let mut wants = |index: &usize| {
+            let user = self.feeds[*index].user;
+            *decided.entry(user).or_insert_with(|| Audience::new(view, user).wants(by, post))
+        };
+        let mut homes: BTreeSet<usize> = listening(&listeners, at).filter(|index| is_plain || wants(index)).collect();
+        homes.extend(listening(&self.subscribers.tag_listeners(view, topics), at).filter(wants));
+        homes
     }
 
     /// Tells a post, and what is done about posts and people.

@@ -7,6 +7,7 @@ use crate::limits;
 use crate::service::feed::{advance, advance_by};
 use crate::service::post::{PostId, Presentation};
 use crate::service::records;
+use crate::service::rows::Limited;
 
 /// One feed of each list. Ann is 1, bob 2, carl 3.
 fn feeds() -> Vec<Subscription> {
@@ -50,7 +51,7 @@ fn told(host: &Host, from: &VersionVector, entries_max: usize) -> Vec<Vec<String
     let (feeds, shown) = (feeds(), host.store_state().vector);
     let (mut from, mut told) = (from.clone(), vec![Vec::new(); feeds.len()]);
     while !from.covers(&shown) {
-        let (steps, reached) = advance_by(entries_max, &host.rows, &from, &shown, &feeds);
+        let (steps, reached) = advance_by((entries_max, usize::MAX), &host.rows, &from, &shown, &feeds);
         for step in steps {
             let index = usize::try_from(step.feed.0).unwrap();
             told[index].extend(step.items.unwrap().iter().map(words));
@@ -318,4 +319,41 @@ proptest! {
         prop_assert_eq!(one.write(Write::Truncate(one.store_state().vector)), WriteOutcome::Done);
         prop_assert_eq!(told(&one, &from, step), whole);
     }
+}
+
+/// Ann has muted and unmuted many times, so it is costly to ask whether she wants a post.
+fn with_many_mutes() -> Host {
+    let mut host = posts::three_people();
+    host.follow_tag(1, Value::On);
+    for (name, value) in
+        [Value::On, Value::Off].iter().cycle().take(14).flat_map(|value| [("bob", value), ("carl", value)])
+    {
+        host.ask(1, WriteOp::set_person(Setting::Mute, name, value.clone()));
+    }
+    host
+}
+
+#[test]
+fn more_feeds_of_one_person_cost_hardly_more_looks() {
+    let mut host = with_many_mutes();
+    let from = host.store_state().vector;
+    (0..50).for_each(|_| drop(host.post(2, "#news")));
+    let looks = |count: u64| {
+        let (rows, feeds) =
+            (Limited::new(&host.rows, usize::MAX), Vec::from_iter((0..count).map(|feed| home(feed, 1))));
+        assert_eq!(advance(&rows, &from, &host.store_state().vector, &feeds).0.len(), feeds.len());
+        usize::MAX - rows.left()
+    };
+    assert!(looks(64) < 2 * looks(1), "{} and {}", looks(64), looks(1));
+}
+
+#[test]
+fn a_step_that_tells_nothing_ends_by_its_looks() {
+    let mut host = with_many_mutes();
+    host.ask(1, WriteOp::set_person(Setting::Mute, "bob", Value::On));
+    let from = host.store_state().vector;
+    (0..20).for_each(|_| drop(host.post(2, "#news")));
+    let shown = host.store_state().vector;
+    let (steps, reached) = advance_by((limits::FEED_ENTRIES_MAX, 100), &host.rows, &from, &shown, &[home(1, 1)]);
+    assert!(steps.is_empty() && reached != from && reached != shown, "{steps:?} up to {reached:?}");
 }
