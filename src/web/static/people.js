@@ -67,7 +67,8 @@ const readRelations = (ids) => get(`/api/v1/accounts/relationships?${ids.map((id
 /** What there is between oneself and these people, by their ids. */
 export function useRelations(accounts) {
   const [relations, setRelations] = useState({});
-  const missing = me.value ? accounts.filter(({ id }) => !relations[id]).map(({ id }) => id) : [];
+  // So many are answered at once. The rest is asked for next.
+  const missing = me.value ? accounts.filter(({ id }) => !relations[id]).map(({ id }) => id).slice(0, 100) : [];
   useEffect(() => {
     if (missing.length === 0) return;
     readRelations(missing).then(
@@ -148,5 +149,6 @@ function Strangers() {
   return html`<section class="panel" aria-labelledby="suggestions">
     <h2 id="suggestions">People here</h2>
     <${People} accounts=${accounts} label="People to follow" />
+    <p><a href="/search">All people</a></p>
   </section>`;
 }

@@ -4,7 +4,7 @@ import { html, useEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
 import { icon } from "./icons.js";
 import { useAnswer } from "./lists.js";
-import { People, Suggestions } from "./people.js";
+import { People } from "./people.js";
 import { Post } from "./post.js";
 import { keepPerson, keepPost, notice } from "./posts.js";
 import { go } from "./router.js";
@@ -86,10 +86,8 @@ export function Search({ text }) {
     </header>
     ${
       !text &&
-      html`<div class="empty">
-        <p>Find people by name, posts by their words, and hashtags.</p>
-        <${Suggestions} />
-      </div>`
+      html`<p class="empty">Find people by name, posts by their words, and hashtags.</p>
+        <${Directory} />`
     }
     <p class="spoken" role="status">${found && !isEmpty && `${accounts.length + hashtags.length + statuses.length} found`}</p>
     ${isEmpty && html`<div class="empty" role="status">${found.error ?? `Nothing has “${text}” in it.`}</div>`}
@@ -123,4 +121,26 @@ export function Search({ text }) {
       </section>`
     }
   `;
+}
+
+const DIRECTORY_PAGE = 80;
+
+/** All people, by name. */
+function Directory() {
+  const [{ accounts, hasMore }, setFound] = useAnswer("directory", { accounts: [], hasMore: false });
+  const more = async () => {
+    const page = await get(`/api/v1/directory?limit=${DIRECTORY_PAGE}&offset=${accounts.length}`);
+    page.forEach(keepPerson);
+    // Somebody may have registered meanwhile, and moved the others down.
+    const isNew = ({ id }) => !accounts.some((known) => known.id === id);
+    setFound({ accounts: [...accounts, ...page.filter(isNew)], hasMore: page.length === DIRECTORY_PAGE });
+  };
+  const read = () => void more().catch(({ message }) => notice.set(message));
+  useEffect(() => void (accounts.length === 0 && read()), []);
+  if (accounts.length === 0) return null;
+  return html`<section>
+    <h2>All people</h2>
+    <${People} accounts=${accounts} label="All people" />
+    ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>More people</button></p>`}
+  </section>`;
 }

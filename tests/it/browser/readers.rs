@@ -16,6 +16,8 @@ impl Page {
 
 /// People in a list are reached like posts.
 fn check_people(ann: &Page, door: &str) {
+    ann.open(&format!("{door}/search"));
+    ann.wait_until("document.querySelectorAll('main .person').length === 2");
     ann.open(&format!("{door}/search?q=bob"));
     ann.wait_until("document.querySelector('main .person')");
     ann.press("j");
