@@ -74,7 +74,7 @@ pub const EXPORT_LINES_MAX: usize = 1_000;
 /// Rows that one answer to an export looks at, whether they are new or not.
 pub const EXPORT_ROWS_MAX: usize = 50_000;
 /// Posts that a live feed shows at once when a join arrives after the posts it covers, as happens after a partition.
-/// Older ones appear only in the timeline.
+/// Older ones appear only in the timeline, also those beyond [`FEED_BYTES_MAX`] of text.
 pub const FEED_LATE_POSTS_MAX: usize = 500;
 /// Once one read for live feeds has so many items for all of them together, in some 800 bytes each, the next read goes on. The last entry
 /// may add its posts for each feed, and as many boosts again; if it takes back more, the others stay on the screens.

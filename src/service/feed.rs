@@ -409,6 +409,12 @@ impl<'a> FeedWalk<'a> {
                 lines.extend(self.lines.line(&found).filter(|post| audience.wants(followee, post)));
             }
         }
+        let mut bytes = 0;
+        let is_over = |line: &ShownPost| {
+            bytes += line.text.len();
+            bytes > limits::FEED_BYTES_MAX
+        };
+        let lines = &lines[lines.iter().rposition(is_over).map_or(0, |last| last + 1)..];
         for index in indexes {
             lines.iter().for_each(|line| self.tell(index, FeedItem::Post(line.clone())));
         }

@@ -548,18 +548,25 @@ proptest! {
 /// Whoever joins elsewhere during a partition is told of the newest posts only; the others are in the timeline.
 #[test]
 fn a_late_join_tells_a_bounded_number_of_posts() {
+    check_late_join(3, limits::FEED_LATE_POSTS_MAX);
+    check_late_join(1_000, limits::FEED_BYTES_MAX / 1_000);
+}
+
+/// So many posts of this length are told.
+fn check_late_join(length: usize, count: usize) {
+    let text = |number: usize| format!("{number:0length$}");
     let (mut here, mut there) = (Host::new("a", 1_000), Host::new("b", 1_000));
     here.register(1, "ann");
     here.register(2, "bob");
     there.pull(&here);
     there.join(1, "bob");
-    let many = limits::FEED_LATE_POSTS_MAX + 3;
-    (0..many).for_each(|number| drop(here.post(2, &number.to_string())));
+    let many = count + 3;
+    (0..many).for_each(|number| drop(here.post(2, &text(number))));
     let from = here.store_state().vector;
     here.pull(&there);
     let shown = here.store_state().vector;
     let (steps, reached) = advance(&here.rows, &from, &shown, &[home(1, 1)]);
     assert_eq!((steps.len(), reached), (1, shown));
     let told: Vec<_> = new_posts(steps[0].items.clone().unwrap()).into_iter().map(|post| post.text).collect();
-    assert_eq!(told, (3..many).map(|number| number.to_string()).collect::<Vec<_>>());
+    assert_eq!(told, (3..many).map(text).collect::<Vec<_>>());
 }
