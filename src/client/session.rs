@@ -513,6 +513,7 @@ impl Session {
         match frame {
             FeedFrame::Items { items, cursor, token } => {
                 self.seen.merge(&token);
+                self.seen.note_told(&items);
                 self.feeds.on_items(&mut self.cx, key, items, &cursor);
             }
             FeedFrame::Ended(refusal) => self.on_feed_ended(key, id, refusal),

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, VersionVector};
+use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use crate::service::admission::WriteOp;
+use crate::service::query::FeedItem;
 use crate::topology::AckLevel;
 use crate::wire::client::Written;
 
@@ -20,6 +21,7 @@ pub(super) struct Doubtful {
     pub(super) op: WriteOp,
     pub(super) ack: AckLevel,
     entry: EntryId,
+    user: UserId,
 }
 
 /// What has been seen.
@@ -111,8 +113,17 @@ impl Seen {
         if self.doubtful.len() == DOUBTFUL_MAX {
             self.doubtful.pop_front();
         }
-        let entry = written.accepted.entry;
-        self.doubtful.push_back(Doubtful { key, id: id.clone(), op: op.clone(), ack: written.ack, entry });
+        let (entry, user) = (written.accepted.entry, written.accepted.user);
+        self.doubtful.push_back(Doubtful { key, id: id.clone(), op: op.clone(), ack: written.ack, entry, user });
+    }
+
+    /// Forgets posts that a feed tells to be deleted. Another device may have done that, and would not repeat it.
+    pub(super) fn note_told(&mut self, items: &[FeedItem]) {
+        for item in items {
+            if let FeedItem::Deleted { post, .. } = item {
+                self.doubtful.retain(|doubtful| (doubtful.user, &doubtful.id) != (post.author, &post.request));
+            }
+        }
     }
 
     /// Own writes among what is missing, oldest first.

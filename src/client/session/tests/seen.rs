@@ -1,6 +1,7 @@
 //! Which own writes are repeated when they are missing.
 
 use super::*;
+use crate::service::post::PostId;
 
 /// As after a restore, which is meant to undo them all.
 #[test]
@@ -13,5 +14,20 @@ fn a_write_is_not_repeated_once_a_later_one_has_shown_that_it_has_copies() {
         rig.respond(2, 2, token("h3", held), Ok(written(later, seq, 2)));
         let lost = rig.session.seen.doubtful_in(&[(entry("h3", 1), entry("h3", 9))]);
         assert_eq!(lost.len(), repeated, "after {later} {seq}");
+    }
+}
+
+#[test]
+fn a_post_is_not_repeated_once_a_feed_has_told_of_its_delete() {
+    for (author, repeated) in [(0, 0), (1, 1)] {
+        let (mut rig, feed) = (Rig::served(|config| config.via = Some(host("h3"))), FeedKey(9));
+        rig.call(1, post_body("a"));
+        rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
+        rig.input(want(feed, vector("h3", 7)));
+        let post = PostId { author: crate::id::UserId([author; 16]), request: "a".parse().unwrap() };
+        let items = vec![FeedItem::Deleted { post, made: Hlc::ZERO, cursor: vector("h3", 8) }];
+        let frame = FeedFrame::Items { items, cursor: vector("h3", 8), token: token("h3", 8) };
+        rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
+        assert_eq!(rig.session.seen.doubtful_in(&[(entry("h3", 1), entry("h3", 9))]).len(), repeated);
     }
 }
