@@ -63,6 +63,8 @@ pub(super) struct Budgets {
     registrations: Mutex<Budget<IpAddr>>,
     /// Apps registered from an address: some do so at each login.
     apps: Mutex<Budget<IpAddr>>,
+    /// Names and apps of all addresses together: they are stored for good. One address can take half of it.
+    all_new: Mutex<Budget<()>>,
     /// Attempts to log in from an address: 300 at once, then one a second.
     logins: Mutex<Budget<IpAddr>>,
     /// Attempts to set a password, or to end the account, with one token: whoever guesses in a stolen browser must not stop the owner
@@ -87,6 +89,7 @@ impl Budgets {
             people: Mutex::new(Budget::new(2_000, Duration::from_secs(4))),
             registrations: budget(registrations_per_hour, 3_600),
             apps: budget(registrations_per_hour, 3_600),
+            all_new: Mutex::new(Budget::new(registrations_per_hour.saturating_mul(4), Duration::from_secs(3_600))),
             logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
             new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
             items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
@@ -161,12 +164,14 @@ impl Budgets {
 
     /// A new name.
     pub(super) fn registration(&self, addr: IpAddr) -> ApiResult<()> {
-        self.take(&self.registrations, addr)
+        self.take(&self.registrations, addr)?;
+        self.take(&self.all_new, ())
     }
 
     /// A new app.
     pub(super) fn app(&self, addr: IpAddr) -> ApiResult<()> {
-        self.take(&self.apps, addr)
+        self.take(&self.apps, addr)?;
+        self.take(&self.all_new, ())
     }
 
     /// A password or code that may be a guess.
@@ -276,6 +281,14 @@ mod tests {
         assert!((40..1_000).contains(&opened), "{opened}");
         assert!(budgets.catch_up(bob).now_or_never().is_some());
         tokio::time::timeout(Duration::from_secs(60), budgets.catch_up(ann)).await.expect("no debts");
+    }
+
+    #[test]
+    fn many_addresses_register_only_as_much_as_a_few() {
+        let budgets = Budgets::new(2);
+        let addresses = (0..100).map(|last| IpAddr::from([10, 0, 0, last]));
+        let taken = addresses.flat_map(|addr| [budgets.app(addr), budgets.registration(addr)]).flatten().count();
+        assert_eq!(taken, 8);
     }
 
     /// The client library would keep one more waiting, and its app would hear nothing.
