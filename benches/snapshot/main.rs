@@ -2,8 +2,8 @@
 //!
 //! Fills the stores of two hosts of the reference topology with the same posts, and leaves the third host's folder
 //! empty; the log is short, so that only a snapshot helps. Measures the two ends of a snapshot alone (reading, merging),
-//! and then the whole between real processes: how long until the empty host holds everything, the memory of the
-//! processes at both ends, and the latency of people's posts before it and meanwhile. With `--log` the log is long, and
+//! and then the whole between real processes: how long until the empty host holds everything,
+//! and the latency of people's posts before it and meanwhile. With `--log` the log is long, and
 //! the same is measured of catching up from the log.
 //!
 //! All happens in a temporary folder. Nothing is asserted: the figures are for people.

@@ -1,7 +1,5 @@
 //! The snapshot between real processes, people at work meanwhile.
 
-use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -16,29 +14,6 @@ use crate::{Arguments, Size, fill, megabytes, rate};
 const LOOK: Duration = Duration::from_millis(50);
 /// The host that gets the snapshot.
 const EMPTY: &str = "lenss4";
-
-/// Memory of a process that no other has, in kB: the pages of the store's map are the system's, which takes them back
-/// when it needs them.
-fn own_kb(pid: u32) -> Option<u64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find(|line| line.starts_with("RssAnon:"))?;
-    line.split_whitespace().nth(1)?.parse().ok()
-}
-
-/// The most memory that each process had.
-#[derive(Default)]
-struct Peaks(BTreeMap<String, (u64, u64)>);
-
-impl Peaks {
-    fn look(&mut self, hosts: &[HostStatus]) {
-        for process in hosts.iter().flat_map(|host| &host.processes) {
-            if let Some(now) = own_kb(process.pid) {
-                let peak = self.0.entry(process.id.to_string()).or_insert((now, now));
-                peak.1 = peak.1.max(now);
-            }
-        }
-    }
-}
 
 async fn status(watcher: &Client) -> Vec<HostStatus> {
     watcher.status().await.unwrap().hosts
@@ -61,8 +36,6 @@ pub(crate) async fn measure(arguments: &Arguments, folder: &Path, size: &Size) {
     let crowd = Crowd::start(&options, "lenss3", arguments.clients, pause).await;
     tokio::time::sleep(Duration::from_secs(arguments.before)).await;
 
-    let mut peaks = Peaks::default();
-    peaks.look(&status(&watcher).await);
     crowd.enter(1);
     let began = Instant::now();
     let _empty = Up::start(&topology, &[EMPTY]);
@@ -70,7 +43,6 @@ pub(crate) async fn measure(arguments: &Arguments, folder: &Path, size: &Size) {
     let mut opened = None;
     loop {
         let hosts = status(&watcher).await;
-        peaks.look(&hosts);
         let is_up = hosts.iter().any(|host| host.name.to_string() == EMPTY && host.serving.is_some());
         if is_up {
             opened.get_or_insert_with(|| began.elapsed());
@@ -104,9 +76,5 @@ pub(crate) async fn measure(arguments: &Arguments, folder: &Path, size: &Size) {
         let ms = |at: f64| std::time::Duration::from_micros(latency.value_at_quantile(at)).as_secs_f64() * 1e3;
         let (p50, p90, p99, worst) = (ms(0.5), ms(0.9), ms(0.99), ms(1.0));
         println!("{phase:10} {:>9} {p50:>9.2} {p90:>9.2} {p99:>9.2} {worst:>9.2}", latency.len());
-    }
-    println!("\n{:10} {:>12} {:>12}", "PROCESS", "OWN MB FIRST", "OWN MB MOST");
-    for (process, (first, most)) in peaks.0 {
-        println!("{process:10} {:>12.1} {:>12.1}", megabytes(first * 1_024), megabytes(most * 1_024));
     }
 }
