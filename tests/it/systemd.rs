@@ -33,5 +33,7 @@ fn systemd_is_told_that_a_process_is_ready_and_lives_also_after_a_reload() {
     node.signal(Signal::TERM);
     assert_eq!(node.wait(PATIENCE), Some(0));
     let log = fs::read_to_string(log).unwrap();
-    assert!(log.lines().all(|line| line.starts_with("<6> INFO ")), "the journal has the time: {log}");
+    // It is alone, and warns of that if it lives long enough.
+    let has_priority = |line: &str| line.starts_with("<6> INFO ") || line.starts_with("<4> WARN ");
+    assert!(log.starts_with("<6> INFO up ") && log.lines().all(has_priority), "the journal has the time: {log}");
 }
