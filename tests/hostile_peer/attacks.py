@@ -460,7 +460,13 @@ async def truncated_initials(scene):
 
 @attack
 async def forged_handshakes(scene):
-    return "Initials of 2,000 clients from 500 source ports, again and again, no answer heeded, 10 s", await flooders("initials", scene.port, 10)
+    sent = "Initials of 2,000 clients from 500 source ports, 30,000 a second, no answer heeded, 10 s"
+    return sent, await flooders("initials", scene.port, 10, more=["30000"])
+
+
+@attack
+async def too_many_handshakes(scene):
+    return "the same as fast as they can be sent", await flooders("initials", scene.port, 10)
 
 
 @attack

@@ -11,6 +11,12 @@ import threading
 import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
+# What an honest person runs again and again. The attacked host is lenss3.
+COMMANDS = {
+    "status": ["status", "--json"],
+    "command": ["post", "hello", "--json", "--as", "bob", "--via", "lenss3"],
+    "command at any host": ["post", "hello", "--json", "--as", "bob"],
+}
 
 
 def own_ports(source, target):
@@ -97,7 +103,7 @@ class Witness:
 
     def seen(self, since, until):
         """The times in this period, in milliseconds by kind, and the errors."""
-        times, wrong = {"post": [], "command": [], "status": []}, []
+        times, wrong = {kind: [] for kind in ("post", *COMMANDS)}, []
         for line in self.log.read_text().splitlines():
             note = json.loads(line)
             # Including requests that were still waiting at its end.
@@ -136,9 +142,8 @@ def witness(gaggle, path):
             child.stdin.close()
 
     def commands():
-        asked = {"status": ["status", "--json"], "command": ["post", "hello", "--json", "--as", "bob", "--via", "lenss3"]}
         while not over.wait(0.5):
-            for kind, args in asked.items():
+            for kind, args in COMMANDS.items():
                 began = time.time()
                 done = subprocess.run([gaggle, *args], capture_output=True, text=True)
                 wrong = f"exit {done.returncode}: {done.stderr.strip()[:200]}" if done.returncode else None

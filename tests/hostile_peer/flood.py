@@ -1,4 +1,4 @@
-"""Sends packets as fast as possible, and counts the answers."""
+"""Sends packets, as fast as possible or so many a second, and counts the answers."""
 
 import collections
 import os
@@ -33,7 +33,7 @@ def what(answer):
     return ("Initials", "0-RTT", "Handshakes", "Retries")[answer[0] >> 4 & 3]
 
 
-def main(kind, port, seconds):
+def main(kind, port, seconds, rate_max="inf"):
     made, port = packets(kind, int(port)), int(port)
     sockets = [udp() for _ in range(500 if kind == "initials" else 16)]
     for sock in sockets:
@@ -41,6 +41,7 @@ def main(kind, port, seconds):
     sent, answers, limit = 0, collections.Counter(), time.monotonic() + float(seconds)
     began = time.monotonic()
     while time.monotonic() < limit:
+        time.sleep(max(0, began + sent / float(rate_max) - time.monotonic()))
         for _ in range(len(sockets)):
             sock = sockets[sent % len(sockets)]
             try:
