@@ -12,6 +12,7 @@ use std::ops::RangeBounds;
 
 use crate::core::io::{Output, Outputs, ReadId};
 use crate::core::replica_progress::Availability;
+use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVector};
 use crate::limits;
@@ -33,6 +34,7 @@ enum State {
 #[derive(Debug)]
 struct Feed {
     client: ClientId,
+    share: Share,
     subscription: Subscription,
     cursor: VersionVector,
     state: State,
@@ -42,8 +44,8 @@ struct Feed {
 
 impl Feed {
     /// The read that is under way for it, and whose it is.
-    fn into_read(self) -> Option<(ReadId, UserId)> {
-        if let State::Reading(read) = self.state { Some((read, self.subscription.user)) } else { None }
+    fn into_read(self) -> Option<(ReadId, Share)> {
+        if let State::Reading(read) = self.state { Some((read, self.share)) } else { None }
     }
 }
 
@@ -54,7 +56,7 @@ pub(crate) struct Feeds {
     /// Feeds that wait for what they have seen elsewhere, by the end of their patience.
     waiting: VecDeque<(Instant, FeedId)>,
     /// Feeds that were closed during a read. They keep their places until it is done, or one person could queue reads without end.
-    closed: Vec<(ReadId, UserId)>,
+    closed: Vec<(ReadId, Share)>,
     last_read: u64,
     readers: Readers,
 }
@@ -66,10 +68,9 @@ impl Feeds {
     }
 
     /// Whether a person may have one more. How many a connection may have is counted where its streams are accepted.
-    pub(crate) fn has_room(&self, user: UserId) -> bool {
-        let users =
-            self.feeds.values().map(|feed| feed.subscription.user).chain(self.closed.iter().map(|(_, user)| *user));
-        self.places() < limits::FEEDS_MAX && users.filter(|one| *one == user).count() < limits::PERSON_FEEDS_MAX
+    pub(crate) fn has_room(&self, share: Share) -> bool {
+        let shares = self.feeds.values().map(|feed| feed.share).chain(self.closed.iter().map(|(_, share)| *share));
+        self.places() < limits::FEEDS_MAX && shares.filter(|one| *one == share).count() < limits::PERSON_FEEDS_MAX
     }
 
     /// Whether one more may be of somebody without a name.
@@ -85,8 +86,8 @@ impl Feeds {
     pub(crate) fn open(
         &mut self,
         now: Instant,
-        feed: FeedId,
-        (client, user, list): (ClientId, UserId, LiveList),
+        (feed, list): (FeedId, LiveList),
+        (client, user, share): (ClientId, UserId, Share),
         token: VersionVector,
         since: VersionVector,
     ) {
@@ -94,7 +95,8 @@ impl Feeds {
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let subscription = Subscription { feed, user, list, readers };
-        self.feeds.insert(feed, Feed { client, subscription, cursor: since, state: State::New, awaits: Some(seen) });
+        self.feeds
+            .insert(feed, Feed { client, share, subscription, cursor: since, state: State::New, awaits: Some(seen) });
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
     }
 

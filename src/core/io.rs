@@ -3,7 +3,9 @@
 use std::net::IpAddr;
 
 use crate::error::Refusal;
-use crate::id::{ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, VersionVector};
+use crate::id::{
+    ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, UserId, VersionVector,
+};
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
 use crate::service::feed::{FeedStep, Subscription};
 use crate::service::log_digest::{Compared, LogDigest};
@@ -122,6 +124,13 @@ pub enum Input {
         rank: Rank,
         /// Where it comes from. IPv6 addresses of one network count as one.
         addr: IpAddr,
+    },
+    /// Whom a client's key speaks for, as the store has it. This is told before its requests, and only decides for whom they count.
+    ClientIdentified {
+        /// Which.
+        client: ClientId,
+        /// None if the key has no name, or speaks for nobody now.
+        person: Option<UserId>,
     },
     /// A request of a client.
     Client {

@@ -4,49 +4,51 @@
 use std::collections::BTreeMap;
 
 use crate::core::io::Length;
+use crate::core::share::{Counts, Share};
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{ClientId, UserId};
+use crate::id::ClientId;
 use crate::limits;
-use crate::service::query::{Query, Question};
+use crate::service::query::Question;
 
 /// Who reads, and whether that may take long.
-type Reader = (UserId, bool);
+type Reader = (Share, bool);
 
 /// What waits at a primary.
 #[derive(Debug, Default)]
 pub(crate) struct PersonReads {
     requests: BTreeMap<(ClientId, u64), Reader>,
-    counts: BTreeMap<Reader, usize>,
+    counts: Counts<Reader>,
 }
 
 impl PersonReads {
     /// Another one waits, or there are too many of this person.
-    pub(crate) fn add(&mut self, request: (ClientId, u64), query: &Query) -> Result<Length, Refusal> {
+    pub(crate) fn add(
+        &mut self,
+        request: (ClientId, u64),
+        share: Share,
+        question: &Question,
+    ) -> Result<Length, Refusal> {
         // Probes are answered at once.
-        if query.question == Question::WhoAmI {
+        if *question == Question::WhoAmI {
             return Ok(Length::Short);
         }
-        let reader = (query.user, query.question.is_long());
+        let reader = (share, question.is_long());
         let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
-        let count = self.counts.get(&reader).copied().unwrap_or_default();
+        let count = self.counts.of(&reader);
         // Our clients use no number twice.
         if count >= max || self.requests.contains_key(&request) {
             let message = "too many questions of yours wait: try again in a moment";
             return Err(Refusal::new(ErrorCode::Busy, message));
         }
-        self.counts.insert(reader, count + 1);
+        self.counts.add(reader);
         self.requests.insert(request, reader);
         Ok(if reader.1 || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
     }
 
     /// It was answered.
     pub(crate) fn remove(&mut self, request: (ClientId, u64)) {
-        let Some(reader) = self.requests.remove(&request) else { return };
-        if let Some(count) = self.counts.get_mut(&reader) {
-            *count -= 1;
-            if *count == 0 {
-                self.counts.remove(&reader);
-            }
+        if let Some(reader) = self.requests.remove(&request) {
+            self.counts.remove(&reader);
         }
     }
 }

@@ -22,6 +22,7 @@ use crate::core::person_reads::PersonReads;
 use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
+use crate::core::share::{Counts, Share};
 use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector};
@@ -43,6 +44,7 @@ struct AtStore {
     number: u64,
     level: AckLevel,
     key: PublicKey,
+    share: Share,
     bytes: u64,
 }
 
@@ -67,6 +69,8 @@ pub(crate) struct Primary {
     receiver: ReplicationReceiver,
     feeds: Feeds,
     at_store: BTreeMap<WriteId, AtStore>,
+    /// Whose those are.
+    writers: Counts<Share>,
     pending: PendingAcks,
     budget: PersonBudget,
     /// When the entries up to this vector should have their copies.
@@ -97,6 +101,7 @@ impl Primary {
             receiver: ReplicationReceiver::new(&store_state),
             feeds: Feeds::new(epoch, settings.readers),
             at_store: BTreeMap::new(),
+            writers: Counts::default(),
             pending: PendingAcks::default(),
             budget: PersonBudget::new(settings.bytes_per_day),
             copies_due: VecDeque::new(),
@@ -178,7 +183,7 @@ impl Primary {
             self.refuse(client, number, self.disk_full(), out);
         } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
             self.perform(request, out);
-        } else if self.waiting.is_full() {
+        } else if !self.waiting.has_room(request.share) {
             let refusal = Refusal::new(ErrorCode::Busy, "too many requests wait at this host: try again in a moment");
             self.refuse(client, number, refusal, out);
         } else {
@@ -193,8 +198,8 @@ impl Primary {
     }
 
     fn perform(&mut self, request: ClientRequest, out: &mut Outputs) {
-        let ClientRequest { client, key, is_cut_off, request: Request { number, key: named, body, .. } } = request;
-        let user = UserId::of(&key);
+        let ClientRequest { client, key, share, is_cut_off, request: Request { number, key: named, body, .. } } =
+            request;
         let question = match body {
             RequestBody::Write { id, op, ack } => {
                 let level = op.ack_level(ack.unwrap_or(self.settings.level));
@@ -207,12 +212,12 @@ impl Primary {
                     ..self.settings.admission.clone()
                 };
                 let write = WriteRequest { key, id, op, rules };
-                return self.write(AtStore { client, number, level, key, bytes }, write, out);
+                return self.write(AtStore { client, number, level, key, share, bytes }, write, out);
             }
             RequestBody::Import { id, op } => {
                 let level = op.ack_level(self.settings.level);
                 let write = WriteRequest { key, id, op, rules: AdmissionRules::of_import() };
-                return self.write(AtStore { client, number, level, key, bytes: 0 }, write, out);
+                return self.write(AtStore { client, number, level, key, share, bytes: 0 }, write, out);
             }
             RequestBody::Ask(question) => question,
             RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => {
@@ -220,22 +225,29 @@ impl Primary {
                 return;
             }
         };
-        let query = Query { user, question };
-        let length = match self.reads.add((client, number), &query) {
+        let length = match self.reads.add((client, number), share, &question) {
             Ok(length) => length,
             Err(refusal) => return self.refuse(client, number, refusal, out),
         };
+        let query = Query { user: UserId::of(&key), question };
         let (high_watermark, readers) = (self.progress.high_watermark().clone(), self.settings.readers);
         out.push(Output::Query { client, number, high_watermark, readers, query, length });
     }
 
     fn write(&mut self, request: AtStore, write: WriteRequest, out: &mut Outputs) {
-        if self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX {
+        let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
+        if is_full || self.writers.of(&request.share) >= limits::PERSON_REQUESTS_MAX {
             let refusal = Refusal::new(ErrorCode::Busy, "too many writes wait at this host: try again in a moment");
             return self.refuse(request.client, request.number, refusal, out);
         }
         let id = self.writer.persist(Write::Request(write), out);
         self.at_store.insert(id, request);
+        self.writers.add(request.share);
+    }
+
+    /// The store has done a write, or could not: the request, if it was one.
+    fn back_from_store(&mut self, id: WriteId) -> Option<AtStore> {
+        self.at_store.remove(&id).inspect(|request| self.writers.remove(&request.share))
     }
 
     /// The store has committed writes.
@@ -252,7 +264,7 @@ impl Primary {
         self.progress.on_proved(&proved);
         self.progress.on_committed(&self.store_state.vector);
         for (id, outcome) in &outcomes {
-            if let (Some(request), WriteOutcome::Request(result)) = (self.at_store.remove(id), outcome) {
+            if let (Some(request), WriteOutcome::Request(result)) = (self.back_from_store(*id), outcome) {
                 // A repeated write was paid for.
                 if let Some(accepted) = result.as_ref().ok().filter(|accepted| !before.holds(accepted.entry)) {
                     self.budget.charge(now.mono, (accepted.user, request.key), request.bytes);
@@ -404,7 +416,7 @@ impl Primary {
         self.cut.clone_from(&self.store_state.cut);
         self.tidying.take_if(|(step, _)| writes.contains(step));
         for id in writes {
-            if let Some(request) = self.at_store.remove(id) {
+            if let Some(request) = self.back_from_store(*id) {
                 self.refuse(request.client, request.number, self.disk_full(), out);
             }
         }
@@ -529,6 +541,7 @@ impl Primary {
         self.receiver.close_all(out);
         self.feeds.end_all(refusal, out);
         let (at_store, pending) = (std::mem::take(&mut self.at_store), std::mem::take(&mut self.pending));
+        self.writers = Counts::default();
         let waiting = self.waiting.take_all();
         let unanswered = at_store.values().map(|request| (request.client, request.number)).chain(pending.requests());
         let unanswered = unanswered.chain(waiting.iter().map(|request| (request.client, request.request.number)));
@@ -551,6 +564,7 @@ impl Primary {
     /// What must always hold.
     pub(crate) fn check_invariants(&self) {
         assert!(self.progress.own().covers(self.progress.high_watermark()), "shown before it is held");
+        assert_eq!(self.writers.total(), self.at_store.len());
         self.pending.check_invariants();
         self.waiting.check_invariants();
     }

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use crate::budget::Budget;
 use crate::core::io::{Output, Outputs, Rank};
+use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{ClientId, Epoch, PublicKey};
+use crate::id::{ClientId, Epoch, PublicKey, UserId};
 use crate::limits;
 use crate::service::operators;
 use crate::time::Instant;
@@ -24,6 +25,8 @@ struct Client {
     key: Option<PublicKey>,
     rank: Rank,
     addr: IpAddr,
+    /// For whom it counts, once the store has told whose its key is.
+    share: Option<Share>,
     session: Session,
     /// When it last asked as a person.
     asked_at: Instant,
@@ -62,7 +65,17 @@ impl Sessions {
 
     /// A client has connected.
     pub(crate) fn open(&mut self, client: ClientId, key: Option<PublicKey>, rank: Rank, addr: IpAddr) {
-        self.clients.insert(client, Client { key, rank, addr, session: Session::None, asked_at: Instant::default() });
+        self.clients.insert(
+            client,
+            Client { key, rank, addr, share: None, session: Session::None, asked_at: Instant::default() },
+        );
+    }
+
+    /// The store has told whom a client's key speaks for.
+    pub(crate) fn on_identified(&mut self, client: ClientId, person: Option<UserId>) {
+        if let Some(client) = self.clients.get_mut(&client) {
+            client.share = Some(person.map_or(Share::Address(client.addr), Share::Person));
+        }
     }
 
     /// A client is gone.
@@ -70,16 +83,16 @@ impl Sessions {
         self.clients.remove(&client);
     }
 
-    /// A client asks as a person: the key that speaks. That is its own, unless it is a front door and names another. All
-    /// operators speak with one.
+    /// A client asks as a person: the key that speaks, and for whom that counts. The key is its own, unless it is a front door
+    /// and names another. All operators speak with one.
     pub(crate) fn log_in(
         &mut self,
         now: Instant,
         client: ClientId,
         named: Option<PublicKey>,
-    ) -> Result<PublicKey, Refusal> {
+    ) -> Result<(PublicKey, Share), Refusal> {
         let client = self.clients.get_mut(&client).filter(|client| client.key.is_some());
-        let Some(Client { key: Some(own), rank, session, asked_at, .. }) = client else {
+        let Some(Client { key: Some(own), rank, share, session, asked_at, .. }) = client else {
             return Err(Refusal::new(ErrorCode::NotLoggedIn, "this connection proves no key of a person"));
         };
         if named.is_some() && *rank != Rank::Operator {
@@ -92,10 +105,11 @@ impl Sessions {
             *session = Session::Open;
         }
         *asked_at = now;
-        Ok(named.unwrap_or_else(|| match rank {
+        let key = named.unwrap_or_else(|| match rank {
             Rank::Person => *own,
             Rank::Operator => operators::key(),
-        }))
+        });
+        Ok((key, share.unwrap_or_else(|| Share::Person(UserId::of(&key)))))
     }
 
     /// A client asks for a name. A front door counts the names of its people itself.

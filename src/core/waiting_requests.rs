@@ -1,7 +1,8 @@
 //! Requests that wait until the host shows what their token names. Those of one client keep their order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
+use crate::core::share::{Counts, Share};
 use crate::id::{ClientId, PublicKey, VersionVector};
 use crate::limits;
 use crate::time::Instant;
@@ -12,6 +13,7 @@ use crate::wire::client::Request;
 pub(crate) struct ClientRequest {
     pub(crate) client: ClientId,
     pub(crate) key: PublicKey,
+    pub(crate) share: Share,
     /// Whether another host was not heard when it came.
     pub(crate) is_cut_off: bool,
     pub(crate) request: Request,
@@ -21,53 +23,65 @@ pub(crate) struct ClientRequest {
 #[derive(Debug, Default)]
 pub(crate) struct WaitingRequests {
     queue: VecDeque<(Instant, ClientRequest)>,
-    count_of: BTreeMap<ClientId, usize>,
+    clients: Counts<ClientId>,
+    shares: Counts<Share>,
 }
 
 impl WaitingRequests {
-    pub(crate) fn is_full(&self) -> bool {
-        self.queue.len() >= limits::TOKEN_WAITS_MAX
+    pub(crate) fn has_room(&self, share: Share) -> bool {
+        self.queue.len() < limits::TOKEN_WAITS_MAX && self.shares.of(&share) < limits::PERSON_REQUESTS_MAX
     }
 
     /// Whether a request of this client waits: its next one has to wait behind it.
     pub(crate) fn has_any_of(&self, client: ClientId) -> bool {
-        self.count_of.contains_key(&client)
+        self.clients.of(&client) > 0
     }
 
     pub(crate) fn push(&mut self, now: Instant, request: ClientRequest) {
-        *self.count_of.entry(request.client).or_default() += 1;
+        self.count(&request);
         self.queue.push_back((now, request));
+    }
+
+    fn count(&mut self, request: &ClientRequest) {
+        self.clients.add(request.client);
+        self.shares.add(request.share);
+    }
+
+    /// Takes out those that are picked, in their order.
+    fn take(&mut self, mut is_picked: impl FnMut(&ClientRequest) -> bool) -> Vec<ClientRequest> {
+        let mut taken = Vec::new();
+        for (since, request) in std::mem::take(&mut self.queue) {
+            if is_picked(&request) {
+                taken.push(self.uncount(request));
+            } else {
+                self.queue.push_back((since, request));
+            }
+        }
+        taken
+    }
+
+    fn uncount(&mut self, request: ClientRequest) -> ClientRequest {
+        self.clients.remove(&request.client);
+        self.shares.remove(&request.share);
+        request
     }
 
     /// Takes out what can be answered at this high watermark.
     pub(crate) fn take_ready(&mut self, high_watermark: &VersionVector) -> Vec<ClientRequest> {
-        let mut ready = Vec::new();
-        let mut blocked: BTreeMap<ClientId, usize> = BTreeMap::new();
-        for (since, request) in std::mem::take(&mut self.queue) {
+        let mut blocked = BTreeSet::new();
+        self.take(|ClientRequest { client, request, .. }| {
             // Look only at the first of each client: the others wait behind it, and there may be a thousand.
-            let first = !blocked.contains_key(&request.client);
-            if first && high_watermark.covers(&request.request.token.vector) {
-                ready.push(request);
-            } else {
-                *blocked.entry(request.client).or_default() += 1;
-                self.queue.push_back((since, request));
-            }
-        }
-        self.count_of = blocked;
-        ready
+            let is_ready = !blocked.contains(client) && high_watermark.covers(&request.token.vector);
+            blocked.extend((!is_ready).then_some(*client));
+            is_ready
+        })
     }
 
     /// Takes out what has waited long enough.
     pub(crate) fn take_expired(&mut self, now: Instant) -> Vec<ClientRequest> {
         let mut expired = Vec::new();
         while let Some((_, request)) = self.queue.pop_front_if(|(since, _)| now >= *since + limits::TOKEN_WAIT) {
-            if let Some(count) = self.count_of.get_mut(&request.client) {
-                *count -= 1;
-                if *count == 0 {
-                    self.count_of.remove(&request.client);
-                }
-            }
-            expired.push(request);
+            expired.push(self.uncount(request));
         }
         expired
     }
@@ -77,19 +91,19 @@ impl WaitingRequests {
     pub(crate) fn put_back(&mut self, now: Instant, requests: Vec<ClientRequest>) {
         let since = self.queue.front().map_or(now, |(since, _)| *since);
         for request in requests.into_iter().rev() {
-            *self.count_of.entry(request.client).or_default() += 1;
+            self.count(&request);
             self.queue.push_front((since, request));
         }
     }
 
     pub(crate) fn take_all(&mut self) -> Vec<ClientRequest> {
-        self.count_of.clear();
-        std::mem::take(&mut self.queue).into_iter().map(|(_, request)| request).collect()
+        self.take(|_| true)
     }
 
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
-        self.queue.retain(|(_, request)| request.client != client);
-        self.count_of.remove(&client);
+        if self.has_any_of(client) {
+            self.take(|request| request.client == client);
+        }
     }
 
     /// When `take_expired` has something.
@@ -98,21 +112,22 @@ impl WaitingRequests {
     }
 
     pub(crate) fn check_invariants(&self) {
-        assert_eq!(self.queue.len(), self.count_of.values().sum::<usize>());
+        assert_eq!([self.clients.total(), self.shares.total()], [self.queue.len(); 2]);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::SessionToken;
+    use crate::id::{SessionToken, UserId};
     use crate::wire::client::RequestBody;
 
     #[test]
     fn nobody_waits_longer_for_a_request_that_was_put_back() {
         let request = |client| {
             let request = Request { number: 0, token: SessionToken::default(), key: None, body: RequestBody::Status };
-            ClientRequest { client: ClientId(client), key: PublicKey([0; 32]), is_cut_off: false, request }
+            let share = Share::Person(UserId::NOBODY);
+            ClientRequest { client: ClientId(client), key: PublicKey([0; 32]), share, is_cut_off: false, request }
         };
         let (mut waiting, begun) = (WaitingRequests::default(), Instant::from_micros(1));
         let later = begun + limits::TOKEN_WAIT / 2;

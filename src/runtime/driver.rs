@@ -18,20 +18,20 @@ use super::links::Links;
 use super::reader::{self, ReaderThreads};
 use super::siblings::Command;
 use super::writer::{WriteCommand, WriterClock};
-use crate::core::io::{CommitError, Input, Length, Output, Outputs};
+use crate::core::io::{CommitError, Input, Length, Output, Outputs, Rank};
 use crate::core::node::Node;
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{ClientId, Epoch, FeedId, Origin, Seq, SessionToken, VersionVector};
+use crate::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, VersionVector};
 use crate::limits;
 use crate::net::FrameSender;
 use crate::service::cache::Cache;
 use crate::service::query::{Query, Question};
 use crate::service::rows::{Limited, Rows};
-use crate::service::{answer, commit, feed, log, log_digest, snapshot};
+use crate::service::{answer, commit, device, feed, log, log_digest, snapshot};
 use crate::store::Store;
 use crate::time::{Instant, Now, micros};
 use crate::topology::Readers;
-use crate::wire::client::{FeedFrame, ServerFrame};
+use crate::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use crate::wire::heartbeat::Life;
 
 /// Events taken from the queue at once. Timeouts are checked in between.
@@ -48,6 +48,9 @@ const LARGE_BACKLOG: usize = 64 << 10;
 
 /// If the driver wakes up this much too late, the process was stopped, or the machine was too busy to run it.
 const LATE: Duration = Duration::from_millis(200);
+
+/// How long a key is taken to speak for the same person. After that, a revoked one no longer uses up the share of its owner.
+const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
 
 /// How the driver ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,6 +91,10 @@ struct Client {
     frames: FrameSender,
     /// Requests without an answer.
     unanswered: usize,
+    /// Its key, unless it is an operator's.
+    key: Option<PublicKey>,
+    /// Until when the node knows whose that is.
+    identified_until: Instant,
 }
 
 /// The node, and everything that connects it to the world.
@@ -236,15 +243,21 @@ impl Driver {
                 let _ = self.channels.watcher.try_send(Command::Look);
             }
             Event::ClientOpened { client, key, rank, addr, frames } => {
-                self.clients.insert(client, Client { frames, unanswered: 0 });
+                let own = key.filter(|_| rank == Rank::Person);
+                self.clients
+                    .insert(client, Client { frames, unanswered: 0, key: own, identified_until: Instant::default() });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
             Event::Request { client, request, permit } => {
                 drop(permit);
+                if matches!(request.body, RequestBody::Ask(_) | RequestBody::Write { .. }) {
+                    self.identify(client);
+                }
                 self.on_input(Input::Client { client, request });
             }
             Event::FeedOpened { client, feed, list, token, since, frames } => {
                 if self.clients.contains_key(&client) {
+                    self.identify(client);
                     self.feeds.insert(feed, (client, frames));
                     self.next.push_back(Input::FeedOpened { client, feed, list, token, since });
                 }
@@ -254,6 +267,20 @@ impl Driver {
             Event::Failed(reason) => self.fail(&reason),
             Event::Abort => self.outcome = Some(Outcome::Aborted),
         }
+    }
+
+    /// Tells the node whom a client's key speaks for. A key without a name may get one at any moment, so it is looked up each time.
+    fn identify(&mut self, id: ClientId) {
+        let now = self.now().mono;
+        let Some(client) = self.clients.get_mut(&id).filter(|client| now >= client.identified_until) else { return };
+        let Some(key) = client.key else { return };
+        let mut person = None;
+        // If the store fails here, it fails in the request, too.
+        let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
+        if person.is_some() {
+            client.identified_until = now + IDENTIFIED_FOR;
+        }
+        self.next.push_back(Input::ClientIdentified { client: id, person });
     }
 
     /// Hands an input to the node, unless its client or feed is gone: the node is told once of each end, and then

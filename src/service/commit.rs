@@ -19,7 +19,7 @@ pub use crate::service::meta::{StoreDisk, StoreState, WriterMark, epoch, forget_
 use crate::service::rows::{Limited, Rows, RowsMut, Table};
 use crate::service::snapshot::{Cursor, Part};
 use crate::service::trim::{RetentionLimits, Trim};
-use crate::service::{device, keys, merge, names, snapshot, trim};
+use crate::service::{device, keys, merge, snapshot, trim};
 use crate::time::{Hlc, Wall};
 use serde::{Deserialize, Serialize};
 
@@ -248,10 +248,7 @@ impl Commit<'_> {
         let context = AdmissionContext { next, hlc: *hlc, wall: self.wall, trim: *trim, held, version: *version };
         // A refused request costs its sender no budget, but may read thousands of rows. Once a person's refusals have read too many in
         // this commit, each further request may read only a few.
-        let person = || {
-            let person = device::speaker(&self.rows, UserId::of(&request.key)).ok();
-            person.filter(|person| names::registration(&self.rows, *person).is_some())
-        };
+        let person = || device::named_speaker(&self.rows, &request.key);
         let is_wary = !self.wasted.is_empty() && self.wasted.get(&person()) > Some(&limits::REFUSED_ROWS_MAX);
         let looks = if is_wary { limits::QUICK_ADMISSION_ROWS } else { usize::MAX };
         let rows = Limited::new(&self.rows, looks);

@@ -131,6 +131,11 @@ pub(super) fn speaker(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
     Ok(person)
 }
 
+/// The person whom a key speaks for, if that one has a name.
+pub fn named_speaker(rows: &dyn Rows, key: &PublicKey) -> Option<UserId> {
+    speaker(rows, UserId::of(key)).ok().filter(|person| names::registration(rows, *person).is_some())
+}
+
 /// Who reads with a key, or why nothing is read with it now.
 pub(super) fn reader(rows: &dyn Rows, key: UserId, readers: Readers) -> Result<UserId, Refusal> {
     let reader = speaker(rows, key)?;

@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import datetime
+import json
 import os
 import pathlib
 import subprocess
@@ -26,11 +27,31 @@ class Scene:
     """Who is attacked, and with which keys."""
 
     def __init__(self, cluster, work):
-        self.cluster = cluster
+        self.cluster, self.work = cluster, work
         self.master = cluster.ports[cluster.master]
         self.stranger, self.mallory = Key(), Key()
-        pem = next(pathlib.Path(work, "home").rglob("ann*/*key*"), None) or next(pathlib.Path(work, "home").rglob("*ann*key*"))
-        self.ann = Key(load_pem_private_key(pem.read_bytes(), None))
+        self.ann, self.eves = self.key_in("home", "ann"), []
+        # What an attack has seen itself.
+        self.amiss = []
+
+    def key_in(self, home, name):
+        home = pathlib.Path(self.work, home)
+        pem = next(home.rglob(f"{name}*/*key*"), None) or next(home.rglob(f"*{name}*key*"))
+        return Key(load_pem_private_key(pem.read_bytes(), None))
+
+    async def eve(self, *args, device=0, lines=None):
+        """Runs a command of a member with bad intentions."""
+        env = os.environ | {"GAGGLE_HOME": f"{self.work}/eve-{device}"}
+        run = lambda: subprocess.run([self.cluster.gaggle, *args, "--json"], env=env, input=lines, stdout=subprocess.PIPE, text=True, check=True)
+        return (await asyncio.to_thread(run)).stdout
+
+    async def devices(self):
+        """A connection of each of her 128 devices."""
+        for device in range(len(self.eves), 128):
+            code = ["--code", json.loads(await self.eve("device", "add"))["code"]] if device else []
+            await self.eve("login", "eve", *code, device=device)
+            self.eves.append(self.key_in(f"eve-{device}", "eve"))
+        return [await client(self.port, key) for key in self.eves]
 
     @property
     def port(self):
@@ -431,6 +452,50 @@ async def fill(scene):
     conn.send(0, b"".join(request(9 + index, write(f"fill-{index}", post("\U0001f9a2" * 40))) for index in range(500)))
     await until(lambda: conn.received[0] > before + 500 * 60, 5)
     conn.abandon()
+
+
+# A member with many devices.
+
+@attack
+async def searches_of_many_devices(scene):
+    conns = await scene.devices()
+    await scene.eve("post", "-", lines="".join(f"{'goose ' * 150}{index}\n" for index in range(2000)))
+    for turn in range(8):
+        for conn in conns:
+            conn.send(0, b"".join(request(8 * turn + index, search(f"goose oo os se {' '.join('gose')} eg")) for index in range(8)))
+        await asyncio.sleep(1)
+    return "128 devices of one person, 8 searches each, every second", await all_end(conns, 0.1)
+
+
+@attack
+async def feeds_of_many_devices(scene):
+    conns = [conn for _ in range(4) for conn in await scene.devices()]
+    for conn in conns:
+        for index in range(1, 17):
+            conn.send(4 * index, follow())
+        await asyncio.sleep(0.005)
+    await asyncio.sleep(2)
+    ann = await client(scene.port, scene.ann)
+    ann.send(4, follow())
+    await asyncio.sleep(1)
+    if b"too many" in ann.head[4]:
+        scene.amiss.append("an honest feed was refused")
+    refused = sum(b"too many" in conn.head[4 * index] for conn in conns for index in range(1, 17))
+    return "128 devices of one person, 64 live feeds each", f"{refused:,} refused; {await all_end([*conns, ann], 0.1)}"
+
+
+@attack
+async def repeats_of_many_devices(scene):
+    conns = await scene.devices()
+    await scene.eve("post", "short", "--id", "edited")
+    for index in range(20):
+        await scene.eve("edit", "last", "\U0001f9a2" * 990 + str(index))
+    for turn in range(4):
+        for conn in conns:
+            conn.send(0, b"".join(request(500 * turn + index, write("edited", post("short"))) for index in range(500)))
+            await asyncio.sleep(0.01)
+    await asyncio.sleep(2)
+    return "128 devices of one person, 2,000 repeats each of a post that has 80 KB of edits", await all_end(conns, 0.1)
 
 
 # Packets without a connection.

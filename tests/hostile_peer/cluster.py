@@ -15,6 +15,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 COMMANDS = {
     "status": ["status", "--json"],
     "command": ["post", "hello", "--json", "--as", "bob", "--via", "lenss3"],
+    "search": ["search", "honest", "--json", "--as", "bob", "--via", "lenss3"],
     "command at any host": ["post", "hello", "--json", "--as", "bob"],
 }
 

@@ -39,7 +39,8 @@ async def one(name, cluster, scene, witness):
     peak = cluster.memory(attacked, "VmHWM")
     amiss = await asyncio.to_thread(cluster.troubles)
     times, wrong = witness.seen(began, ended)
-    amiss += sorted(set(wrong))
+    amiss += sorted(set(wrong)) + scene.amiss
+    scene.amiss.clear()
     judged = ("status", "command at any host") if name in OVERWHELMING else times
     amiss += [f"an honest {kind} took {max(times[kind]):.0f} ms" for kind in judged if max(times[kind], default=0) > WORST_MS]
     amiss += [] if times["post"] else ["no honest post was answered"]

@@ -83,6 +83,10 @@ def request(count, body, seen=NO_TOKEN):
     return frame(b"\x01" + number(count) + seen + b"\x00" + body)
 
 
+def search(words):
+    return b"\x04\x02\x06" + text(words) + number(500) + b"\x00\x00\x00"
+
+
 def follow(seen=NO_TOKEN, since=b"\x00"):
     return frame(b"\x02\x00\x00" + seen + since)
 

@@ -10,6 +10,12 @@ use crate::time::Hlc;
 
 const FEED: FeedId = FeedId(1);
 
+/// A client of this person.
+fn whose(client: u64, person: u64) -> (ClientId, UserId, Share) {
+    let user = UserId::of(&PublicKey(blake3::hash(&person.to_le_bytes()).into()));
+    (ClientId(client), user, Share::Person(user))
+}
+
 /// So many entries of the hosts `a` and `b`.
 fn held(a: u64, b: u64) -> VersionVector {
     let origin = |host: &str| Origin { host: host.parse().unwrap(), incarnation: 1 };
@@ -19,7 +25,7 @@ fn held(a: u64, b: u64) -> VersionVector {
 /// The feeds of a primary with this epoch: one, whose client has seen what the token names, and which goes on after `since`.
 fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
     let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
-    feeds.open(at(0).mono, FEED, (ClientId(1), UserId::of(&PublicKey([1; 32])), LiveList::Home), token, since);
+    feeds.open(at(0).mono, (FEED, LiveList::Home), whose(1, 1), token, since);
     feeds
 }
 
@@ -116,9 +122,13 @@ fn who_has_no_name_cannot_take_all_places() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let places = u64::try_from(limits::NAMELESS_FEEDS_MAX).unwrap();
     for number in 0..=places {
-        let user = UserId::of(&PublicKey(blake3::hash(&number.to_le_bytes()).into()));
-        let whose = (ClientId(number), user, LiveList::Everybody);
-        feeds.open(at(0).mono, FeedId(number), whose, VersionVector::new(), VersionVector::new());
+        feeds.open(
+            at(0).mono,
+            (FeedId(number), LiveList::Everybody),
+            whose(number, number),
+            VersionVector::new(),
+            VersionVector::new(),
+        );
     }
     let mut out = Outputs::new();
     feeds.advance(.., &held(1, 0), &mut out);
@@ -131,14 +141,14 @@ fn who_has_no_name_cannot_take_all_places() {
 #[test]
 fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     let (mut feeds, shown) = (Feeds::new(Epoch(1), Readers::Everybody), held(1, 0));
-    let (user, mut reads) = (UserId::of(&PublicKey([1; 32])), Vec::new());
+    let (share, mut reads) = (whose(0, 1).2, Vec::new());
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
         let (feed, client) = (FeedId(number), ClientId(number));
-        feeds.open(at(0).mono, feed, (client, user, LiveList::Home), VersionVector::new(), VersionVector::new());
+        feeds.open(at(0).mono, (feed, LiveList::Home), whose(number, 1), VersionVector::new(), VersionVector::new());
         reads.extend(advance(&mut feeds, &shown));
         if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
     }
-    assert!(!feeds.has_room(user));
+    assert!(!feeds.has_room(share));
     feeds.on_read(reads[0].0, Ok((Vec::new(), shown)), &SessionToken::default(), &mut Outputs::new());
-    assert!(feeds.has_room(user));
+    assert!(feeds.has_room(share));
 }

@@ -71,7 +71,7 @@ impl Node {
             let message = "only operators may import and export: ask on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
-        let key = self.sessions.log_in(now.mono, client, request.key)?;
+        let (key, share) = self.sessions.log_in(now.mono, client, request.key)?;
         let is_registration = matches!(&request.body, RequestBody::Write { op: WriteOp::Register(_), .. });
         // A name that is free here may be taken.
         if is_registration && let Some(behind) = self.behind(now.mono) {
@@ -85,7 +85,7 @@ impl Node {
         if matches!(&request.body, RequestBody::Write { op, .. } if op.shows_code()) {
             self.sessions.show_code(now.mono, client)?;
         }
-        primary.handle_request(now, ClientRequest { client, key, is_cut_off, request }, out);
+        primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
         Ok(())
     }
 
@@ -186,10 +186,10 @@ impl Node {
     ) {
         let checked = check_length(&token.vector).and_then(|()| check_length(&since));
         let Followed { key, list } = list;
-        let key = checked.and_then(|()| self.sessions.log_in(now.mono, client, key));
-        let refusal = match (key, self.serving.open_primary()) {
-            (Ok(key), Some(primary)) => {
-                return primary.open_feed(now.mono, (feed, list), (client, key), (token, since), out);
+        let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, key));
+        let refusal = match (speaker, self.serving.open_primary()) {
+            (Ok((key, share)), Some(primary)) => {
+                return primary.open_feed(now.mono, (feed, list), (client, key, share), (token, since), out);
             }
             (Ok(_), None) => self.not_serving(),
             (Err(refusal), _) => refusal,

@@ -2,6 +2,7 @@
 
 use super::Primary;
 use crate::core::io::{Output, Outputs, ReadId};
+use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, VersionVector};
 use crate::service::feed::FeedStep;
@@ -15,12 +16,11 @@ impl Primary {
         &mut self,
         now: Instant,
         (feed, list): (FeedId, LiveList),
-        (client, key): (ClientId, PublicKey),
+        (client, key, share): (ClientId, PublicKey, Share),
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
-        let user = UserId::of(&key);
-        if !self.feeds.has_room(user) {
+        if !self.feeds.has_room(share) {
             let message = "too many live feeds: close one, or ask another host";
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
             return out.push(Output::Feed { feed, frame });
@@ -31,7 +31,7 @@ impl Primary {
         if would_wait && !self.feeds.has_room_for_nameless() {
             return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
         }
-        self.feeds.open(now, feed, (client, user, list), token.vector, since);
+        self.feeds.open(now, (feed, list), (client, UserId::of(&key), share), token.vector, since);
         self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
     }
 

@@ -36,11 +36,17 @@ fn settings(others: &[HostId]) -> PrimarySettings {
     }
 }
 
+/// Each client is another person.
+fn share_of(client: u64) -> Share {
+    Share::Person(UserId(u128::from(client).to_le_bytes()))
+}
+
 fn ask(client: u64, number: u64, seen: u64, body: RequestBody) -> ClientRequest {
     let token = SessionToken { vector: upto(seen), ..SessionToken::default() };
     ClientRequest {
         client: ClientId(client),
         key: PublicKey([1; 32]),
+        share: share_of(client),
         is_cut_off: false,
         request: Request { number, token, key: None, body },
     }
@@ -77,8 +83,7 @@ fn busy(out: &Outputs) -> Vec<(u64, u64)> {
 fn feeds_that_wait_leave_places_for_people_with_a_name() {
     let mut primary = alone();
     let mut open = |number: u64, seen| {
-        let (whose, mut out) =
-            ((ClientId(number), PublicKey(blake3::hash(&number.to_le_bytes()).into())), Outputs::new());
+        let (whose, mut out) = ((ClientId(number), PublicKey([1; 32]), share_of(number)), Outputs::new());
         primary.open_feed(
             at(1).mono,
             (FeedId(number), LiveList::Home),
@@ -184,11 +189,40 @@ fn a_request_too_many_that_would_wait_for_its_token_is_refused() {
 fn who_asks_much_waits_behind_others_and_gains_nothing_by_connecting_again() {
     let (mut primary, mut out) = (alone(), Outputs::new());
     for client in 0..=limits::PERSON_READS_MAX as u64 {
-        primary.handle_request(at(1), ask(client, 1, 0, RequestBody::Ask(Question::Totals)), &mut out);
+        let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Ask(Question::Totals)) };
+        primary.handle_request(at(1), request, &mut out);
         primary.on_client_closed(ClientId(client));
     }
     let short = out.iter().filter(|output| matches!(output, Output::Query { length: Length::Short, .. }));
     assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
+}
+
+/// A repeat costs no budget, and may take long.
+#[test]
+fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
+    let max = limits::PERSON_REQUESTS_MAX as u64;
+    let post = || WriteOp::post("hello".parse().unwrap());
+    for seen in [3, 4] {
+        let (mut primary, mut out) = (alone(), Outputs::new());
+        let mut repeat = |primary: &mut Primary, client, person| {
+            let body = RequestBody::Write { id: "same".parse().unwrap(), op: post(), ack: None };
+            primary.handle_request(
+                at(1),
+                ClientRequest { share: share_of(person), ..ask(client, 1, seen, body) },
+                &mut out,
+            );
+        };
+        (0..=max).for_each(|client| repeat(&mut primary, client, 0));
+        repeat(&mut primary, max + 1, 1);
+        let stored = (1..=max).map(|number| WriteId((1 << 32) + number));
+        let refused = || WriteOutcome::Request(Err(Refusal::new(ErrorCode::NotJoined, "no")));
+        let done = committed(stored.map(|id| (id, refused())).collect(), store_state(1, Some(origin())));
+        primary.on_persisted(at(2), done, &mut Outputs::new());
+        primary.on_client_closed(ClientId(0));
+        repeat(&mut primary, max + 2, 0);
+        primary.check_invariants();
+        assert_eq!(busy(&out), [(max, 1)], "has seen {seen}");
+    }
 }
 
 #[test]

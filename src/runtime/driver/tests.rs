@@ -7,12 +7,16 @@ use tokio::io::DuplexStream;
 use super::super::testing::{End, PATIENCE, pair};
 use super::super::writer::{RunIn, WriterClock};
 use super::*;
-use crate::core::io::Rank;
-use crate::core::testing::config;
-use crate::id::PublicKey;
+use crate::core::testing::{config, origin};
+use crate::id::UserId;
 use crate::net::{FrameReader, FrameWriter, WriteError};
+use crate::service::admission::{WriteOp, WriteRequest};
+use crate::service::commit::{Write, WriteId, WriterMark};
 use crate::store::MemoryStore;
-use crate::wire::client::{Request, RequestBody};
+use crate::time::Wall;
+use crate::wire::client::Request;
+
+const KEY: PublicKey = PublicKey([7; 32]);
 
 /// A driver that is fed by hand.
 struct Rig {
@@ -54,7 +58,7 @@ impl Rig {
         let client = ClientId(client);
         self.driver.on_event(Event::ClientOpened {
             client,
-            key: None,
+            key: Some(KEY),
             rank: Rank::Person,
             addr: Ipv4Addr::LOCALHOST.into(),
             frames,
@@ -139,7 +143,7 @@ async fn if_too_much_waits_for_all_clients_who_has_most_is_given_up() {
 #[tokio::test]
 async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
     let mut rig = Rig::new();
-    let user = crate::id::UserId::of(&PublicKey([7; 32]));
+    let user = UserId::of(&KEY);
     let ask = |rig: &mut Rig, question| {
         let query = Query { user, question };
         let (high_watermark, readers) = (VersionVector::new(), Default::default());
@@ -157,6 +161,28 @@ async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
     assert_eq!(ask(&mut rig, Question::Totals), 1, "it comes as an event");
     let answer = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
     assert!(matches!(answer, Some(Event::Input(Input::QueryDone { .. }))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_is_looked_up_until_it_has_a_name_and_then_now_and_again() {
+    let mut rig = Rig::new();
+    let _ends = rig.open(1);
+    let client = ClientId(1);
+    let told = |rig: &mut Rig| {
+        rig.driver.identify(client);
+        rig.driver.next.pop_front()
+    };
+    assert_eq!(told(&mut rig), Some(Input::ClientIdentified { client, person: None }));
+
+    let store = &rig.driver.channels.store;
+    let epoch = store.take_epoch(&WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
+    let op = WriteOp::register("ann".parse().unwrap());
+    let login = Write::Request(WriteRequest { key: KEY, id: "r1".parse().unwrap(), op, rules: Default::default() });
+    store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
+    let ann = Some(Input::ClientIdentified { client, person: Some(UserId::of(&KEY)) });
+    assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);
+    tokio::time::advance(IDENTIFIED_FOR).await;
+    assert_eq!(told(&mut rig), ann);
 }
 
 #[test]

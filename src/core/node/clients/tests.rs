@@ -8,7 +8,7 @@ use crate::core::testing::{at, id, one_of_two, store_state};
 use crate::id::{Origin, PublicKey, UserId};
 use crate::service::commit::StoreState;
 use crate::service::export::ExportCursor;
-use crate::service::query::{Answer, Profile};
+use crate::service::query::{Answer, LiveList, Profile};
 use crate::time::{Hlc, Instant};
 use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, Life, PrimaryStatus};
 
@@ -153,6 +153,44 @@ fn serving(rank: Rank) -> Node {
     let (key, addr) = (Some(PublicKey([1; 32])), Ipv4Addr::LOCALHOST.into());
     node.handle_input(at(21), Input::ClientOpened { client: ClientId(10), key, rank, addr }, &mut out);
     node
+}
+
+/// Anybody can make keys, and a member can add devices.
+#[test]
+fn further_keys_bring_no_further_reads_or_feeds() {
+    let is_busy = |output: &Output| {
+        let (Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }
+        | Output::Feed { frame: FeedFrame::Ended(refusal), .. }) = output
+        else {
+            return false;
+        };
+        refusal.code == ErrorCode::Busy
+    };
+    let mut node = serving(Rank::Person);
+    let mut number = 10;
+    // How many of 100 new keys are refused a long read, and how many a feed.
+    let mut refused = |person, addr: [u8; 4]| {
+        let (mut reads, mut feeds) = (Vec::new(), Vec::new());
+        for _ in 0..100 {
+            number += 1;
+            let (client, key) = (ClientId(number), Some(PublicKey(blake3::hash(&number.to_le_bytes()).into())));
+            node.handle_input(
+                at(22),
+                Input::ClientOpened { client, key, rank: Rank::Person, addr: addr.into() },
+                &mut reads,
+            );
+            node.handle_input(at(22), Input::ClientIdentified { client, person }, &mut reads);
+            node.handle_input(at(22), asks(number, RequestBody::Ask(Question::Devices)), &mut reads);
+            let (feed, list, token, since) =
+                (FeedId(number), LiveList::Everybody.into(), SessionToken::default(), VersionVector::new());
+            node.handle_input(at(22), Input::FeedOpened { client, feed, list, token, since }, &mut feeds);
+        }
+        [reads, feeds].map(|out| out.into_iter().filter(is_busy).count())
+    };
+    let over = [100 - limits::PERSON_LONG_READS_MAX, 100 - limits::PERSON_FEEDS_MAX];
+    let (ann, bob, home, away) = (Some(UserId([1; 16])), Some(UserId([2; 16])), [10, 0, 0, 1], [10, 0, 0, 2]);
+    assert_eq!([refused(ann, home), refused(ann, away), refused(bob, home)], [over, [100, 100], over]);
+    assert_eq!([refused(None, home), refused(None, home), refused(None, away)], [over, [100, 100], over]);
 }
 
 /// Thousands of requests may wait, and a short one can name 30,000 people or logs.
