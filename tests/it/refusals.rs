@@ -383,14 +383,17 @@ async fn a_closed_pipe_loses_no_input_and_no_verdict() {
 async fn a_signal_is_heard_while_a_pipe_is_full() {
     let cluster = Cluster::start(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
-    cluster.gaggle(&["post", "first", "--json"]).await.json();
-    for verb in [&["chat"][..], &["timeline", "--follow"]] {
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    cluster.gaggle(&["join", "bob", "--as", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "first, @ann", "--as", "bob", "--json"]).await.json();
+    let (chat, timeline) = (&["chat", "--as", "ann"][..], &["timeline", "--follow", "--as", "ann"]);
+    for verb in [&["notifications", "--follow", "--as", "ann"][..], chat, timeline] {
         let mut command = cluster.command(verb);
         let mut reader = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         let (_input, mut unread) = (reader.stdin.take(), reader.stdout.take().unwrap());
         unread.read_u8().await.unwrap();
-        let lines = format!("{}\n", "long ".repeat(199)).repeat(200);
-        assert_eq!(cli::run(&mut cluster.command(&["post", "-"]), &lines).await.status, Some(0));
+        let lines = format!("@ann {}\n", "long ".repeat(198)).repeat(200);
+        assert_eq!(cli::run(&mut cluster.command(&["post", "-", "--as", "bob"]), &lines).await.status, Some(0));
         kill_process(Pid::from_raw(reader.id().unwrap().try_into().unwrap()).unwrap(), Signal::TERM).unwrap();
         assert_eq!(timeout(PATIENCE, reader.wait()).await.expect("an end").unwrap().code(), Some(130), "{verb:?}");
     }

@@ -10,6 +10,7 @@ use crate::cli::failure::Failure;
 use crate::cli::output::{Output, prefix, rfc3339, with_warning};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
+use crate::cli::tasks::print_aside;
 use crate::cli::when::Reading;
 use crate::client::{FeedItem, LiveList, Notification, ReadOnes, Setting, Timestamp, Value, VersionVector, WriteOp};
 use crate::convert::to_usize;
@@ -37,7 +38,8 @@ impl PersonVerb for Notifications {
         let (found, cursor) = unread(session, read).await?;
         let reading = if self.follow { Reading::Later } else { Reading::Now };
         for notification in found.iter().rev() {
-            print(output, session, notification, reading)?;
+            session.keep_ids(notification.post.as_slice());
+            print(output, notification, reading)?;
         }
         if let Some(newest) = found.first() {
             mark_read(session, newest.timestamp).await?;
@@ -78,11 +80,12 @@ async fn follow(output: Output, session: &Session, cursor: VersionVector) -> Res
         tokio::select! {
             item = feed.next() => match item.transpose()? {
                 Some(FeedItem::Notification { notification, .. }) => {
-                    print(output, session, &notification, Reading::Later)?;
+                    session.keep_ids(notification.post.as_slice());
                     if shown.is_none() {
                         pause.as_mut().reset(Instant::now() + READ_AFTER);
                     }
                     shown = shown.max(Some(notification.timestamp));
+                    print_aside(move || print(output, &notification, Reading::Later)).await?;
                 }
                 Some(FeedItem::Post(_) | FeedItem::Edited(_) | FeedItem::Deleted { .. } | FeedItem::Gone { .. }) => {}
                 None => return Ok(()),
@@ -120,8 +123,7 @@ async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> 
     session.write_anew(op, None).await.map(drop)
 }
 
-fn print(output: Output, session: &Session, notification: &Notification, reading: Reading) -> Result<(), Failure> {
-    session.keep_ids(notification.post.as_slice());
+fn print(output: Output, notification: &Notification, reading: Reading) -> Result<(), Failure> {
     let Notification { kind, by, timestamp, post } = notification;
     let at = timestamp.hlc.wall();
     let text = post.as_ref().map(|post| post.text.as_str()).unwrap_or_default();
