@@ -84,6 +84,7 @@ pub(super) async fn next(
     }
 }
 
+/// Not aside, as other verbs that follow do: a signal must not cut a line, because the last one has the cursor.
 fn print(output: Output, lines: &[Exported]) -> Result<(), Failure> {
     let mut text = String::new();
     for line in lines.iter().filter_map(Line::of) {
