@@ -1,5 +1,6 @@
 //! Which cluster a command talks to, by which processes, and for whom.
 
+use std::io::ErrorKind;
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
@@ -12,7 +13,7 @@ use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
-use crate::runtime::{Occupied, occupied};
+use crate::runtime::{HostPlace, Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
 
 /// Used if nobody names another one.
@@ -103,12 +104,17 @@ impl TopologyFile {
         self.base().join(&self.topology.certs)
     }
 
+    /// Where a host keeps its data.
+    pub(crate) fn place(&self, host: HostId) -> HostPlace {
+        HostPlace { topology: self.topology.clone(), base: self.base(), host }
+    }
+
     /// The hosts that run on this machine, by their addresses.
     pub(crate) fn hosts_here(&self) -> Vec<HostId> {
         let is_here = |host: &&HostSpec| match occupied(&self.topology, &self.base(), host.id) {
             Ok(found) => !matches!(found, Some(Occupied::Elsewhere(..))),
             // Only the user of the processes can see what runs.
-            Err(_) => host.processes.iter().all(|process| UdpSocket::bind((process.addr.ip(), 0)).is_ok()),
+            Err(_) => !host.processes.iter().any(is_elsewhere),
         };
         self.topology.hosts.iter().filter(is_here).map(|host| host.id).collect()
     }
@@ -435,6 +441,11 @@ impl Context {
         Err(Failure::usage(format!("this machine knows no host {via} of the cluster {}", target.cluster))
             .hint("`gaggle status` shows the hosts; for a new one, copy the topology file and its public keys here"))
     }
+}
+
+/// Whether this machine does not have the address of a process.
+pub(crate) fn is_elsewhere(process: &ProcessSpec) -> bool {
+    UdpSocket::bind((process.addr.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 #[cfg(test)]

@@ -85,7 +85,7 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     let stop = interrupted();
     let work = match action {
         Action::Create { file, host } => {
-            let place = local_host_place(context.topology()?, host)?;
+            let place = local_host_place(&context.topology()?, host)?;
             check_has_its_data(context, place.host).await?;
             Work::Create(place, file)
         }
@@ -93,7 +93,7 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         Action::Restore { file, host } => {
             let topology = context.topology()?;
             topology.check_user()?;
-            Work::Restore(host_place(topology, host)?, file)
+            Work::Restore(host_place(&topology, host)?, file)
         }
     };
     let cancel = CancellationToken::new();
@@ -140,14 +140,13 @@ enum Work {
     Restore(HostPlace, PathBuf),
 }
 
-fn host_place(file: TopologyFile, host: HostId) -> Result<HostPlace, Failure> {
+fn host_place(file: &TopologyFile, host: HostId) -> Result<HostPlace, Failure> {
     file.check_host(host)?;
-    let base = file.base();
-    Ok(HostPlace { topology: file.topology, base, host })
+    Ok(file.place(host))
 }
 
 /// The named host, or the only one whose store is on this machine.
-fn local_host_place(file: TopologyFile, named: Option<HostId>) -> Result<HostPlace, Failure> {
+fn local_host_place(file: &TopologyFile, named: Option<HostId>) -> Result<HostPlace, Failure> {
     if let Some(host) = named {
         return host_place(file, host);
     }
@@ -230,7 +229,7 @@ mod tests {
         let data = folder.path().join(&topology.data);
         let file = || TopologyFile { path: folder.path().join("t.toml"), topology: topology.clone() };
         let here = |named: Option<&str>| {
-            let place = local_host_place(file(), named.map(|host| host.parse().unwrap()));
+            let place = local_host_place(&file(), named.map(|host| host.parse().unwrap()));
             place.map(|place| place.host.to_string()).map_err(|failure| (failure.kind, failure.message))
         };
         let is_usage = |outcome: Result<String, (Kind, String)>, words: &str| {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io::{ErrorKind, Write};
-use std::net::{SocketAddr, TcpStream, UdpSocket};
+use std::net::TcpStream;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::cli::alarms::RENEW;
-use crate::cli::context::{Context, SYSTEM_HOME, TopologyFile};
+use crate::cli::context::{Context, SYSTEM_HOME, TopologyFile, is_elsewhere};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{Paint, read_or_not};
@@ -25,7 +25,7 @@ use crate::client::{
 };
 use crate::id::{HostId, ProcessId};
 use crate::limits;
-use crate::runtime::{HostPlace, LocalNode, Occupied, check_data, disk_bytes, occupied};
+use crate::runtime::{LocalNode, Occupied, check_data, disk_bytes, occupied};
 use crate::time::micros;
 use crate::topology::{HostSpec, ProcessSpec};
 
@@ -85,7 +85,7 @@ async fn examine(context: &Context, file: &TopologyFile) -> Result<(), Failure> 
 async fn find(file: &TopologyFile) -> Vec<Finding> {
     let here = file.hosts_here();
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
-    let has_run = file.topology.hosts.iter().any(|host| has_key(host) || data_folder(file, host.id).exists());
+    let has_run = file.topology.hosts.iter().any(|host| has_key(host) || file.place(host.id).folder().exists());
     if !has_run && file.known_processes().is_ok_and(|known| known.is_empty()) {
         return vec![check_buffers(), never_run(file, &here)];
     }
@@ -114,7 +114,7 @@ async fn find(file: &TopologyFile) -> Vec<Finding> {
             Ok(Some(Occupied::Elsewhere(..))) | Err(_) => {}
         }
         findings.push(check_frozen(host, &frozen).unwrap_or_else(|| check_ports(file, host, found)));
-        let folder = data_folder(file, host.id);
+        let folder = file.place(host.id).folder();
         let there = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
         findings.extend(check_disk(&there.canonicalize().unwrap_or_else(|_| there.to_owned())));
         findings.extend(check_rows(file, host.id));
@@ -145,10 +145,6 @@ fn never_run(file: &TopologyFile, here: &[HostId]) -> Finding {
     bad("keys", format!("{} has never run here", file.topology.cluster), hint)
 }
 
-fn data_folder(file: &TopologyFile, host: HostId) -> PathBuf {
-    file.base().join(&file.topology.data).join(host.to_string())
-}
-
 /// Whether a folder belongs to whoever asks.
 fn is_mine(folder: &Path) -> bool {
     fs::metadata(folder).is_ok_and(|found| found.uid() == rustix::process::geteuid().as_raw())
@@ -177,7 +173,7 @@ fn check_keys(file: &TopologyFile, is_here: impl Fn(HostId) -> bool) -> Vec<Find
                 format!("restore it, or delete it and {known_at} on every machine, and start {} again", process.id);
             findings.push(bad("keys", format!("{own} is damaged"), hint));
         }
-        let has_run = known.is_some() && is_here(process.host) && data_folder(file, process.host).exists();
+        let has_run = known.is_some() && is_here(process.host) && file.place(process.host).folder().exists();
         if has_run && matches!(found, Err(IdentityError::Missing { .. })) {
             let hint = format!("restore it, or delete {known_at} on every machine and start {} again", process.id);
             findings.push(bad("keys", format!("{own} is missing"), hint));
@@ -255,10 +251,7 @@ fn check_buffers() -> Finding {
 
 fn check_ports(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Option<Occupied>>) -> Finding {
     let (check, name) = ("ports", host.id);
-    let has_no = |addr: SocketAddr| {
-        UdpSocket::bind((addr.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
-    };
-    if let Some(ProcessSpec { id, addr, .. }) = host.processes.iter().find(|process| has_no(process.addr)) {
+    if let Some(ProcessSpec { id, addr, .. }) = host.processes.iter().find(|process| is_elsewhere(process)) {
         let hint = format!("`ip address` shows what it has; else correct {}", file.shown());
         return bad(check, format!("{addr} of {id} is not an address of this machine"), hint);
     }
@@ -309,7 +302,7 @@ fn check_doors(host: &HostSpec, frozen: &BTreeMap<ProcessId, u32>) -> Vec<Findin
 
 /// A damaged row is noticed only when somebody reads it.
 fn check_rows(file: &TopologyFile, host: HostId) -> Option<Finding> {
-    match check_data(&HostPlace { topology: file.topology.clone(), base: file.base(), host }) {
+    match check_data(&file.place(host)) {
         Ok(None) => None,
         Ok(Some(count)) => Some(good("data", format!("all {count} rows of {host} are whole"))),
         Err(error) => Some(bad("data", format!("{host}: {error}"), "then run `gaggle doctor` again")),
