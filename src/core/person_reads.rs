@@ -28,14 +28,11 @@ impl PersonReads {
         share: Share,
         question: &Question,
     ) -> Result<Length, Refusal> {
-        // Probes are answered at once.
-        if *question == Question::WhoAmI {
-            return Ok(Length::Short);
-        }
         let reader = (share, question.is_long());
         let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
-        let count = self.counts.of(&reader);
-        // Our clients use no number twice.
+        // A probe is answered at once, however many others wait.
+        let count = if *question == Question::WhoAmI { 0 } else { self.counts.of(&reader) };
+        // Our clients use no number twice. The answer to the second would end the count of the first.
         if count >= max || self.requests.contains_key(&request) {
             let message = "too many questions of yours wait: try again in a moment";
             return Err(Refusal::new(ErrorCode::Busy, message));

@@ -197,6 +197,19 @@ fn who_asks_much_waits_behind_others_and_gains_nothing_by_connecting_again() {
     assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
 }
 
+/// The client chooses the numbers, and the answer to a probe comes at once.
+#[test]
+fn a_probe_with_the_number_of_a_read_does_not_end_its_count() {
+    let search = || RequestBody::Ask(Question::Devices);
+    for bodies in [[search(), RequestBody::PROBE], [RequestBody::PROBE, search()]] {
+        let (mut primary, mut out) = (alone(), Outputs::new());
+        for body in bodies {
+            primary.handle_request(at(1), ask(1, 7, 0, body), &mut out);
+        }
+        assert_eq!((reads(&out), busy(&out)), (vec![(1, 7)], vec![(1, 7)]));
+    }
+}
+
 /// A repeat costs no budget, and may take long.
 #[test]
 fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
