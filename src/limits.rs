@@ -334,6 +334,8 @@ pub const REPLICATION_STALL_MAX: Duration = Duration::from_secs(640);
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest time to open a stream, or to write to a peer. Then the connection is closed.
 pub const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
+/// A live feed ends if its client takes longer for one frame. Only the next one would show that its key was revoked.
+pub const FEED_FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 /// A connection between processes ends after this silence. Heartbeats keep it open.
 pub const PEER_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// A relay has no heartbeats for the primaries of other hosts, but says something to each so often.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quinn::{RecvStream, SendStream};
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
@@ -166,8 +167,7 @@ async fn serve_feed(
     let _ = shared.client_events.send(Event::Input(Input::FeedClosed { feed })).await;
 }
 
-/// Writes frames until the driver or the client ends the feed. A write has no time limit: a slow reader delays only
-/// this stream, and if the client is gone, the connection times out.
+/// Writes frames until the driver or the client ends the feed. A slow reader delays only this stream.
 async fn write_feed(shared: &Shared, feed: FeedId, send: &mut SendStream, waiting: &mut mpsc::Receiver<FeedFrame>) {
     while let Some(frame) = waiting.recv().await {
         let last = matches!(frame, FeedFrame::Ended(_));
@@ -180,9 +180,9 @@ async fn write_feed(shared: &Shared, feed: FeedId, send: &mut SendStream, waitin
     }
 }
 
-async fn write(send: &mut SendStream, message: &FeedFrame) -> Option<()> {
+async fn write(send: &mut (impl AsyncWrite + Unpin), message: &FeedFrame) -> Option<()> {
     match frame::encode(message) {
-        Ok(bytes) => send.write_all(&bytes).await.ok(),
+        Ok(bytes) => timeout(limits::FEED_FRAME_TIMEOUT, send.write_all(&bytes)).await.ok()?.ok(),
         Err(error) => {
             tracing::error!(%error, "a feed's frame cannot be sent");
             None

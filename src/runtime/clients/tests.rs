@@ -213,3 +213,11 @@ async fn one_feed_too_many_on_a_connection_is_refused() {
     });
     assert!(matches!(opened.await, Some(Event::FeedOpened { .. })));
 }
+
+/// Its key may be revoked by now, and it has one of its owner's places.
+#[tokio::test(start_paused = true)]
+async fn a_feed_whose_frame_is_not_taken_ends() {
+    let (mut send, _unread) = tokio::io::duplex(1);
+    let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "more than a byte"));
+    assert_eq!(timeout(2 * limits::FEED_FRAME_TIMEOUT, write(&mut send, &frame)).await, Ok(None));
+}
