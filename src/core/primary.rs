@@ -236,7 +236,8 @@ impl Primary {
 
     fn write(&mut self, request: AtStore, write: WriteRequest, out: &mut Outputs) {
         let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
-        if is_full || self.writers.of(&request.share) >= limits::PERSON_REQUESTS_MAX {
+        let is_over_share = self.writers.of(&request.share) >= limits::PERSON_REQUESTS_MAX;
+        if is_full || (is_over_share && write.rules.source != Source::Import) {
             let refusal = Refusal::new(ErrorCode::Busy, "too many writes wait at this host: try again in a moment");
             return self.refuse(request.client, request.number, refusal, out);
         }

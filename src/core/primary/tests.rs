@@ -238,6 +238,17 @@ fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
     }
 }
 
+/// All operators have one key, and a line that is refused would be stored after those that follow it.
+#[test]
+fn imports_side_by_side_are_not_counted_together() {
+    let (mut primary, mut out) = (alone(), Outputs::new());
+    for client in 0..=limits::PERSON_REQUESTS_MAX as u64 {
+        let body = RequestBody::Import { id: "r1".parse().unwrap(), op: WriteOp::post("hello".parse().unwrap()) };
+        primary.handle_request(at(1), ClientRequest { share: share_of(0), ..ask(client, 1, 3, body) }, &mut out);
+    }
+    assert_eq!(busy(&out), []);
+}
+
 #[test]
 fn a_write_too_many_is_refused_until_the_store_has_done_one() {
     let mut primary = alone();
