@@ -159,8 +159,8 @@ async fn a_host_with_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     for at in places {
         file.write_all_at(b"N", u64::try_from(at + row.len() - 6).unwrap()).unwrap();
     }
-    let all = ["timeline", "--user", "ann", "-n", "1000", "--timeout", "2"];
-    let refused = cluster.gaggle(&[&all[..], &["--via", "lenss3"]].concat()).await;
+    let all = ["timeline", "--user", "ann", "-n", "1000"];
+    let refused = cluster.gaggle(&[&all[..], &["--via", "lenss3", "--timeout", "2"]].concat()).await;
     assert!(refused.status == Some(6) && refused.err.contains("damaged row in Posts"), "{refused:?}");
     wait_everywhere(&cluster, "the data of lenss3 is damaged").await;
     let timeline = cluster.gaggle(&all).await;

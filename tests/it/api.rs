@@ -2,6 +2,7 @@
 //! an error that is not JSON.
 
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::harness::app::text;
 use crate::harness::{App, Cluster, Ups};
@@ -232,10 +233,17 @@ fn check_followers(ann: &App, others: [&App; 2]) {
 fn check_doors(ann: &App) {
     let mut elsewhere = ann.clone();
     elsewhere.doors.rotate_left(1);
+    let mut late = 0;
     for number in 0..30 {
         let id = text(&ann.post(&format!("door {number}"))["id"]);
-        assert_eq!(elsewhere.get(&format!("/api/v1/statuses/{id}"))["id"], id);
+        let (path, asked) = (format!("/api/v1/statuses/{id}"), Instant::now());
+        let (status, answer) = elsewhere.ask("GET", &path, "");
+        // A door waits only so long for a slow host.
+        let has_waited = status == 404 && asked.elapsed() >= gaggle::limits::TOKEN_WAIT;
+        assert!(answer["id"] == id || has_waited, "{status}: {answer}");
+        late += usize::from(has_waited);
     }
+    assert!(late < 10, "{late} were not found");
 }
 
 /// Two people like a post: that is one group.

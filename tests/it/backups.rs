@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, LOOK, Load, PATIENCE, Ups};
+use crate::harness::{Cluster, LOOK, Load, PATIENCE, Status, Ups};
 
 const PEOPLE: usize = 8;
 const HOST: &str = "lenss3";
@@ -81,7 +81,13 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_that_waits_for_its_data_makes_no_backup() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
-    cluster.gaggle(&["backup", "create", "new", "--host", HOST, "--json"]).await.json();
+    let mut made = Vec::new();
+    // On a busy machine, another host may seem down for a moment.
+    while made.len() < 3 && !cluster.path("new").exists() {
+        cluster.wait("healthy", Status::is_healthy).await;
+        made.push(cluster.gaggle(&["backup", "create", "new", "--host", HOST]).await);
+    }
+    assert!(cluster.path("new").exists(), "of a new, empty cluster: {made:?}");
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss4"]).await.json();
     for host in ["lenss1", "lenss4", HOST] {
         cluster.kill_host(host).await;

@@ -56,6 +56,14 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
     assert!(again.accepted.hlc < ann.timeline().await[0].timestamp.hlc, "the first attempt's answer");
 
     cluster.kill_host("lenss4").await;
+    for host in ["lenss1", "lenss3"] {
+        // Until it has noticed, it may still remove posts.
+        let deadline = Instant::now() + PATIENCE;
+        while !cluster.gaggle(&["status", "--via", host]).await.out.contains("lenss4 is down") {
+            assert!(Instant::now() < deadline, "{host} does not miss lenss4");
+            sleep(LOOK).await;
+        }
+    }
     post(&ann, &mut ids, 25).await;
     // Long enough for several looks: while a host is away, the others remove nothing.
     sleep(3 * gaggle::limits::TRIM_INTERVAL_COUNT).await;

@@ -107,8 +107,8 @@ async fn who_joins_late_sees_what_comes_from_then_on_and_chat_begins_with_the_la
 async fn posts_from_a_file_stop_where_no_host_answers_and_the_same_command_posts_the_rest() {
     let mut cluster = Cluster::start(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
-    let arguments = ["post", "-", "--as", "ann", "--id", "b", "--timeout", "2"];
-    let mut command = cluster.command(&arguments);
+    let arguments = ["post", "-", "--as", "ann", "--id", "b"];
+    let mut command = cluster.command(&[&arguments[..], &["--timeout", "2"]].concat());
     command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
