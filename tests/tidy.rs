@@ -387,8 +387,8 @@ fn paths_in(page: &str) -> BTreeSet<String> {
 }
 
 fn check_paths(page: &str, text: &str, exists: impl Fn(&str) -> bool) -> Vec<String> {
-    // What a running cluster makes, and git does not keep.
-    const MADE: &[&str] = &["topology/data", "topology/certs"];
+    // What a running cluster or its operator makes, and git does not keep.
+    const MADE: &[&str] = &["topology/data", "topology/certs", "topology/ours.toml"];
     let folder = page.rfind('/').map_or("", |at| &page[..=at]);
     paths_in(text)
         .into_iter()
