@@ -140,17 +140,18 @@ async fn serve_feed(
     shared: &Shared,
     client: ClientId,
     permit: Option<OwnedSemaphorePermit>,
-    (mut send, recv): (SendStream, RecvStream),
+    (mut send, mut recv): (SendStream, RecvStream),
 ) {
-    let mut reader = FrameReader::with_max(recv, limits::CLIENT_FRAME_BYTES_MAX);
-    let Ok(ClientFrame::Follow { list, token, since }) = reader.read_within(limits::CONNECT_TIMEOUT).await else {
-        return;
-    };
     let Some(_permit) = permit else {
+        // Unread: what it asks for would be kept for as long as the client does not take the refusal.
+        drop(recv);
         let refusal = Refusal::new(ErrorCode::Busy, "too many live feeds on one connection: close one");
         let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
         return;
     };
+    let first =
+        FrameReader::with_max(&mut recv, limits::CLIENT_FRAME_BYTES_MAX).read_within(limits::CONNECT_TIMEOUT).await;
+    let Ok(ClientFrame::Follow { list, token, since }) = first else { return };
     let (frames, mut waiting) = mpsc::channel(FEED_FRAMES_WAITING_MAX);
     let feed = shared.next_feed();
     if shared.client_events.send(Event::FeedOpened { client, feed, list, token, since, frames }).await.is_err() {
@@ -161,7 +162,7 @@ async fn serve_feed(
         () = write_feed(shared, feed, &mut send, &mut waiting) => {}
         _ = stopped => {}
         // The client may end its side of the stream, but must not send anything.
-        () = broken(&mut reader) => {}
+        () = broken(&mut recv) => {}
     }
     let _ = send.finish();
     let _ = shared.client_events.send(Event::Input(Input::FeedClosed { feed })).await;
@@ -191,8 +192,8 @@ async fn write(send: &mut (impl AsyncWrite + Unpin), message: &FeedFrame) -> Opt
 }
 
 /// Returns when the client resets its side of a feed, or sends something.
-async fn broken(reader: &mut FrameReader<RecvStream>) {
-    if let Ok(None) = reader.read::<ClientFrame>().await {
+async fn broken(recv: &mut RecvStream) {
+    if let Ok(None) = recv.read(&mut [0]).await {
         std::future::pending::<()>().await;
     }
 }

@@ -200,6 +200,10 @@ async fn one_feed_too_many_on_a_connection_is_refused() {
     };
     let Ok(Ok(FeedFrame::Ended(refusal))) = refused(&mut end).await else { panic!("it is not refused") };
     assert_eq!(refusal.code, ErrorCode::Busy);
+    // Nothing of it is read, and so nothing is kept.
+    let (mut send, receive) = soon(caller.link.open_bi()).await.unwrap();
+    soon(send.write_all(&follow[..1])).await.unwrap();
+    assert!(matches!(FrameReader::new(receive).read_within(PATIENCE).await, Ok(FeedFrame::Ended(_))));
     // A feed that has ended makes room.
     drop(feeds.pop());
     let closed = soon(end.client_events.recv()).await;
