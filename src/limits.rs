@@ -98,6 +98,8 @@ pub const CLIENT_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - TOKEN_ORIGINS_
 /// Origins in a session token or cursor: sixteen for each host. While a request waits, each is looked up at every
 /// commit. More are refused.
 pub const TOKEN_ORIGINS_MAX: usize = 16 * HOSTS_MAX;
+/// A longer vector is not even put in order: thousands of origins take a millisecond.
+pub const DECODED_ORIGINS_MAX: usize = 4 * TOKEN_ORIGINS_MAX;
 /// So many origins raise an alarm: there is time to find out why disks are lost. A vector of so many still fits into a heartbeat.
 pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
 /// Bytes of one encoded origin and its sequence number: a host's name, an incarnation and the number.

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 use super::{EntryId, Origin, Seq};
+use crate::limits;
 
 /// Origin -> highest seq held without a gap (a version vector). An origin at zero is not kept.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
-#[serde(from = "Vec<(Origin, Seq)>")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 pub struct VersionVector(Vec<(Origin, Seq)>);
 
 impl VersionVector {
@@ -97,7 +97,19 @@ impl FromIterator<(Origin, Seq)> for VersionVector {
     }
 }
 
-/// What is decoded may be in any order, and long. Of an origin that is named twice, the last counts.
+impl<'de> Deserialize<'de> for VersionVector {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let pairs = Vec::<(Origin, Seq)>::deserialize(from)?;
+        if pairs.len() > limits::DECODED_ORIGINS_MAX {
+            return Err(de::Error::invalid_length(pairs.len(), &"as many origins as a cluster can have"));
+        }
+        let mut vector = Self::from(pairs);
+        vector.0.shrink_to_fit();
+        Ok(vector)
+    }
+}
+
+/// What is decoded may be in any order. Of an origin that is named twice, the last counts.
 impl From<Vec<(Origin, Seq)>> for VersionVector {
     fn from(mut pairs: Vec<(Origin, Seq)>) -> Self {
         if !pairs.is_sorted_by(|one, next| one.0 < next.0) {
@@ -128,6 +140,16 @@ mod tests {
         let small: VersionVector = [(origin(1), Seq(3))].into_iter().collect();
         let large: VersionVector = [(origin(1), Seq(5)), (origin(2), Seq(1))].into_iter().collect();
         assert!(large.covers(&small) && !small.covers(&large));
+    }
+
+    #[test]
+    fn a_long_vector_is_refused_or_takes_little_room() {
+        let decoded = |count| {
+            let sent: Vec<_> = (0..).take(count).map(|number| (origin(number), Seq(u64::from(number == 0)))).collect();
+            decode::<VersionVector>(&encode(&sent)).map(|vector| vector.0.capacity())
+        };
+        assert_eq!(decoded(1_024), Ok(1));
+        assert!(decoded(1_025).is_err());
     }
 
     #[test]
