@@ -24,8 +24,6 @@ use crate::wire::client::FeedFrame;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// It is read next, also if it lacks nothing: only a read tells whether its person may read.
-    New,
     Idle,
     Reading(ReadId),
     Writing,
@@ -38,6 +36,9 @@ struct Feed {
     subscription: Subscription,
     cursor: VersionVector,
     state: State,
+    /// How many entries were shown at its last read. It is read at first and whenever there are more, also if its cursor lacks nothing:
+    /// only a read tells whether its key may still read.
+    read_at: Option<u64>,
     /// Seen elsewhere, and not known to be shown here: the feed waits for it.
     awaits: Option<VersionVector>,
 }
@@ -95,8 +96,10 @@ impl Feeds {
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let subscription = Subscription { feed, user, list, readers };
-        self.feeds
-            .insert(feed, Feed { client, share, subscription, cursor: since, state: State::New, awaits: Some(seen) });
+        self.feeds.insert(
+            feed,
+            Feed { client, share, subscription, cursor: since, state: State::Idle, read_at: None, awaits: Some(seen) },
+        );
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
     }
 
@@ -134,22 +137,20 @@ impl Feeds {
         self.waiting.front().map(|(at, _)| *at)
     }
 
-    /// Reads for those of these feeds that are new, or idle and behind.
+    /// Reads for those of these feeds that are idle, and behind or not read since the last commit.
     pub(crate) fn advance(
         &mut self,
         which: impl RangeBounds<FeedId>,
         high_watermark: &VersionVector,
         out: &mut Outputs,
     ) {
+        let shown = Some(high_watermark.iter().fold(0, |sum: u64, (_, seq)| sum.wrapping_add(seq.0)));
         let mut groups: BTreeMap<&VersionVector, Vec<Subscription>> = BTreeMap::new();
         for (_, feed) in self.feeds.range_mut(which) {
             feed.awaits.take_if(|seen| high_watermark.covers(seen));
-            let is_due = match feed.state {
-                State::New => true,
-                State::Idle => !feed.cursor.covers(high_watermark),
-                State::Reading(_) | State::Writing => false,
-            };
+            let is_due = feed.state == State::Idle && (feed.read_at != shown || !feed.cursor.covers(high_watermark));
             if is_due && feed.awaits.is_none() {
+                feed.read_at = shown;
                 groups.entry(&feed.cursor).or_default().push(feed.subscription.clone());
             }
         }

@@ -104,7 +104,7 @@ fn feeds_that_cannot_be_read_here_go_on_elsewhere() {
 
 /// Who may read is checked by a read. A cursor beyond everything must not keep a feed from it for ever.
 #[test]
-fn a_feed_is_read_once_whatever_its_cursor_names() {
+fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
     let since = held(u64::MAX, u64::MAX);
     let (mut feeds, shown) = (feeds(1, VersionVector::new(), since.clone()), held(1, 0));
     let nowhere = |_: &VersionVector| Availability::Nowhere;
@@ -113,7 +113,8 @@ fn a_feed_is_read_once_whatever_its_cursor_names() {
     let [Output::ReadFeeds { read, from, .. }] = &out[..] else { panic!("{out:?}") };
     assert_eq!(*from, since);
     feeds.on_read(*read, Ok((Vec::new(), since)), &SessionToken::default(), &mut Outputs::new());
-    assert_eq!(advance(&mut feeds, &held(2, 0)), None);
+    assert_eq!(advance(&mut feeds, &shown), None);
+    assert!(advance(&mut feeds, &held(2, 0)).is_some(), "that entry may have revoked its key");
 }
 
 /// Anybody can have many keys.
