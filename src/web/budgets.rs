@@ -30,7 +30,7 @@ use crate::web::error::{ApiError, ApiResult};
 
 /// Connections of browsers and apps to one door.
 const CONNECTIONS_MAX: usize = 32_768;
-/// Live streams of one person or address.
+/// Live streams of one person or address, and as many WebSockets.
 const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
 /// Requests of one person or address that have no answer yet. All people of a door share the calls to a server.
 const UNDER_WAY_MAX: usize = 192;
@@ -76,6 +76,7 @@ pub(super) struct Budgets {
     catch_ups: Mutex<Budget<Payer>>,
     turns: Mutex<BTreeMap<Payer, Weak<Semaphore>>>,
     streams: Arc<Places<Payer>>,
+    sockets: Arc<Places<Payer>>,
     under_way: Arc<Places<Payer>>,
     answers: Arc<Places<IpAddr>>,
 }
@@ -96,6 +97,7 @@ impl Budgets {
             catch_ups: Mutex::new(Budget::new(40, Duration::from_secs(4))),
             turns: Mutex::default(),
             streams: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
+            sockets: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
             under_way: Places::new(usize::MAX, UNDER_WAY_MAX),
             answers: Places::new(ALL_ANSWER_PARTS_MAX, ANSWER_PARTS_MAX),
         }
@@ -193,8 +195,19 @@ impl Budgets {
 
     /// A live stream, for as long as this is held.
     pub(super) fn stream(&self, payer: Payer) -> ApiResult<Place<Payer>> {
-        self.streams.take(payer).ok_or_else(|| ApiError::too_many(60))
+        take_live(&self.streams, payer)
     }
+
+    /// A WebSocket, for as long as this is held. HTTP has let go of its connection, and so of the place of that.
+    pub(super) fn socket(&self, payer: Payer) -> ApiResult<Place<Payer>> {
+        take_live(&self.sockets, payer)
+    }
+}
+
+/// Half of these places are kept for people with a name, because anybody can have many addresses.
+fn take_live(places: &Arc<Places<Payer>>, payer: Payer) -> ApiResult<Place<Payer>> {
+    let is_kept = matches!(payer, Payer::Address(_)) && places.free() <= limits::DOOR_FEEDS_MAX / 2;
+    places.take(payer).filter(|_| !is_kept).ok_or_else(|| ApiError::too_many(60))
 }
 
 /// An answer, and its places.
@@ -295,9 +308,12 @@ mod tests {
     #[test]
     fn a_stream_too_many_for_the_door_is_refused() {
         let budgets = Budgets::new(300);
-        let payers = (0..10_000_u128).map(|number| Payer::Apps(UserId(number.to_be_bytes())));
-        let streams: Vec<_> = payers.map_while(|payer| budgets.stream(payer).ok()).collect();
-        assert_eq!(streams.len(), limits::DOOR_FEEDS_MAX);
+        let take_all = |payer: fn([u8; 16]) -> Payer| -> Vec<_> {
+            (0..10_000_u128).map_while(|number| budgets.stream(payer(number.to_be_bytes())).ok()).collect()
+        };
+        let strangers = take_all(|bytes| Payer::Address(bytes.into()));
+        let members = take_all(|bytes| Payer::Apps(UserId(bytes)));
+        assert_eq!([strangers.len(), members.len()], [limits::DOOR_FEEDS_MAX / 2; 2]);
     }
 
     #[test]

@@ -4,11 +4,8 @@
 //! stream that begins there, at whatever door, misses nothing: browsers send it as `Last-Event-ID`, others as `since`.
 
 use std::convert::Infallible;
-use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, Query};
@@ -22,7 +19,7 @@ use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
-use crate::client::{Feed, FeedItem, LiveList, Place, ShownPost};
+use crate::client::{Feed, FeedItem, LiveList, ShownPost};
 use crate::convert;
 use crate::id::Hashtag;
 use crate::web::caller::Caller;
@@ -200,7 +197,6 @@ pub(super) async fn socket(
     caller: Caller,
     Query(wanted): Query<Wanted>,
     headers: HeaderMap,
-    Extension(connection): Extension<Arc<Place<IpAddr>>>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> ApiResult {
     // Apps ask so whether streams are at another address: they are not.
@@ -216,11 +212,10 @@ pub(super) async fn socket(
         .max_message_size(SAID_BYTES_MAX)
         .max_frame_size(SAID_BYTES_MAX)
         .read_buffer_size(SAID_BYTES_MAX);
-    let caller = caller.answered();
+    let (place, caller) = (caller.door.budgets.socket(caller.payer)?, caller.answered());
     let response: Response = upgrade.on_upgrade(async move |socket| {
         serve(caller, wanted, socket).await;
-        // HTTP has let go of it, but the connection is still open.
-        drop(connection);
+        drop(place);
     });
     Ok(response)
 }

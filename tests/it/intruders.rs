@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use gaggle::convert;
 use gaggle::id::{Origin, Seq, VersionVector};
-use gaggle::limits::ADDRESS_CLIENTS_MAX;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use gaggle::limits::PERSON_FEEDS_MAX;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use ureq::Agent;
@@ -314,22 +313,16 @@ async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_websocket_is_one_of_the_connections_of_its_address() {
-    let files = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }).unwrap();
+async fn websockets_without_a_stream_are_counted_too() {
     let cluster = Cluster::start(Ups::One).await;
     let door = &cluster.doors()[0];
-    let mut sockets = Vec::new();
+    let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(door).unwrap()).collect();
+    assert_eq!(sockets.len(), PERSON_FEEDS_MAX);
+    sockets.pop();
     let deadline = Instant::now() + PATIENCE;
-    // Some are refused before that, because they come too fast.
-    while sockets.len() <= ADDRESS_CLIENTS_MAX && Instant::now() < deadline {
-        match open_socket(door) {
-            Ok(socket) => sockets.extend(socket),
-            Err(_) if sockets.len() > ADDRESS_CLIENTS_MAX / 2 => return,
-            Err(_) => {}
-        }
+    while open_socket(door).unwrap().is_none() {
+        assert!(Instant::now() < deadline, "one that was closed keeps its place");
     }
-    panic!("{} are open", sockets.len());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
