@@ -1,8 +1,6 @@
 //! What lets a person in: a password, and the keys of machines, browsers and apps. Apps have no word for it, so the page has its own
 //! addresses. Only a browser in which the person logged in may use them: an app that may write must not be able to keep the account.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, header};
 use serde_json::json;
@@ -87,11 +85,8 @@ pub(super) async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult 
 /// `DELETE /api/gaggle/account`: ends it, with all posts.
 pub(super) async fn delete_account(caller: Caller, params: Params) -> ApiResult {
     check_current(&caller, browsers_token(&caller)?, &params).await?;
-    let (door, name) = (Arc::clone(&caller.door), caller.me()?.name.clone());
-    // A request ends with its connection, and half of the posts would be gone.
-    let deleting =
-        door.tasks.spawn(async move { caller.client.delete_account().await.map(|_| caller.door.forget(&name)) });
-    deleting.await.map_err(entities::failed)??;
+    caller.client.delete_account().await?;
+    caller.door.forget(&caller.me()?.name);
     Ok(caller::empty())
 }
 

@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
 use futures_util::StreamExt;
 use tokio::time::{Instant, timeout_at};
+use tokio_util::task::TaskTracker;
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
@@ -44,6 +45,7 @@ pub(super) fn all(door: Arc<Door>) -> Router {
         .merge(lacking())
         .merge(showing())
         .fallback(files::page)
+        .layer(middleware::from_fn_with_state(door.tasks.clone(), to_its_end))
         .layer(middleware::from_fn_with_state(Arc::clone(&door), read_whole))
         .layer(middleware::from_fn_with_state(Arc::clone(&door), count_large))
         .layer(middleware::from_fn(error::in_json))
@@ -231,6 +233,12 @@ async fn read_whole(State(door): State<Arc<Door>>, request: Request, next: Next)
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_MAX} bytes")))
 }
 
+/// Works on a request also if its sender hangs up. What it has asked the cluster goes on anyway, and must count until it is done. And
+/// nothing that takes several writes is left half done.
+async fn to_its_end(State(tasks): State<TaskTracker>, request: Request, next: Next) -> ApiResult {
+    tasks.spawn(next.run(request)).await.map_err(entities::failed)
+}
+
 /// Nobody may have a door keep many large answers, by not reading them.
 async fn count_large(State(door): State<Arc<Door>>, request: Request, next: Next) -> ApiResult {
     let addr = address(request.extensions(), request.headers(), &door.topology.web);
@@ -272,4 +280,26 @@ pub(super) async fn with_headers(request: Request, next: Next) -> Response {
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use tokio::sync::Notify;
+    use tower::ServiceExt;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_goes_on_when_its_sender_has_hung_up() {
+        let done = Arc::new(Notify::new());
+        let slow = async |State(done): State<Arc<Notify>>| {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            done.notify_one();
+        };
+        let layer = middleware::from_fn_with_state(TaskTracker::new(), to_its_end);
+        let router = Router::new().route("/", get(slow)).layer(layer).with_state(Arc::clone(&done));
+        assert!(router.oneshot(Request::new(Body::empty())).now_or_never().is_none());
+        tokio::time::timeout(Duration::from_secs(2), done.notified()).await.expect("its end");
+    }
 }
