@@ -55,8 +55,8 @@ pub(crate) use io::{
     Ask, CallId, ConnId, FeedKey, Input, Login, Output, Outputs, SessionConfig, StreamId, Trouble, TroubleKind,
 };
 
-/// How long a lost write may take to be repeated.
-const REPEAT_WAIT: Duration = Duration::from_secs(30);
+/// How long a call of the session's own may take, such as a lost write that is repeated.
+const OWN_CALL_WAIT: Duration = Duration::from_secs(30);
 
 /// One client's decisions.
 #[derive(Debug)]
@@ -219,7 +219,18 @@ impl Session {
             && let Some(server) = self.server.good(&self.cx)
         {
             self.feeds.open_waiting(&mut self.cx, server, self.seen.token());
+            // A feed goes on without a word if nobody has what was seen. Only a request finds that out, so there must be one.
+            if self.feeds.move_to(server) && !self.calls.asks().any(|ask| Route::of(&ask.body) == Route::Server) {
+                self.begin_own(Ask { key: None, body: RequestBody::PROBE });
+            }
         }
+    }
+
+    /// Begins a call for which no caller waits.
+    fn begin_own(&mut self, ask: Ask) {
+        let key = self.calls.own_key();
+        self.calls.begin(key, ask, self.cx.at + OWN_CALL_WAIT);
+        self.send(key);
     }
 
     /// The connection on which feeds depend.
@@ -496,10 +507,8 @@ impl Session {
             let is_same =
                 |ask: &Ask| ask.key == lost.key && matches!(&ask.body, RequestBody::Write { id, .. } if *id == lost.id);
             if !self.calls.asks().any(is_same) {
-                let key = self.calls.own_key();
                 let body = RequestBody::Write { id: lost.id, op: lost.op, ack: Some(lost.ack) };
-                self.calls.begin(key, Ask { key: lost.key, body }, self.cx.at + REPEAT_WAIT);
-                self.send(key);
+                self.begin_own(Ask { key: lost.key, body });
             }
         }
         if news == Gaps::New {

@@ -115,6 +115,8 @@ impl Recent {
 pub(super) struct Feeds {
     all: BTreeMap<FeedKey, Feed>,
     last_stream: u64,
+    /// The connection of the last server that they had.
+    server: Option<ConnId>,
 }
 
 impl Feeds {
@@ -145,6 +147,11 @@ impl Feeds {
                 ClientFrame::Follow { list: feed.list.clone(), token: token.clone(), since: feed.cursor.clone() };
             cx.out.push(Output::OpenFeed { conn, feed: *key, stream, frame });
         }
+    }
+
+    /// They go to this connection from now on. Says whether they had another one before.
+    pub(super) fn move_to(&mut self, conn: ConnId) -> bool {
+        self.server.replace(conn).is_some_and(|before| before != conn)
     }
 
     pub(super) fn end_pauses(&mut self, at: Instant) {

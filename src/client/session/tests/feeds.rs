@@ -33,7 +33,10 @@ fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
     let seen = SessionToken { vector: vector("h3", 4), hlc: Hlc::ZERO };
     let moved = Output::Notice(Notice::Moved { host: host("h3"), process: id("W6") });
     let closed = Output::CloseFeed { feed, stream: StreamId(1) };
-    assert_eq!(rig.hello(3, "W6"), [moved, closed, close(2), follow(3, 9, 2, seen, vector("h3", 4))]);
+    assert_eq!(
+        rig.hello(3, "W6"),
+        [moved, closed, close(2), follow(3, 9, 2, seen.clone(), vector("h3", 4)), ask(3, 1, seen, RequestBody::PROBE)]
+    );
     // What the old stream still brings is not told; of the new one, only what is new: also not the same post as
     // another entry, as a write is that was offered again.
     let late = items(vec![shown("h3", 5, "r")], vector("h3", 5));

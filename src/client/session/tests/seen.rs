@@ -31,3 +31,26 @@ fn a_post_is_not_repeated_once_a_feed_has_told_of_its_delete() {
         assert_eq!(rig.session.seen.doubtful_in(&[(entry("h3", 1), entry("h3", 9))]).len(), repeated);
     }
 }
+
+/// A feed goes on without a word if no host has what was seen.
+#[test]
+fn who_only_reads_along_is_told_what_is_missing_and_repeats_the_own_post() {
+    let mut rig = Rig::served(|config| config.via = Some(host("h3")));
+    rig.input(want(FeedKey(9), VersionVector::new()));
+    rig.call(1, post_body("a"));
+    rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
+    // The feed may end before its connection does.
+    rig.input(Input::FeedBroken { feed: FeedKey(9), stream: StreamId(1) });
+    rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
+    rig.input(Input::Connected { conn: ConnId(3) });
+    assert!(rig.hello(3, "W6").contains(&ask(3, 1, token("h3", 7), RequestBody::PROBE)));
+    let gaps = vec![(entry("h3", 7), entry("h3", 7))];
+    let out = rig.respond(3, 1, token("h3", 6), Ok(Response::Missing { gaps: gaps.clone() }));
+    let is_write = |output: &Output| {
+        matches!(
+            output,
+            Output::Send { frame: ClientFrame::Request(Request { body: RequestBody::Write { .. }, .. }), .. }
+        )
+    };
+    assert!(out.contains(&Output::Notice(Notice::Missing { gaps })) && out.iter().any(is_write), "{out:?}");
+}
