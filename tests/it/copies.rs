@@ -200,6 +200,23 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
     assert_eq!(cluster.gaggle(&["export"]).await.out.lines().count(), 2_000, "from the tables");
 }
 
+/// Who is told that all is there may give up the old cluster.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_at_a_host_that_is_alone_warns_of_that() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
+    let export = cluster.gaggle(&["export", "--via", "lenss3"]).await.out;
+    cluster.kill_host("lenss1").await;
+    cluster.kill_host("lenss4").await;
+    let (ann, bob) = (&lines(&export)[0], gaggle::id::PublicKey([7; 32]));
+    let mut other = ann.clone();
+    other["by"] =
+        serde_json::json!({"user": gaggle::id::UserId::of(&bob).to_string(), "name": "bob", "key": bob.to_string()});
+    let other = other.to_string().replace("\"ann\"", "\"bob\"");
+    let imported = cli::run(&mut cluster.command(&["import", "-"]), &format!("{other}\n")).await;
+    assert!(imported.status == Some(0) && imported.err.contains("too few copies"), "{imported:?}");
+}
+
 /// An import takes a UUID with hyphens and without for the same id.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_cannot_keep_an_export_from_being_imported() {

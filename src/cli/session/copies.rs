@@ -18,6 +18,8 @@ const AGAIN_AFTER: Duration = Duration::from_secs(1);
 pub(crate) enum Import {
     /// It is there, now or since an earlier import.
     Done,
+    /// The same, but at fewer hosts than it should be.
+    FewCopies,
     /// It would change nothing: what it is about is gone, or is so already.
     Idle,
 }
@@ -37,9 +39,11 @@ impl Session {
         op: WriteOp,
     ) -> JoinHandle<Result<Import, Failure>> {
         let client = key.map_or_else(|| self.0.client.clone(), |key| self.0.client.on_behalf_of(key));
+        let hosts = self.0.hosts;
         spawn(async move {
             loop {
                 let refusal = match client.import(id.clone(), op.clone()).await {
+                    Ok(written) if written.copies < written.ack.copies(hosts) => return Ok(Import::FewCopies),
                     Ok(_) => return Ok(Import::Done),
                     // It has its effect once, however often it is asked for.
                     Err(ClientError::OutcomeUnknown { .. }) => {

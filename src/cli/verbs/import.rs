@@ -51,7 +51,7 @@ impl Verb for Import {
 }
 
 async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input::Line>) -> Result<(), Failure> {
-    let (mut waiting, mut done, mut idle) = (VecDeque::new(), 0_u64, 0_u64);
+    let (mut waiting, mut done, mut idle, mut few) = (VecDeque::new(), 0_u64, 0_u64, 0_u64);
     let (mut is_input_open, mut broken, mut end, mut names) = (true, Ok(()), Ok(()), BTreeSet::new());
     let mut next: Option<(u64, Request)> = None;
     while is_input_open || !waiting.is_empty() || next.is_some() {
@@ -66,6 +66,7 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
                 let number = sent.number;
                 match finish(session, sent, answer).await {
                     Ok(Outcome::Done) => done += 1,
+                    Ok(Outcome::FewCopies) => (done, few) = (done + 1, few + 1),
                     Ok(Outcome::Idle) => idle += 1,
                     // A member can make such lines, with ids that count as one here. They must not keep all others out.
                     Err(failure) if matches!(failure.kind, Kind::Refused(ErrorCode::IdReused | ErrorCode::BadRequest)) => {
@@ -93,6 +94,12 @@ async fn import(session: &Session, mut lines: tokio::sync::mpsc::Receiver<input:
     let others = if idle > 0 { format!("; {idle} more had nothing to change") } else { String::new() };
     let text = format!("{done} lines are in the cluster{others}");
     read_or_not(session.output().print(json!({"imported": done, "idle": idle}), &text))?;
+    if few > 0 {
+        let message = format!(
+            "{few} of them had too few copies: keep the file, and import it again once `gaggle status` says healthy"
+        );
+        session.output().notice("few-copies", &message);
+    }
     broken.and(end)
 }
 
@@ -141,8 +148,8 @@ async fn answer(of: &mut JoinHandle<Result<Outcome, Failure>>) -> Result<Outcome
 
 /// All lines before this one are done: if it was refused, that may have been for want of them.
 async fn finish(session: &Session, sent: Sent, first: Result<Outcome, Failure>) -> Result<Outcome, Failure> {
-    if let Ok(Outcome::Done) = first {
-        return Ok(Outcome::Done);
+    if let Ok(Outcome::Done | Outcome::FewCopies) = first {
+        return first;
     }
     let mut again = send(session, sent.number, sent.request);
     answer(&mut again.answer).await.map_err(|failure| failure.at_line(again.number))
