@@ -36,6 +36,8 @@ const SAID_BYTES_MAX: usize = 4 << 10;
 const PING: Duration = Duration::from_secs(15);
 /// Whoever answers none of three pings has vanished.
 const SILENCE_MAX: Duration = PING.saturating_mul(3);
+/// So long a socket stands still for the check of its token. If no host answers, it stays open.
+const TOKEN_CHECK_WAIT: Duration = Duration::from_millis(500);
 
 /// Which stream.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -263,7 +265,7 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
         let message = tokio::select! {
             Some(event) = waiting.recv() => Message::Text(event.into()),
             _ = pings.tick() => {
-                if heard.elapsed() > SILENCE_MAX {
+                if heard.elapsed() > SILENCE_MAX || is_shut_out(&caller).await {
                     return;
                 }
                 Message::Ping(Default::default())
@@ -293,6 +295,13 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
             return;
         }
     }
+}
+
+/// Whether the token of a socket was revoked, or its person suspended. Streams end by themselves then, but a socket may have none.
+async fn is_shut_out(caller: &Caller) -> bool {
+    let Some(token) = &caller.token else { return false };
+    let person = timeout(TOKEN_CHECK_WAIT, caller.door.person_of(&caller.client, token)).await;
+    matches!(person, Ok(Err(error)) if error.lets_nobody_in())
 }
 
 /// Tells the events of one stream to a socket.

@@ -137,11 +137,13 @@ fn check_pages_elsewhere(intruder: &Intruder) {
     }
 }
 
-/// A WebSocket of a stranger; none if the door answers otherwise.
-fn open_socket(door: &str) -> std::io::Result<Option<TcpStream>> {
+/// A WebSocket, with these further headers; none if the door answers otherwise.
+fn open_socket(door: &str, headers: &str) -> std::io::Result<Option<TcpStream>> {
     let mut socket = TcpStream::connect(door)?;
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAA";
-    socket.write_all(format!("GET /api/v1/streaming HTTP/1.1\r\nhost: {door}\r\n{upgrade}\r\n\r\n").as_bytes())?;
+    socket.write_all(
+        format!("GET /api/v1/streaming HTTP/1.1\r\nhost: {door}\r\n{headers}{upgrade}\r\n\r\n").as_bytes(),
+    )?;
     let mut status = [0; 12];
     socket.read_exact(&mut status)?;
     Ok((&status == b"HTTP/1.1 101").then_some(socket))
@@ -149,7 +151,7 @@ fn open_socket(door: &str) -> std::io::Result<Option<TcpStream>> {
 
 /// What a stranger sends on a WebSocket does not pile up in the door.
 fn check_socket(intruder: &Intruder) {
-    let open = || open_socket(&intruder.door).unwrap().unwrap();
+    let open = || open_socket(&intruder.door, "").unwrap().unwrap();
     let mut socket = open();
     socket.set_write_timeout(Some(Duration::from_secs(1))).unwrap();
     let pings = [&b"\x89\xfd\0\0\0\0"[..], &[0; 125]].concat().repeat(8_000);
@@ -316,11 +318,11 @@ async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
 async fn websockets_without_a_stream_are_counted_too() {
     let cluster = Cluster::start(Ups::One).await;
     let door = &cluster.doors()[0];
-    let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(door).unwrap()).collect();
+    let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(door, "").unwrap()).collect();
     assert_eq!(sockets.len(), PERSON_FEEDS_MAX);
     sockets.pop();
     let deadline = Instant::now() + PATIENCE;
-    while open_socket(door).unwrap().is_none() {
+    while open_socket(door, "").unwrap().is_none() {
         assert!(Instant::now() < deadline, "one that was closed keeps its place");
     }
 }
@@ -343,5 +345,24 @@ async fn bodies_that_never_end_count_for_their_address() {
     let deadline = Instant::now() + PATIENCE;
     while !sockets.iter().any(is_refused) {
         assert!(Instant::now() < deadline, "all are waited for");
+    }
+}
+
+/// It has one of the places of its owner.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_websocket_ends_with_its_token() {
+    let cluster = Cluster::start(Ups::One).await;
+    let intruder = Intruder { agent: Agent::new_with_defaults(), door: cluster.doors()[0].clone() };
+    let ann = json!({"username": "ann", "password": "correct horse"});
+    let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/signup", &[OWN_PAGE], &ann)).unwrap());
+    let headers = format!("cookie: {ann}\r\norigin: http://{}\r\nsec-fetch-site: same-origin\r\n", intruder.door);
+    let mut socket = open_socket(&intruder.door, &headers).unwrap().unwrap();
+    cluster.wait("converged", Status::is_converged).await;
+    cluster.invite_back("ann").await;
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let deadline = Instant::now() + PATIENCE;
+    // Each ping gets its pong.
+    while socket.read(&mut [0; 1_024]).is_ok_and(|count| count > 0) && socket.write_all(b"\x8a\x80\0\0\0\0").is_ok() {
+        assert!(Instant::now() < deadline, "it stays open");
     }
 }
