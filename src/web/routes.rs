@@ -28,6 +28,8 @@ use crate::web::{
 
 /// Bytes of a request's body: a post, and some room.
 const BODY_MAX: usize = 64 << 10;
+/// Bytes of an answer's headers, some of which repeat what was asked. A connection keeps their room for as long as it lives.
+const ANSWER_HEADERS_MAX: usize = 16 << 10;
 /// Bytes of a longer body that are read and dropped: a picture.
 const DROPPED_MAX: usize = 16 << 20;
 /// How long a body may take to arrive.
@@ -243,6 +245,9 @@ async fn to_its_end(State(tasks): State<TaskTracker>, request: Request, next: Ne
 async fn count_large(State(door): State<Arc<Door>>, request: Request, next: Next) -> ApiResult {
     let addr = address(request.extensions(), request.headers(), &door.topology.web);
     let response = next.run(request).await;
+    if response.headers().values().map(HeaderValue::len).sum::<usize>() > ANSWER_HEADERS_MAX {
+        return Err(ApiError::unprocessable("this is too long to be sent back in a link"));
+    }
     // A stream has no length.
     if response.body().size_hint().exact().is_none_or(|bytes| to_usize(bytes) < ANSWER_PART_BYTES) {
         return Ok(response);

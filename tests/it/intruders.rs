@@ -179,6 +179,9 @@ fn check_words(intruder: &Intruder, anns: &str) {
     let app =
         intruder.json("/api/v1/apps", &json!({"client_name": "x", "redirect_uris": [BACK], "scopes": "read write"}));
     assert_eq!(intruder.authorize(anns, &app, "read+write"), None);
+    let long =
+        json!({"client_id": app["client_id"], "redirect_uri": BACK, "refused": true, "state": "ü".repeat(5_000)});
+    assert_eq!(intruder.send("POST", "/oauth/authorize", &[OWN_PAGE], &long).status().as_u16(), 422);
     let people = (10..2_500).map(|id| format!("id[]={id}")).collect::<Vec<_>>().join("&");
     for path in [format!("/api/v1/accounts?{people}"), format!("/api/v2/search?q={}", "x".repeat(30_000))] {
         let begun = Instant::now();
