@@ -86,6 +86,9 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
             Err(error) => (CloseCode::TooSlow, error.to_string()),
         },
         () = link.wastes_ids() => (CloseCode::BadFrame, "too many connection ids were retired".to_owned()),
+        // Unread, a byte of these keeps the whole packet that it came in.
+        Ok(_) = link.read_datagram() => (CloseCode::BadFrame, "clients send no datagrams".to_owned()),
+        Ok(_) = link.accept_uni() => (CloseCode::BadFrame, "clients open no unidirectional streams".to_owned()),
         _ = link.closed() => end(CloseCode::Goodbye),
     };
     let _ = shared.client_events.send(Event::Input(Input::ClientClosed { client })).await;

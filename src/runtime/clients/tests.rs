@@ -225,3 +225,13 @@ async fn a_feed_whose_frame_is_not_taken_ends() {
     let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "more than a byte"));
     assert_eq!(timeout(2 * limits::FEED_FRAME_TIMEOUT, write(&mut send, &frame)).await, Ok(None));
 }
+
+/// Nobody would read it, and QUIC would keep the whole packets that it came in. Our clients cannot even send a datagram.
+#[tokio::test]
+async fn a_client_that_opens_a_stream_in_one_direction_is_closed() {
+    let [end, _other] = pair();
+    let caller = Caller::new(&end).await;
+    let mut stream = soon(caller.link.open_uni()).await.unwrap();
+    soon(stream.write_all(&[1])).await.unwrap();
+    assert!(matches!(soon(caller.link.closed()).await, CloseReason::Peer { code: Some(CloseCode::BadFrame), .. }));
+}
