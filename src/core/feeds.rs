@@ -95,7 +95,8 @@ impl Feeds {
         let mut seen = token;
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
-        let subscription = Subscription { feed, user, list, readers };
+        let person = if let Share::Person(person) = share { Some(person) } else { None };
+        let subscription = Subscription { feed, user, person, list, readers };
         self.feeds.insert(
             feed,
             Feed { client, share, subscription, cursor: since, state: State::Idle, read_at: None, awaits: Some(seen) },

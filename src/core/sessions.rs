@@ -109,7 +109,7 @@ impl Sessions {
             Rank::Person => *own,
             Rank::Operator => operators::key(),
         });
-        Ok((key, share.unwrap_or_else(|| Share::Person(UserId::of(&key)))))
+        Ok((key, share.unwrap_or_else(|| Share::Key(UserId::of(&key)))))
     }
 
     /// A client asks for a name. A front door counts the names of its people itself.

@@ -8,8 +8,10 @@ use crate::id::UserId;
 /// Who may have only so many reads, writes and feeds at a primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Share {
-    /// A person, with all devices. A front door has its own budgets for people, so here each of its tokens counts as one.
+    /// A person, with all devices.
     Person(UserId),
+    /// The operators, or one key that they name: a front door has its own budgets for people.
+    Key(UserId),
     /// All keys without a name that come from one address.
     Address(IpAddr),
 }

@@ -104,7 +104,7 @@ impl WriteOp {
 }
 
 /// What somebody is told whose key was revoked.
-fn revoked() -> Refusal {
+pub(super) fn revoked() -> Refusal {
     let message = "this device was revoked: log in with a new key and a code from another device";
     Refusal::new(ErrorCode::NotRegistered, message)
 }

@@ -66,6 +66,9 @@ pub fn advance(
             LiveList::Everybody | LiveList::By(_) | LiveList::Hashtag(_) | LiveList::Marked(_) => of.readers,
         };
         match device::reader(rows, of.user, readers) {
+            Ok(user) if of.person.is_some_and(|person| person != user) => {
+                ended.push(FeedStep { feed: of.feed, items: Err(device::revoked()) });
+            }
             Ok(user) => going.push(Subscription { user, ..of.clone() }),
             Err(refusal) => ended.push(FeedStep { feed: of.feed, items: Err(refusal) }),
         }

@@ -20,6 +20,8 @@ pub struct Subscription {
     pub feed: FeedId,
     /// Who reads it: a person, or a key that speaks for one.
     pub user: UserId,
+    /// For whom it counts, if that is a person. It ends when its key speaks for somebody else.
+    pub person: Option<UserId>,
     /// What it tells.
     pub list: LiveList,
     /// Who may read.

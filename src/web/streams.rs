@@ -36,8 +36,6 @@ const SAID_BYTES_MAX: usize = 4 << 10;
 const PING: Duration = Duration::from_secs(15);
 /// Whoever answers none of three pings has vanished.
 const SILENCE_MAX: Duration = PING.saturating_mul(3);
-/// So long a socket stands still for the check of its token. If no host answers, it stays open.
-const TOKEN_CHECK_WAIT: Duration = Duration::from_millis(500);
 
 /// Which stream.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -174,18 +172,28 @@ pub(super) async fn events(
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
     let (place, caller) = (caller.door.budgets.stream(caller.payer)?, caller.answered());
     let wanted = Wanted { stream: path.replace('/', ":"), since: last.or(query.since.clone()), ..query };
-    let feed = wanted.open(&caller).await?;
+    let mut feed = wanted.open(&caller).await?;
     // Many apps expect two lines and nothing else. Those that speak the standard, such as browsers, say so.
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let has_ids = wanted.since.is_some() || accepted.contains("text/event-stream");
     let begin = convert::to_text(feed.cursor());
-    let events =
-        stream::unfold((caller, wanted, feed, has_ids, place), async |(caller, wanted, mut feed, has_ids, place)| {
-            let Event { kind, payload, cursor } = next(&caller, &wanted, &mut feed).await?;
-            let event = SseEvent::default().event(kind).data(payload);
-            let event = if has_ids { event.id(cursor) } else { event };
-            Some((Ok::<_, Infallible>(event), (caller, wanted, feed, has_ids, place)))
-        });
+    let (sender, mut events) = mpsc::channel(1);
+    // Not in the body, which nobody looks at while its reader is slow.
+    caller.door.tasks.clone().spawn(async move {
+        let telling = async {
+            while let Some(Event { kind, payload, cursor }) = next(&caller, &wanted, &mut feed).await {
+                let event = SseEvent::default().event(kind).data(payload);
+                let _ = sender.send(Ok::<_, Infallible>(if has_ids { event.id(cursor) } else { event })).await;
+            }
+        };
+        tokio::select! {
+            () = telling => {}
+            () = sender.closed() => {}
+            () = shut_out(&caller) => {}
+        }
+        drop(place);
+    });
+    let events = stream::poll_fn(move |context| events.poll_recv(context));
     // Until there is an event, a browser that comes back knows its place from this.
     let place = has_ids.then(|| Ok(SseEvent::default().id(begin)));
     let events = stream::iter(place).chain(events);
@@ -216,7 +224,10 @@ pub(super) async fn socket(
         .read_buffer_size(SAID_BYTES_MAX);
     let (place, caller) = (caller.door.budgets.socket(caller.payer)?, caller.answered());
     let response: Response = upgrade.on_upgrade(async move |socket| {
-        serve(caller, wanted, socket).await;
+        tokio::select! {
+            () = serve(caller.clone(), wanted, socket) => {}
+            () = shut_out(&caller) => {}
+        }
         drop(place);
     });
     Ok(response)
@@ -265,7 +276,7 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
         let message = tokio::select! {
             Some(event) = waiting.recv() => Message::Text(event.into()),
             _ = pings.tick() => {
-                if heard.elapsed() > SILENCE_MAX || is_shut_out(&caller).await {
+                if heard.elapsed() > SILENCE_MAX {
                     return;
                 }
                 Message::Ping(Default::default())
@@ -297,11 +308,16 @@ async fn serve(caller: Caller, first: Wanted, mut socket: WebSocket) {
     }
 }
 
-/// Whether the token of a socket was revoked, or its person suspended. Streams end by themselves then, but a socket may have none.
-async fn is_shut_out(caller: &Caller) -> bool {
-    let Some(token) = &caller.token else { return false };
-    let person = timeout(TOKEN_CHECK_WAIT, caller.door.person_of(&caller.client, token)).await;
-    matches!(person, Ok(Err(error)) if error.lets_nobody_in())
+/// Returns once the token was revoked, or its person suspended. Feeds do not tell that in time: a socket may have none, strangers may
+/// read some, and a slow reader has many events before their end.
+async fn shut_out(caller: &Caller) {
+    let Some(token) = &caller.token else { return std::future::pending().await };
+    loop {
+        tokio::time::sleep(PING).await;
+        if caller.door.person_of(&caller.client, token).await.is_err_and(|error| error.lets_nobody_in()) {
+            return;
+        }
+    }
 }
 
 /// Tells the events of one stream to a socket.

@@ -351,17 +351,27 @@ async fn bodies_that_never_end_count_for_their_address() {
     }
 }
 
-/// It has one of the places of its owner.
+/// They have places of its owner.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_websocket_ends_with_its_token() {
+async fn sockets_and_streams_end_with_their_token() {
     let cluster = Cluster::start(Ups::One).await;
     let intruder = Intruder { agent: Agent::new_with_defaults(), door: cluster.doors()[0].clone() };
     let ann = json!({"username": "ann", "password": "correct horse"});
-    let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/signup", &[OWN_PAGE], &ann)).unwrap());
+    intruder.send("POST", "/signup", &[OWN_PAGE], &ann);
+    // Not the first key, which would speak for nobody at all once it is revoked.
+    let ann = cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &ann)).unwrap();
     let headers = format!("cookie: {ann}\r\norigin: http://{}\r\nsec-fetch-site: same-origin\r\n", intruder.door);
     let mut socket = open_socket(&intruder.door, &headers).unwrap().unwrap();
-    cluster.wait("converged", Status::is_converged).await;
-    cluster.invite_back("ann").await;
+    // Strangers may read this one.
+    let events = intruder.agent.get(format!("http://{}/api/v1/streaming/public", intruder.door)).header("cookie", &ann);
+    let mut events =
+        events.header(OWN_PAGE.0, OWN_PAGE.1).config().timeout_global(Some(PATIENCE)).build().call().unwrap();
+    let devices = intruder.send("GET", "/api/gaggle/access", &[OWN_PAGE, ("cookie", &ann)], &Value::Null);
+    let devices: Value = serde_json::from_str(devices.body()).unwrap();
+    let own = devices["devices"].as_array().unwrap().iter().find(|device| device["this"] == true).unwrap();
+    let path = format!("/api/gaggle/access/{}", own["id"].as_str().unwrap());
+    assert_eq!(intruder.send("DELETE", &path, &[OWN_PAGE, ("cookie", &ann)], &Value::Null).status(), 200);
+    events.body_mut().read_to_string().expect("their end");
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let deadline = Instant::now() + PATIENCE;
     // Each ping gets its pong.

@@ -127,6 +127,18 @@ fn the_timeline_of_a_revoked_device_ends_live() {
     }
 }
 
+/// It would go on as a stranger's, in one of the places of the owner.
+#[test]
+fn a_public_feed_of_a_revoked_device_ends_too() {
+    let mut host = two_devices();
+    let from = host.store_state().vector;
+    let feeds = [feed::Subscription { list: LiveList::Everybody, person: Some(user(1)), ..home(1, 2) }];
+    assert_eq!(feed::advance(&host.rows, &from, &from, &feeds).0, []);
+    host.ask(1, WriteOp::revoke_device(user(2)));
+    let (steps, _) = feed::advance(&host.rows, &from, &host.store_state().vector, &feeds);
+    assert_eq!(steps[0].items.as_ref().unwrap_err().code, ErrorCode::NotRegistered);
+}
+
 #[test]
 fn several_codes_are_valid_at_a_time_and_a_password_for_ever() {
     let mut host = two_devices();

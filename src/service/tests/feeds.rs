@@ -20,8 +20,13 @@ fn feeds() -> Vec<Subscription> {
         (3, LiveList::Marked(Setting::Bookmark)),
         (2, LiveList::Home),
     ];
-    let of =
-        |((who, list), feed)| Subscription { feed: FeedId(feed), user: user(who), list, readers: Readers::Everybody };
+    let of = |((who, list), feed)| Subscription {
+        feed: FeedId(feed),
+        user: user(who),
+        person: None,
+        list,
+        readers: Readers::Everybody,
+    };
     lists.into_iter().zip(0..).map(of).collect()
 }
 

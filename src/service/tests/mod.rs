@@ -113,7 +113,13 @@ pub(super) fn refused(result: AdmissionResult) -> ErrorCode {
 
 /// The feed of a person's own timeline.
 pub(super) fn home(feed: u64, who: u8) -> Subscription {
-    Subscription { feed: FeedId(feed), user: user(who), list: LiveList::Home, readers: Readers::Everybody }
+    Subscription {
+        feed: FeedId(feed),
+        user: user(who),
+        person: None,
+        list: LiveList::Home,
+        readers: Readers::Everybody,
+    }
 }
 
 /// The posts that are new in a feed.

@@ -444,7 +444,7 @@ fn only_who_has_a_name_reads_where_that_is_the_rule() {
     let shown = host.store_state().vector;
     let reads = |reader: UserId, readers| {
         let query = Query { user: reader, question: Question::List { part: ListPart::Users, after: String::new() } };
-        let feed = Subscription { feed: FeedId(1), user: reader, list: LiveList::Everybody, readers };
+        let feed = Subscription { feed: FeedId(1), user: reader, person: None, list: LiveList::Everybody, readers };
         let (steps, _) = feed::advance(&host.rows, &from, &shown, &[feed]);
         let by_query = crate::service::answer::answer(&host.rows, &shown, readers, &query).is_ok();
         (by_query, steps[0].items.is_ok())
