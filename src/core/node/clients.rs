@@ -9,6 +9,7 @@ use crate::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector}
 use crate::limits;
 use crate::service::kind::WriteOp;
 use crate::service::query::{Answer, QueryResult, Question};
+use crate::service::set::Setting;
 use crate::time::{Instant, Now};
 use crate::wire::client::{ClusterStatus, FeedFrame, Followed, Request, RequestBody, Response, ServerFrame};
 use crate::wire::heartbeat::Fitness;
@@ -65,10 +66,12 @@ impl Node {
             names.truncate(limits::ANSWER_PEOPLE_MAX);
             names.shrink_to_fit();
         }
-        let is_for_operators =
-            matches!(request.body, RequestBody::Import { .. } | RequestBody::Ask(Question::Export(_)));
+        let is_for_operators = matches!(
+            request.body,
+            RequestBody::Import { .. } | RequestBody::Ask(Question::Export(_) | Question::Own(Setting::Password))
+        );
         if is_for_operators && !self.sessions.is_operator(client) {
-            let message = "only operators may import and export: ask on a machine of the cluster";
+            let message = "only operators may import, export, and see what is stored of a password: ask on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         let (key, share) = self.sessions.log_in(now.mono, client, request.key)?;

@@ -207,12 +207,13 @@ fn no_request_keeps_more_than_is_answered() {
         let (Question::Profiles(names) | Question::Relations(names)) = query.question else { panic!("no names") };
         assert_eq!(names.capacity(), limits::ANSWER_PEOPLE_MAX);
     }
-    let Some(Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }) =
-        ask(Question::Export(ExportCursor::default()))
-    else {
-        panic!("not refused at once")
-    };
-    assert_eq!(refusal.code, ErrorCode::NotOperator);
+    for question in [Question::Export(ExportCursor::default()), Question::Own(Setting::Password)] {
+        let Some(Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }) = ask(question)
+        else {
+            panic!("not refused at once")
+        };
+        assert_eq!(refusal.code, ErrorCode::NotOperator);
+    }
 }
 
 /// They say how somebody's next posts are to be.
