@@ -45,7 +45,8 @@ struct AtStore {
     level: AckLevel,
     key: PublicKey,
     share: Share,
-    bytes: u64,
+    /// What it takes of its person's budget, if it counts.
+    bytes: Option<u64>,
 }
 
 /// What the disk has room for.
@@ -203,7 +204,8 @@ impl Primary {
         let question = match body {
             RequestBody::Write { id, op, ack } => {
                 let level = op.ack_level(ack.unwrap_or(self.settings.level));
-                let bytes = limits::ENTRY_COST + u64::try_from(convert::encode(&op).len()).unwrap_or(u64::MAX);
+                let cost = || limits::ENTRY_COST + u64::try_from(convert::encode(&op).len()).unwrap_or(u64::MAX);
+                let bytes = (!op.revokes()).then(cost);
                 let source = if named.is_some() { Source::Door } else { Source::Person };
                 let rules = AdmissionRules {
                     source,
@@ -217,7 +219,7 @@ impl Primary {
             RequestBody::Import { id, op } => {
                 let level = op.ack_level(self.settings.level);
                 let write = WriteRequest { key, id, op, rules: AdmissionRules::of_import() };
-                return self.write(AtStore { client, number, level, key, share, bytes: 0 }, write, out);
+                return self.write(AtStore { client, number, level, key, share, bytes: None }, write, out);
             }
             RequestBody::Ask(question) => question,
             RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => {
@@ -267,8 +269,10 @@ impl Primary {
         for (id, outcome) in &outcomes {
             if let (Some(request), WriteOutcome::Request(result)) = (self.back_from_store(*id), outcome) {
                 // A repeated write was paid for.
-                if let Some(accepted) = result.as_ref().ok().filter(|accepted| !before.holds(accepted.entry)) {
-                    self.budget.charge(now.mono, (accepted.user, request.key), request.bytes);
+                if let Some(accepted) = result.as_ref().ok().filter(|accepted| !before.holds(accepted.entry))
+                    && let Some(bytes) = request.bytes
+                {
+                    self.budget.charge(now.mono, (accepted.user, request.key), bytes);
                 }
                 self.on_admission(request, result.clone(), out);
             }

@@ -210,6 +210,21 @@ fn a_probe_with_the_number_of_a_read_does_not_end_its_count() {
     }
 }
 
+/// The owner changes the password next.
+#[test]
+fn a_revocation_uses_no_budget() {
+    let settings = PrimarySettings { bytes_per_day: 1, ..settings(&[]) };
+    let mut primary = Primary::new(at(0), settings, store_state(1, Some(origin())));
+    write(&mut primary, 1, WriteOp::revoke_device(UserId([2; 16])));
+    let entry = EntryId { origin: origin(), seq: Seq(4) };
+    let accepted = Accepted { entry, hlc: Hlc::ZERO, user: UserId([1; 16]), name: "ann".into() };
+    let outcomes = vec![(WriteId((1 << 32) + 1), WriteOutcome::Request(Ok(accepted)))];
+    let state = StoreState { vector: upto(4), ..store_state(1, Some(origin())) };
+    primary.on_persisted(at(1), committed(outcomes, state), &mut Outputs::new());
+    let password = WriteOp::set_password("new").unwrap();
+    assert!(matches!(write(&mut primary, 1, password)[..], [Output::Persist { .. }]));
+}
+
 /// A repeat costs no budget, and may take long.
 #[test]
 fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
