@@ -116,12 +116,13 @@ impl Acknowledged {
     pub(crate) fn print(&self, output: Output, mut fields: Value, text: &str) -> Result<(), Failure> {
         fields["copies"] = json!(self.written.copies);
         fields["token"] = json!(convert::to_text(&self.token));
-        match output.print(fields, text) {
+        let printed = output.print(fields, text);
+        self.warn_of_copies(output);
+        match printed {
             // Its exit status would say that nothing was stored, and people would ask again.
             Err(failure) if failure.kind == Kind::Failed => output.notice("not-printed", &failure.message),
             printed => printed?,
         }
-        self.warn_of_copies(output);
         Ok(())
     }
 
@@ -284,7 +285,7 @@ impl Session {
             self.0.output.notice("logged-in", message);
             return Ok(account);
         }
-        self.write_anew(op, None).await?;
+        self.write_anew(op, None).await?.warn_of_copies(self.0.output);
         self.who_am_i().await
     }
 

@@ -111,10 +111,13 @@ async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "jonas", "--json"]).await.json();
     cluster.invite_back("jonas").await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
     let invite = invite(&cluster).await;
     cluster.kill_host("lenss4").await;
     let undone = cluster.gaggle(&["invite", "--undo", &invite]).await;
     assert!(undone.out.contains("except at hosts") && undone.err.contains(" of 3 copies"), "{undone:?}");
+    let password = cli::run(&mut cluster.command(&["password", "--as", "ann"]), "correct horse\n").await;
+    assert!(password.out.contains("old one still works") && password.err.contains(" of 3 copies"), "{password:?}");
     let early = cluster.gaggle(&["invite", "--back", "jonas"]).await;
     assert!(early.out.contains("this again once all hosts are up") && early.err.contains(" of 3 copies"), "{early:?}");
     cluster.start_host("lenss4");

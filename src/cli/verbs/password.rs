@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::runner::{Verb, as_person};
-use crate::client::{PASSWORD_CHARS_MIN, WriteOp, stretch_password};
+use crate::client::{AckLevel, PASSWORD_CHARS_MIN, WriteOp, stretch_password};
 use crate::id::{InvalidName, UserName};
 
 /// Set the password with which apps and browsers log in
@@ -27,11 +27,13 @@ impl Verb for Password {
             let registered = UserName::of_shown(&name).map_err(invalid)?;
             let proof = stretch_password(&context.profile()?.file.cluster, &registered, &password)?;
             let op = WriteOp::set_password(proof.as_str()).map_err(invalid)?;
-            let answer = session.write_anew(op, None).await?;
+            let answer = session.write_anew(op, Some(AckLevel::All)).await?;
+            let except =
+                if answer.lacks_copies() { "; an old one still works at hosts that cannot be reached" } else { "" };
             answer.print(
                 context.output,
                 json!({"name": name}),
-                &format!("apps can log in as {name} with this password"),
+                &format!("apps can log in as {name} with this password{except}"),
             )
         })
     }

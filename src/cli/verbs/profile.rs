@@ -49,11 +49,15 @@ impl PersonVerb for ShowProfile {
         }
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
+            let mut last = None;
             for op in ops {
                 match session.write_anew(op, None).await {
                     Err(failure) if failure.kind != Kind::Refused(ErrorCode::NotJoined) => return Err(failure),
-                    Ok(_) | Err(_) => {}
+                    answer => last = answer.ok().or(last),
                 }
+            }
+            if let Some(answer) = last {
+                answer.warn_of_copies(session.output());
             }
             profile = session.client().profile(None).await?;
         }
