@@ -99,8 +99,15 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// A text may begin with a hyphen. But a mistyped option must not be published.
 fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failure> {
     let text = matches.subcommand().and_then(|(_, verb)| verb.try_get_one::<String>("text").ok()?);
+    let is_literal = arguments.contains(&"--".into());
+    if matches!(matches.subcommand_name(), Some("edit" | "reply"))
+        && text.is_some_and(|text| text == "-")
+        && !is_literal
+    {
+        return Err(Failure::usage("only `post` reads standard input").hint("give the text itself: \"$(cat FILE)\""));
+    }
     match text.filter(|text| input::is_option(text)) {
-        Some(text) if !arguments.contains(&"--".into()) => {
+        Some(text) if !is_literal => {
             Err(Failure::usage(format!("there is no option {text}")).hint("if it is the text, write -- before it"))
         }
         Some(_) | None => Ok(()),

@@ -156,6 +156,10 @@ async fn what_is_stored_is_done_whatever_becomes_of_the_profile() {
         assert_eq!(cluster.command(&command).stdout(full).status().await.unwrap().code(), Some(0), "{command:?}");
     }
 
+    for verb in ["edit", "reply"] {
+        refused(&cluster, &[verb, "last", "-"], 2, "usage", "standard input").await;
+    }
+
     // A profile that is broken does not stop what needs none, nor anybody else; a login mends it, with its old key.
     std::fs::write(cluster.path("home/profiles/bob/profile.toml"), "").unwrap();
     refused(&cluster, &["list"], 2, "usage", "profile.toml").await;
