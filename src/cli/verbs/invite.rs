@@ -15,6 +15,7 @@ use crate::client::{AckLevel, WriteOp, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
+use crate::topology::Registration;
 
 /// For operators: print an invite, with which one person may register, or log in again
 #[derive(Debug, Args)]
@@ -111,6 +112,10 @@ async fn invite_back(
 }
 
 async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str)) -> Result<(), Failure> {
+    if context.topology()?.topology.registration == Registration::Closed {
+        return Err(Failure::usage("this cluster takes nobody new, with an invite or without")
+            .hint("set registration = \"invite\" in [people] of the topology file, and run `gaggle restart`"));
+    }
     let text = new_code(4)?;
     let op = WriteOp::invite(&text, until).map_err(invalid)?;
     // Whoever is invited may ask any host.

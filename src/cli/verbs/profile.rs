@@ -77,7 +77,11 @@ async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure
     if !own.eq_ignore_ascii_case(named) {
         return Err(Failure::usage(format!("you are {own}, not {named}: nothing was deleted")));
     }
-    let posts = session.client().delete_account().await?;
+    let posts = session.client().delete_account().await.map_err(|error| {
+        let mut failure = Failure::from(error);
+        failure.message += " (some posts may be deleted already)";
+        if failure.kind == Kind::OutcomeUnknown { failure.hint("run the command again") } else { failure }
+    })?;
     session.output().print(json!({"name": own, "posts": posts}), &format!("deleted {own}, with {posts} posts"))
 }
 
