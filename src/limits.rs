@@ -156,7 +156,8 @@ pub const FEEDS_MAX: usize = 8_192;
 pub const NAMELESS_FEEDS_MAX: usize = FEEDS_MAX / 2;
 /// Responses queued for one client. If one more is due, the client reads too slowly, and its connection is closed.
 pub const CLIENT_FRAMES_WAITING_MAX: usize = 4_096;
-/// Bytes of answers that wait for all clients of a process. If there are more, whoever has most is given up.
+/// Bytes of answers that wait for all clients of a process but operators. If there are more, the person or address that has most loses
+/// a connection.
 pub const ANSWERS_WAITING_BYTES_MAX: usize = 64 << 20;
 /// Bytes on their way to a person who has not acknowledged them: 2.5 MB/s at a tenth of a second there and back.
 pub const PERSON_BYTES_SENT_MAX: u64 = 256 << 10;

@@ -29,7 +29,7 @@ mod reports;
 mod retention;
 mod serving;
 mod sessions;
-mod share;
+pub(crate) mod share;
 mod status;
 #[cfg(test)]
 pub(crate) mod testing;

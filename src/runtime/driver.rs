@@ -5,6 +5,7 @@
 //! other reads are short transactions in this task; their results are inputs that come before all waiting ones.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,8 +21,9 @@ use super::siblings::Command;
 use super::writer::{WriteCommand, WriterClock};
 use crate::core::io::{CommitError, Input, Length, Output, Outputs, Rank};
 use crate::core::node::Node;
+use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, VersionVector};
+use crate::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
 use crate::limits;
 use crate::net::FrameSender;
 use crate::service::cache::Cache;
@@ -91,10 +93,17 @@ struct Client {
     frames: FrameSender,
     /// Requests without an answer.
     unanswered: usize,
-    /// Its key, unless it is an operator's.
     key: Option<PublicKey>,
-    /// Until when the node knows whose that is.
-    identified_until: Instant,
+    rank: Rank,
+    addr: IpAddr,
+    /// Whom its key speaks for, and until when that is believed.
+    person: Option<(UserId, Instant)>,
+}
+
+impl Client {
+    fn share(&self) -> Share {
+        self.person.map_or(Share::Address(self.addr), |(person, _)| Share::Person(person))
+    }
 }
 
 /// The node, and everything that connects it to the world.
@@ -243,9 +252,7 @@ impl Driver {
                 let _ = self.channels.watcher.try_send(Command::Look);
             }
             Event::ClientOpened { client, key, rank, addr, frames } => {
-                let own = key.filter(|_| rank == Rank::Person);
-                self.clients
-                    .insert(client, Client { frames, unanswered: 0, key: own, identified_until: Instant::default() });
+                self.clients.insert(client, Client { frames, unanswered: 0, key, rank, addr, person: None });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
             Event::Request { client, request, permit } => {
@@ -272,14 +279,12 @@ impl Driver {
     /// Tells the node whom a client's key speaks for. A key without a name may get one at any moment, so it is looked up each time.
     fn identify(&mut self, id: ClientId) {
         let now = self.now().mono;
-        let Some(client) = self.clients.get_mut(&id).filter(|client| now >= client.identified_until) else { return };
-        let Some(key) = client.key else { return };
+        let Some(client) = self.clients.get_mut(&id).filter(|client| client.rank == Rank::Person) else { return };
+        let Some(key) = client.key.filter(|_| client.person.is_none_or(|(_, until)| now >= until)) else { return };
         let mut person = None;
         // If the store fails here, it fails in the request, too.
         let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
-        if person.is_some() {
-            client.identified_until = now + IDENTIFIED_FOR;
-        }
+        client.person = person.map(|person| (person, now + IDENTIFIED_FOR));
         self.next.push_back(Input::ClientIdentified { client: id, person });
     }
 
@@ -413,11 +418,17 @@ impl Driver {
         }
     }
 
-    /// Whoever has most answers waiting reads least.
+    /// Whoever has most answers waiting, on all connections together, reads least. Not so a door, which has those of many people.
     fn limit_backlogs(&mut self) {
-        let waiting = |client: &Client| client.frames.waiting();
-        if self.clients.values().map(waiting).sum::<usize>() > limits::ANSWERS_WAITING_BYTES_MAX
-            && let Some((id, _)) = self.clients.iter().max_by_key(|(_, client)| waiting(client))
+        let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::Person);
+        if people().map(|(_, client)| client.frames.waiting()).sum::<usize>() <= limits::ANSWERS_WAITING_BYTES_MAX {
+            return;
+        }
+        let mut of_shares = BTreeMap::<Share, usize>::new();
+        for (_, client) in people() {
+            *of_shares.entry(client.share()).or_default() += client.frames.waiting();
+        }
+        if let Some((id, _)) = people().max_by_key(|(_, client)| (of_shares[&client.share()], client.frames.waiting()))
         {
             self.give_up(*id, "too much waits for all clients, and most of it for this one");
         }

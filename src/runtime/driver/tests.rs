@@ -53,16 +53,19 @@ impl Rig {
 
     /// Opens a client's connection, with the writer to it and a reader of what is written.
     fn open(&mut self, client: u64) -> (FrameWriter<DuplexStream>, FrameReader<DuplexStream>) {
+        self.open_as(client, Rank::Person, Ipv4Addr::LOCALHOST)
+    }
+
+    fn open_as(
+        &mut self,
+        client: u64,
+        rank: Rank,
+        addr: Ipv4Addr,
+    ) -> (FrameWriter<DuplexStream>, FrameReader<DuplexStream>) {
         let (near, far) = tokio::io::duplex(1 << 20);
         let (frames, writer) = FrameWriter::with_wait(near, limits::CLIENT_FRAMES_WAITING_MAX, PATIENCE);
         let client = ClientId(client);
-        self.driver.on_event(Event::ClientOpened {
-            client,
-            key: Some(KEY),
-            rank: Rank::Person,
-            addr: Ipv4Addr::LOCALHOST.into(),
-            frames,
-        });
+        self.driver.on_event(Event::ClientOpened { client, key: Some(KEY), rank, addr: addr.into(), frames });
         self.driver.next.clear();
         (writer, FrameReader::new(far))
     }
@@ -120,6 +123,27 @@ async fn a_client_that_reads_too_slowly_is_given_up() {
     assert!(!rig.ask(1, 0) && rig.ask(2, 0));
     // Its connection ends with the writer.
     assert_eq!(writer.run().await, Err(WriteError::GivenUp));
+}
+
+#[tokio::test]
+async fn who_spreads_unread_answers_over_many_connections_is_given_up_all_the_same() {
+    let mut rig = Rig::new();
+    let of_size = |bytes| {
+        let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(bytes));
+        ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) }
+    };
+    let (other, door) = (1_000, 1_001);
+    let mut open: Vec<_> = (0..127).map(|client| rig.open(client)).collect();
+    open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
+    open.push(rig.open_as(door, Rank::Operator, Ipv4Addr::LOCALHOST));
+    for client in 0..127 {
+        rig.driver.reply(ClientId(client), &of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
+    }
+    for client in [door, other] {
+        rig.driver.reply(ClientId(client), &of_size(1 << 20));
+    }
+    let closed = Vec::from(std::mem::take(&mut rig.driver.next));
+    assert!(matches!(closed[..], [Input::ClientClosed { client }] if client.0 < 127), "{closed:?}");
 }
 
 #[tokio::test]
