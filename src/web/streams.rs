@@ -99,7 +99,15 @@ impl Wanted {
                 // To begin now would hide a gap.
                 convert::from_text(since).ok_or_else(|| ApiError::unprocessable("`since` is no cursor"))?
             }
-            None => caller.client.now().await?,
+            None => {
+                let (place, asker) = (caller.door.budgets.place(caller.payer)?, caller.clone());
+                // The call goes on if the app unsubscribes meanwhile, and must count until it is done.
+                let asking = caller.door.tasks.spawn(async move {
+                    let _counted = (place, asker.door.budgets.turn(asker.payer).await);
+                    asker.client.now().await
+                });
+                asking.await.map_err(entities::failed)??
+            }
         };
         Ok(caller.client.follow(list, since).await)
     }
