@@ -75,6 +75,11 @@ impl ApiError {
         self.status == StatusCode::TOO_MANY_REQUESTS
     }
 
+    /// Whether nothing could be stored for want of room.
+    pub(super) fn is_disk_full(&self) -> bool {
+        self.status == StatusCode::INSUFFICIENT_STORAGE
+    }
+
     /// Whether a token is missing or lets nobody in.
     pub(super) fn is_unauthorized(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED
@@ -126,11 +131,10 @@ impl From<ClientError> for ApiError {
                 StatusCode::FORBIDDEN
             }
             // A door whose key is not known yet is not an operator.
-            ErrorCode::Busy
-            | ErrorCode::DiskFull
-            | ErrorCode::NotServing
-            | ErrorCode::Behind
-            | ErrorCode::NotOperator => StatusCode::SERVICE_UNAVAILABLE,
+            ErrorCode::Busy | ErrorCode::NotServing | ErrorCode::Behind | ErrorCode::NotOperator => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
+            ErrorCode::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
             ErrorCode::OverBudget => {
                 return Self { retry_after: Some(60), ..Self::new(StatusCode::TOO_MANY_REQUESTS, refusal.message) };
             }
@@ -152,5 +156,18 @@ impl IntoResponse for ApiError {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(seconds));
         }
         response
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::Refusal;
+
+    /// The page repeats a 503 for ever, and all that the person does next waits behind it.
+    #[test]
+    fn a_full_disk_is_an_answer_and_no_reason_to_ask_again() {
+        let error = ApiError::from(ClientError::Refused(Refusal::new(ErrorCode::DiskFull, "the disk is full")));
+        assert_eq!((error.status.as_u16(), error.message()), (507, "the disk is full"));
     }
 }

@@ -188,6 +188,10 @@ pub(super) async fn create(caller: Caller, headers: HeaderMap, params: Params) -
         let message = "this Idempotency-Key was used for another post: use a new one for each";
         return Err(ApiError::unprocessable(message));
     }
+    if let Err(full @ ClientError::Refused(Refusal { code: ErrorCode::DiskFull, .. })) = written {
+        // Who has no room has not looked whether an earlier attempt was stored.
+        return made_by(&caller, request).await.map_err(|_| full.into());
+    }
     written?;
     made_by(&caller, request).await
 }

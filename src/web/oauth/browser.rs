@@ -89,7 +89,12 @@ pub(in crate::web) async fn leave(visitor: Visitor, caller: ApiResult<Caller>) -
     if let Err(error) = ended
         && !error.lets_nobody_in()
     {
-        return Err(error);
+        // The page must go on asking: it takes a refusal for the end, and the browser would stay logged in.
+        return Err(if error.is_disk_full() {
+            ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error.message())
+        } else {
+            error
+        });
     }
     let mut response = caller::empty();
     set_cookie(&mut response, &visitor.base, None);
