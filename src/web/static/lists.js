@@ -3,7 +3,7 @@
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "./vendor/preact-htm.js";
 import { getPage } from "./api.js";
 import { follow } from "./live.js";
-import { forgetPost, keepPost, originalOf, written } from "./posts.js";
+import { forgetPost, keepPost, originalOf, recount, written } from "./posts.js";
 import { isCalm, isReturn, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
@@ -192,8 +192,10 @@ export class List {
   /** Takes over an event of a stream. */
   take(event, payload) {
     if (event === "open") this.refresh();
-    else if (event === "update") this.add(this.keep(payload));
-    else if (event === "status.update") keepPost(payload);
+    else if (event === "update") {
+      this.add(this.keep(payload));
+      recount(payload.in_reply_to_id);
+    } else if (event === "status.update") keepPost(payload);
     else if (event === "delete") {
       forgetPost(payload);
       this.#change({ waiting: this.state.value.waiting.filter((id) => id !== payload) });

@@ -3,6 +3,7 @@
 import { html } from "./vendor/preact-htm.js";
 import { Signal, useSignal } from "./signal.js";
 
+/** Has ages drawn again. It stands still while the machine sleeps. */
 const now = new Signal(Date.now());
 setInterval(() => now.set(Date.now()), 30_000);
 
@@ -16,7 +17,7 @@ export const fullTime = (text) => full.format(new Date(text));
 export const monthOf = (text) => month.format(new Date(text));
 
 function short(date) {
-  const seconds = Math.max(0, (now.value - date) / 1_000);
+  const seconds = Math.max(0, (Date.now() - date) / 1_000);
   if (seconds < 60) return "now";
   if (seconds < 3_600) return `${Math.floor(seconds / 60)}m`;
   if (seconds < DAY) return `${Math.floor(seconds / 3_600)}h`;
