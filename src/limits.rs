@@ -135,8 +135,9 @@ pub const HANDSHAKES_MAX: usize = 64;
 pub const STREAMS_MAX: u32 = 100;
 /// Unanswered requests on one client connection. One more is refused with `Busy`.
 pub const CLIENT_REQUESTS_MAX: usize = 1_024;
-/// Writes of one person that wait for the store; and requests that wait for a session token. One more is refused with `Busy`. Here
-/// and below, all devices of a person count together, and so do all keys without a name from one address.
+/// Writes of one person that wait for the store, but for imports; and requests that wait for a session token. One more is refused with
+/// `Busy`. Here and below, all devices of a person count together, and so do all keys without a name from one address. Each key that a
+/// door names counts alone.
 pub const PERSON_REQUESTS_MAX: usize = CLIENT_REQUESTS_MAX;
 /// Reads of one person that wait for an answer. One more is refused with `Busy`.
 pub const PERSON_READS_MAX: usize = 256;
@@ -146,7 +147,7 @@ pub const PERSON_LONG_READS_MAX: usize = 8;
 pub const PERSON_SHORT_READS_MAX: usize = 16;
 /// Live feeds on one client connection. One more is refused with `Busy`.
 pub const CLIENT_FEEDS_MAX: usize = 16;
-/// Live feeds of a front door, which is one connection for all its people.
+/// Live feeds of a front door, which is one connection for all its people; and its WebSockets. Strangers get none once half are taken.
 pub const DOOR_FEEDS_MAX: usize = 4_096;
 /// Live feeds of one person, on whatever connections. One more is refused with `Busy`.
 pub const PERSON_FEEDS_MAX: usize = 64;

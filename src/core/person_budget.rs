@@ -1,9 +1,9 @@
 //! What each person may have stored in a day.
 //!
-//! Only the store knows whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
+//! Only the commit knows for sure whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
 //! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets its first
 //! writes through, so that the owner can still log in. Whoever has used two days' budgets in that way is refused by the store, with every key.
-//! Revocations always pass.
+//! Revocations always pass, and cost nothing.
 
 use std::collections::BTreeMap;
 

@@ -171,7 +171,7 @@ async fn serve_feed(
     let _ = shared.client_events.send(Event::Input(Input::FeedClosed { feed })).await;
 }
 
-/// Writes frames until the driver or the client ends the feed. A slow reader delays only this stream.
+/// Writes frames until the driver or the client ends the feed, or a frame is not taken in time. A slow reader delays only this stream.
 async fn write_feed(shared: &Shared, feed: FeedId, send: &mut SendStream, waiting: &mut mpsc::Receiver<FeedFrame>) {
     while let Some(frame) = waiting.recv().await {
         let last = matches!(frame, FeedFrame::Ended(_));

@@ -154,7 +154,7 @@ pub enum Question {
     },
     /// What there is between oneself and these people.
     Relations(Vec<String>),
-    /// The text of a setting of one's own.
+    /// The text of a setting of one's own. That of the password is told only to operators, such as doors.
     Own(Setting),
     /// What an app said of itself.
     App(UserId),

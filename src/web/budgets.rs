@@ -28,7 +28,7 @@ use crate::limits;
 use crate::topology::Web;
 use crate::web::error::{ApiError, ApiResult};
 
-/// Connections of browsers and apps to one door.
+/// Connections of browsers and apps to one door. One that has become a WebSocket counts among those instead.
 const CONNECTIONS_MAX: usize = 32_768;
 /// Live streams of one person or address, and as many WebSockets.
 const STREAMS_MAX: usize = crate::limits::PERSON_FEEDS_MAX;
