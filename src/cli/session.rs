@@ -84,7 +84,7 @@ pub(crate) struct Acknowledged {
     /// What this session has seen, this write included.
     pub(crate) token: SessionToken,
     /// The hosts of the cluster.
-    pub(crate) hosts: u32,
+    hosts: u32,
 }
 
 /// Which part of a timeline somebody wants; all of it by default.
@@ -139,7 +139,7 @@ impl Acknowledged {
 
     /// Whether fewer hosts have it than were asked for.
     pub(crate) fn lacks_copies(&self) -> bool {
-        self.written.copies < self.written.ack.copies(self.hosts)
+        self.written.lacks_copies(self.hosts)
     }
 
     /// Prints what was done to a person.

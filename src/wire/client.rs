@@ -171,6 +171,13 @@ pub struct Written {
     pub host: HostId,
 }
 
+impl Written {
+    /// Whether fewer hosts have it than were asked for, in a cluster of so many.
+    pub fn lacks_copies(&self, hosts: u32) -> bool {
+        self.copies < self.ack.copies(hosts)
+    }
+}
+
 /// Where a client is to go.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {

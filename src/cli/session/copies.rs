@@ -43,7 +43,7 @@ impl Session {
         spawn(async move {
             loop {
                 let refusal = match client.import(id.clone(), op.clone()).await {
-                    Ok(written) if written.copies < written.ack.copies(hosts) => return Ok(Import::FewCopies),
+                    Ok(written) if written.lacks_copies(hosts) => return Ok(Import::FewCopies),
                     Ok(_) => return Ok(Import::Done),
                     // It has its effect once, however often it is asked for.
                     Err(ClientError::OutcomeUnknown { .. }) => {

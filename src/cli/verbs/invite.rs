@@ -91,7 +91,7 @@ async fn invite_back(
     let shut_out = write(WriteOp::shut_out(person)).await?;
     let mut invited = write(WriteOp::invite_back(person, &code, until)).await?;
     invited.written.copies = invited.written.copies.min(shut_out.written.copies);
-    let before = if invited.written.copies < invited.hosts {
+    let before = if invited.lacks_copies() {
         format!(
             "A host cannot be reached, and still lets in whoever was logged in as {name}. Devices that they add there stay: run \
              this again once all hosts are up, and use the new code"
