@@ -1,6 +1,6 @@
 //! What one person or address may use, so that nobody's haste costs others their share.
 //!
-//! This is the generic cell rate algorithm. Of everybody who has used something it keeps a single time: when all of it will be
+//! A [`Budget`] is the generic cell rate algorithm. Of everybody who has used something it keeps a single time: when all of it will be
 //! refilled.
 
 use std::collections::BTreeMap;
@@ -62,9 +62,54 @@ impl<K: Ord> Budget<K> {
     }
 }
 
+/// How many of something each one has. Who has none takes no room.
+#[derive(Debug)]
+pub(crate) struct Counts<K> {
+    each: BTreeMap<K, usize>,
+    total: usize,
+}
+
+impl<K> Default for Counts<K> {
+    fn default() -> Self {
+        Self { each: BTreeMap::new(), total: 0 }
+    }
+}
+
+impl<K: Ord> Counts<K> {
+    pub(crate) fn of(&self, key: &K) -> usize {
+        self.each.get(key).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn total(&self) -> usize {
+        self.total
+    }
+
+    pub(crate) fn add(&mut self, key: K) {
+        *self.each.entry(key).or_default() += 1;
+        self.total += 1;
+    }
+
+    pub(crate) fn remove(&mut self, key: &K) {
+        match self.each.get_mut(key) {
+            Some(1) => drop(self.each.remove(key)),
+            Some(count) => *count -= 1,
+            None => return debug_assert!(false, "removed more often than added"),
+        }
+        self.total -= 1;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn who_has_none_takes_no_room() {
+        let mut counts = Counts::default();
+        ["ann", "ann", "bob"].into_iter().for_each(|user| counts.add(user));
+        ["ann", "bob"].iter().for_each(|user| counts.remove(user));
+        assert_eq!((counts.total(), counts.each), (1, BTreeMap::from([("ann", 1)])));
+    }
 
     const SECOND: Duration = Duration::from_secs(1);
 

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::budget::Counts;
 use crate::core::io::Length;
-use crate::core::share::{Counts, Share};
+use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::ClientId;
 use crate::limits;

@@ -13,6 +13,7 @@ mod settings;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use crate::budget::Counts;
 use crate::convert;
 use crate::core::feeds::Feeds;
 use crate::core::io::{Output, Outputs, WriteSequencer};
@@ -22,7 +23,7 @@ use crate::core::person_reads::PersonReads;
 use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
-use crate::core::share::{Counts, Share};
+use crate::core::share::Share;
 use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector};

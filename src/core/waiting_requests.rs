@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::core::share::{Counts, Share};
+use crate::budget::Counts;
+use crate::core::share::Share;
 use crate::id::{ClientId, PublicKey, VersionVector};
 use crate::limits;
 use crate::time::Instant;

@@ -1,44 +1,36 @@
 //! Places of which each user may have a few, so that nobody takes them all.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::budget::Counts;
 
 /// Who has how many places. A place is free again when it is dropped.
 #[derive(Debug)]
 pub struct Places<K> {
     max: usize,
     each_max: usize,
-    taken: Mutex<Taken<K>>,
-}
-
-#[derive(Debug)]
-struct Taken<K> {
-    all: usize,
-    by: BTreeMap<K, usize>,
+    taken: Mutex<Counts<K>>,
 }
 
 impl<K: Ord + Clone> Places<K> {
     /// So many in all, and so many for each user.
     pub fn new(max: usize, each_max: usize) -> Arc<Self> {
-        Arc::new(Self { max, each_max, taken: Mutex::new(Taken { all: 0, by: BTreeMap::new() }) })
+        Arc::new(Self { max, each_max, taken: Mutex::default() })
     }
 
     /// Takes one, if there is one left for this user.
     pub fn take(self: &Arc<Self>, user: K) -> Option<Place<K>> {
         let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
-        let all = taken.all;
-        let own = taken.by.get(&user).copied().unwrap_or_default();
-        if all >= self.max || own >= self.each_max {
+        if taken.total() >= self.max || taken.of(&user) >= self.each_max {
             return None;
         }
-        taken.all = all + 1;
-        taken.by.insert(user.clone(), own + 1);
+        taken.add(user.clone());
         Some(Place { places: Arc::clone(self), user })
     }
 
     /// How many are left in all.
     pub fn free(&self) -> usize {
-        self.max - self.taken.lock().unwrap_or_else(PoisonError::into_inner).all
+        self.max - self.taken.lock().unwrap_or_else(PoisonError::into_inner).total()
     }
 }
 
@@ -58,14 +50,7 @@ impl<K: Ord + Clone> Place<K> {
 
 impl<K: Ord + Clone> Drop for Place<K> {
     fn drop(&mut self) {
-        let mut taken = self.places.taken.lock().unwrap_or_else(PoisonError::into_inner);
-        taken.all -= 1;
-        if let Some(own) = taken.by.get_mut(&self.user) {
-            *own -= 1;
-            if *own == 0 {
-                taken.by.remove(&self.user);
-            }
-        }
+        self.places.taken.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.user);
     }
 }
 
@@ -83,6 +68,6 @@ mod tests {
         ann.pop();
         assert!(places.take("carl").is_some());
         drop((ann, bob));
-        assert!(places.free() == 5 && places.taken.lock().unwrap().by.is_empty());
+        assert_eq!(places.free(), 5);
     }
 }
