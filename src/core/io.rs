@@ -2,10 +2,9 @@
 
 use std::net::IpAddr;
 
+use crate::core::share::Share;
 use crate::error::Refusal;
-use crate::id::{
-    ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, UserId, VersionVector,
-};
+use crate::id::{ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, VersionVector};
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
 use crate::service::feed::{FeedStep, Subscription};
 use crate::service::log_digest::{Compared, LogDigest};
@@ -129,8 +128,8 @@ pub enum Input {
     ClientIdentified {
         /// Which.
         client: ClientId,
-        /// None if the key has no name, or speaks for nobody now.
-        person: Option<UserId>,
+        /// That person; the address if the key has no name, or speaks for nobody now.
+        share: Share,
     },
     /// A request of a client.
     Client {

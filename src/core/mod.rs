@@ -29,7 +29,7 @@ mod reports;
 mod retention;
 mod serving;
 mod sessions;
-pub(crate) mod share;
+pub mod share;
 mod status;
 #[cfg(test)]
 pub(crate) mod testing;

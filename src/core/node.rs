@@ -254,7 +254,7 @@ impl Node {
                 self.decide(now, out);
             }
             Input::ClientOpened { client, key, rank, addr } => self.sessions.open(client, key, rank, addr),
-            Input::ClientIdentified { client, person } => self.sessions.on_identified(client, person),
+            Input::ClientIdentified { client, share } => self.sessions.on_identified(client, share),
             Input::Client { client, request } => self.on_request(now, client, request, out),
             Input::FeedOpened { client, feed, list, token, since } => {
                 self.on_feed(now, client, (feed, list), (token, since), out);

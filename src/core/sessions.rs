@@ -72,9 +72,9 @@ impl Sessions {
     }
 
     /// The store has told whom a client's key speaks for.
-    pub(crate) fn on_identified(&mut self, client: ClientId, person: Option<UserId>) {
+    pub(crate) fn on_identified(&mut self, client: ClientId, share: Share) {
         if let Some(client) = self.clients.get_mut(&client) {
-            client.share = Some(person.map_or(Share::Address(client.addr), Share::Person));
+            client.share = Some(share);
         }
     }
 

@@ -6,7 +6,7 @@ use crate::id::UserId;
 
 /// Who may have only so many reads, writes and feeds at a primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Share {
+pub enum Share {
     /// A person, with all devices.
     Person(UserId),
     /// The operators, or one key that they name: a front door has its own budgets for people.

@@ -285,7 +285,7 @@ impl Driver {
         // If the store fails here, it fails in the request, too.
         let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
         client.person = person.map(|person| (person, now + IDENTIFIED_FOR));
-        self.next.push_back(Input::ClientIdentified { client: id, person });
+        self.next.push_back(Input::ClientIdentified { client: id, share: client.share() });
     }
 
     /// Hands an input to the node, unless its client or feed is gone: the node is told once of each end, and then

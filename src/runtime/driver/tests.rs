@@ -196,14 +196,14 @@ async fn a_key_is_looked_up_until_it_has_a_name_and_then_now_and_again() {
         rig.driver.identify(client);
         rig.driver.next.pop_front()
     };
-    assert_eq!(told(&mut rig), Some(Input::ClientIdentified { client, person: None }));
+    assert!(matches!(told(&mut rig), Some(Input::ClientIdentified { share: Share::Address(_), .. })));
 
     let store = &rig.driver.channels.store;
     let epoch = store.take_epoch(&WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
     let op = WriteOp::register("ann".parse().unwrap());
     let login = Write::Request(WriteRequest { key: KEY, id: "r1".parse().unwrap(), op, rules: Default::default() });
     store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
-    let ann = Some(Input::ClientIdentified { client, person: Some(UserId::of(&KEY)) });
+    let ann = Some(Input::ClientIdentified { client, share: Share::Person(UserId::of(&KEY)) });
     assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);
     tokio::time::advance(IDENTIFIED_FOR).await;
     assert_eq!(told(&mut rig), ann);

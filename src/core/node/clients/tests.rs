@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use super::*;
 use crate::core::io::{Input, Rank};
+use crate::core::share::Share;
 use crate::core::testing::{at, id, one_of_two, store_state};
 use crate::id::{Origin, PublicKey, UserId};
 use crate::service::commit::StoreState;
@@ -169,7 +170,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
     let mut node = serving(Rank::Person);
     let mut number = 10;
     // How many of 100 new keys are refused a long read, and how many a feed.
-    let mut refused = |person, addr: [u8; 4]| {
+    let mut refused = |person: Option<UserId>, addr: [u8; 4]| {
         let (mut reads, mut feeds) = (Vec::new(), Vec::new());
         for _ in 0..100 {
             number += 1;
@@ -179,7 +180,8 @@ fn further_keys_bring_no_further_reads_or_feeds() {
                 Input::ClientOpened { client, key, rank: Rank::Person, addr: addr.into() },
                 &mut reads,
             );
-            node.handle_input(at(22), Input::ClientIdentified { client, person }, &mut reads);
+            let share = person.map_or(Share::Address(addr.into()), Share::Person);
+            node.handle_input(at(22), Input::ClientIdentified { client, share }, &mut reads);
             node.handle_input(at(22), asks(number, RequestBody::Ask(Question::Devices)), &mut reads);
             let (feed, list, token, since) =
                 (FeedId(number), LiveList::Everybody.into(), SessionToken::default(), VersionVector::new());
