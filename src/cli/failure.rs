@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::cli::escape::escape;
 use crate::cli::short_id::with_short_ids;
-use crate::client::{ClientError, IdentityError};
+use crate::client::{ClientError, IdentityError, NoRandomness};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::RequestId;
 
@@ -195,6 +195,12 @@ impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         let hint = hint_for(refusal.code);
         Self { hint: Some(hint.into()), ..Self::new(Kind::Refused(refusal.code), refusal.message) }
+    }
+}
+
+impl From<NoRandomness> for Failure {
+    fn from(error: NoRandomness) -> Self {
+        Self::failed(error.to_string())
     }
 }
 

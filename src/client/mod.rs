@@ -87,7 +87,7 @@ pub use write::WriteRequest;
 pub use crate::error::{Advice, ErrorCode, Refusal};
 pub use crate::id::{HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 pub use crate::net::certs::Keyring;
-pub use crate::net::{ClientEndpoint, Identity, IdentityError, Place, Places};
+pub use crate::net::{ClientEndpoint, Identity, IdentityError, NoRandomness, Place, Places, random_bytes};
 pub use crate::service::admission::WriteOp;
 pub use crate::service::device::{Device, GRANT, token_key};
 pub use crate::service::entry::Timestamp;

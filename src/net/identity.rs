@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use data_encoding::BASE64;
-use ring::rand::{SecureRandom, SystemRandom};
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::CertifiedKey;
 
 use crate::id::PublicKey;
+use crate::net::random::random_bytes;
 use crate::net::tls::SERVER_NAME;
 
 /// The bytes before the 32 secret bytes of an Ed25519 key in PKCS#8 (RFC 8410). This is version 1, which every program
@@ -124,10 +124,7 @@ impl Identity {
 
     /// A new key, in no file.
     pub fn generate() -> Result<Self, IdentityError> {
-        let mut secret = [0; 32];
-        SystemRandom::new()
-            .fill(&mut secret)
-            .map_err(|_| IdentityError::Crypto("the system has no randomness".to_owned()))?;
+        let secret: [u8; 32] = random_bytes().map_err(|error| IdentityError::Crypto(error.to_string()))?;
         Self::from_pkcs8([&PKCS8_PREFIX[..], &secret].concat().into()).map_err(IdentityError::Crypto)
     }
 

@@ -15,6 +15,7 @@ pub mod framing;
 pub mod identity;
 pub mod link;
 pub mod places;
+mod random;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -28,6 +29,7 @@ pub use framing::{FrameReader, FrameSender, FrameWriter, ReadError, SendError, W
 pub use identity::{Identity, IdentityError};
 pub use link::{Alpn, DatagramError, Link, OpenError};
 pub use places::{Place, Places};
+pub use random::{NoRandomness, random_bytes};
 pub use socket::BindError;
 pub(crate) use socket::bind;
 

@@ -7,7 +7,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use ring::rand::{SecureRandom, SystemRandom};
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
@@ -29,7 +28,7 @@ use crate::core::io::Input;
 use crate::core::node::{NodeConfig, too_old};
 use crate::id::{HostId, ProcessId};
 use crate::limits;
-use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs};
+use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
 use crate::service::commit::{self, StoreState};
 use crate::service::rows::{Table, Walk};
 use crate::store::{LmdbStore, OpenError, Store};
@@ -412,9 +411,7 @@ pub(super) fn node_config(options: &NodeOptions, store: &dyn Store) -> Result<No
 }
 
 fn random() -> Result<u64, RunError> {
-    let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| RunError::Start("no randomness".to_owned()))?;
-    Ok(u64::from_be_bytes(bytes))
+    random_bytes().map(u64::from_be_bytes).map_err(|error| RunError::Start(error.to_string()))
 }
 
 /// What keeps the processes of a host from being started, or its data from being replaced.

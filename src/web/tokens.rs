@@ -5,9 +5,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::BASE64URL_NOPAD;
-use ring::rand::{SecureRandom, SystemRandom};
 
-use crate::client::token_key;
+use crate::client::{random_bytes, token_key};
 use crate::id::PublicKey;
 use crate::web::error::{ApiError, ApiResult};
 
@@ -125,9 +124,8 @@ impl Token {
 
 /// 32 random bytes as text.
 pub(super) fn secret() -> ApiResult<String> {
-    let mut bytes = [0; 32];
-    let filled = SystemRandom::new().fill(&mut bytes);
-    filled.map_err(|_| ApiError::new(axum::http::StatusCode::INTERNAL_SERVER_ERROR, "no randomness"))?;
+    let bytes = random_bytes::<32>()
+        .map_err(|error| ApiError::new(axum::http::StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
     Ok(BASE64URL_NOPAD.encode(&bytes))
 }
 

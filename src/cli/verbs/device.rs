@@ -6,7 +6,6 @@ use clap::{Args, Subcommand};
 use data_encoding::BASE32_NOPAD;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
-use ring::rand::{SecureRandom, SystemRandom};
 use serde_json::json;
 
 use crate::cli::context::Context;
@@ -16,7 +15,7 @@ use crate::cli::output::{rfc3339, seconds_text};
 use crate::cli::runner::{Verb, as_person};
 use crate::cli::session::Session;
 use crate::cli::wrap::columns;
-use crate::client::{AckLevel, WriteOp};
+use crate::client::{AckLevel, WriteOp, random_bytes};
 use crate::error::ErrorCode;
 use crate::id::UserId;
 use crate::time::Wall;
@@ -110,10 +109,7 @@ fn picture(text: &str, columns: usize) -> Option<String> {
 
 /// Groups of 20 random bits, at most four, which people can read out and type.
 pub(super) fn new_code(groups: usize) -> Result<String, Failure> {
-    let mut bytes = [0; 10];
-    let filled = SystemRandom::new().fill(&mut bytes);
-    filled.map_err(|_| Failure::failed("cannot get random bytes from the operating system"))?;
-    let text = BASE32_NOPAD.encode(&bytes).to_lowercase();
+    let text = BASE32_NOPAD.encode(&random_bytes::<10>()?).to_lowercase();
     Ok((0..groups).map(|group| &text[group * 4..][..4]).collect::<Vec<_>>().join("-"))
 }
 

@@ -8,13 +8,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use ring::rand::{SecureRandom, SystemRandom};
 use tokio::task::JoinSet;
 
 use crate::cli::failure::Failure;
 use crate::client::{
     Client, ClientError, ClientOptions, Feed, FeedItem, HostId, LiveList, PostList, PublicKey, SessionToken,
-    VersionVector, WriteOp, Written,
+    VersionVector, WriteOp, Written, random_bytes,
 };
 use crate::limits;
 use crate::topology::AckLevel;
@@ -62,10 +61,7 @@ pub(super) enum Beginning {
 
 /// A generator with a seed of its own.
 pub(super) fn random() -> Result<ChaCha8Rng, Failure> {
-    let mut seed = [0; 32];
-    let filled = SystemRandom::new().fill(&mut seed);
-    filled.map_err(|_| Failure::failed("cannot get random bytes from the operating system"))?;
-    Ok(ChaCha8Rng::from_seed(seed))
+    Ok(ChaCha8Rng::from_seed(random_bytes()?))
 }
 
 /// Any number below this.
