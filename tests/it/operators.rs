@@ -105,6 +105,23 @@ async fn a_stolen_account_goes_back_to_its_owner() {
     assert!(used.err.contains("somebody has logged in as jonas with this code"), "{used:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    cluster.gaggle(&["login", "ann", "--via", "lenss3", "--json"]).await.json();
+    for host in ["lenss1", "lenss4"] {
+        cluster.kill_host(host).await;
+    }
+    let profile = cluster.gaggle(&["profile", "--about", "alone"]).await;
+    let added = cluster.gaggle(&["device", "add"]).await;
+    let code = added.out.split_once("--code ").unwrap().1.lines().next().unwrap();
+    let mut login = cluster.command(&["login", "ann", "--code", code]);
+    let login = cli::run(login.env("GAGGLE_HOME", cluster.path("laptop")), "").await;
+    for ran in [&profile, &added, &login] {
+        assert!(ran.status == Some(0) && ran.err.contains("only 1 of 2 copies"), "{ran:?}");
+    }
+}
+
 /// Whoever is logged in there may add a device meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {

@@ -13,7 +13,7 @@ use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{rfc3339, seconds_text};
 use crate::cli::runner::{Verb, as_person};
-use crate::cli::session::Session;
+use crate::cli::session::{Acknowledged, Session};
 use crate::cli::wrap::columns;
 use crate::client::{AckLevel, WriteOp, random_bytes};
 use crate::error::ErrorCode;
@@ -63,7 +63,8 @@ impl Verb for Device {
 }
 
 async fn add(context: &Context, session: &Session) -> Result<(), Failure> {
-    let (code, until) = offer_code(session).await?;
+    let Offer { code, until, stored } = offer_code(session).await?;
+    stored.warn_of_copies(context.output);
     let name = session.who_am_i().await?.name;
     let mut text = format!("on the other machine, within ten minutes:\n  gaggle login {name} --code {code}");
     let file = context.target_of_profile(&context.profile()?)?.file;
@@ -89,13 +90,19 @@ pub(super) fn login_link(page: &str, name: &str, code: &str) -> String {
     format!("{page}/login?{query}")
 }
 
-/// Makes a code with which one device can log in as the person of this session, until then.
-pub(crate) async fn offer_code(session: &Session) -> Result<(String, Wall), Failure> {
+/// A code with which one device can log in, until then.
+pub(crate) struct Offer {
+    pub(crate) code: String,
+    until: Wall,
+    stored: Acknowledged,
+}
+
+/// Makes one for the person of this session.
+pub(crate) async fn offer_code(session: &Session) -> Result<Offer, Failure> {
     let code = new_code(3)?;
     let until = session.client().time_in(CODE);
     let op = WriteOp::offer_code(&code, until).map_err(|error| Failure::failed(error.to_string()))?;
-    session.write_anew(op, None).await?;
-    Ok((code, until))
+    Ok(Offer { stored: session.write_anew(op, None).await?, code, until })
 }
 
 /// A QR code, if a terminal with so many columns has room for it. Light is drawn, because most terminals are dark; cameras

@@ -29,7 +29,7 @@ async fn login(context: &Context, file: &TopologyFile) -> Result<(String, String
     let credentials = Credentials::Profile(Context::identity(&profile)?, profile);
     let session = Session::open(context, &target, credentials).await?;
     let name = session.who_am_i().await?.name;
-    let (code, _) = offer_code(&session).await?;
+    let code = offer_code(&session).await?.code;
     session.close().await;
     Ok((name, code))
 }
