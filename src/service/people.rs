@@ -123,7 +123,8 @@ pub(super) fn list(view: View<'_>, user: UserId, part: ListPart, after: &str) ->
         ListPart::Users => list_users(view, &mut page),
         ListPart::Joined => {
             let joined = view.people_on(user, Setting::Join).into_iter();
-            for (followee, _) in joined.filter(|(followee, _)| !operators::have_suspended(view.rows, *followee)) {
+            let is_shown = |whom| has_joined(view, user, whom) && !operators::have_suspended(view.rows, whom);
+            for (followee, _) in joined.filter(|(followee, _)| is_shown(*followee)) {
                 page.offer(names::shown_or_id(view.rows, followee));
             }
         }

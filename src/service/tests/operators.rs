@@ -43,7 +43,7 @@ impl Host {
         self.operate(WriteOp::set_post(Setting::Remove, post.clone(), value));
     }
 
-    fn names(&self, who: u8, part: ListPart) -> Vec<String> {
+    pub(super) fn names(&self, who: u8, part: ListPart) -> Vec<String> {
         people::names(&self.rows, &self.store_state().vector, who, part)
     }
 }

@@ -344,6 +344,7 @@ fn whoever_is_blocked_counts_nowhere_as_a_follower() {
         panic!("no names")
     };
     assert_eq!(names, ["bob"]);
+    assert_eq!([1, 2].map(|key| host.names(key, ListPart::Joined).join(" ")), ["bob", "carl"]);
     let followers = Related::To("carl".into(), Setting::Join);
     for (question, expected) in [
         (Question::Profiles(vec!["carl".into()]), ("carl", 1)),
