@@ -121,11 +121,13 @@ export function Menu({ label, items }) {
   const [isOpen, setOpen] = useState(false);
   const [isAbove, setAbove] = useState(false);
   const element = useRef();
-  // It opens upwards where it would reach beyond the window, if there is room.
+  // Where it would reach beyond the window, it opens upwards, if there is room, or moves to the right.
   useLayoutEffect(() => {
     const { top, bottom } = element.current.getBoundingClientRect();
-    const height = element.current.lastElementChild.offsetHeight;
+    const menu = element.current.lastElementChild;
+    const { height, left } = menu.getBoundingClientRect();
     setAbove(isOpen && bottom + height > innerHeight - BOTTOM && top > height);
+    if (isOpen && left < 0) menu.style.right = `${left}px`;
   }, [isOpen]);
   const close = () => {
     setOpen(false);

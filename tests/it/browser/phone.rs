@@ -168,6 +168,14 @@ fn check_warning(ann: &Page) {
         return dialog.scrollWidth <= dialog.clientWidth";
     assert_eq!(ann.ask(is_whole), true);
     ann.click("dialog [aria-label=Close]");
+    // A menu stays inside, also if its button is at the left. Here, a scroll bar takes 15 pixels.
+    ann.set_size(335, 640);
+    ann.ask("document.querySelector('nav [href=\"/@ann\"]').click()");
+    ann.wait_for(".profile [aria-haspopup=menu]");
+    ann.click(".profile [aria-haspopup=menu]");
+    ann.wait_until("document.querySelector('[role=menu]')?.getBoundingClientRect().left >= 0");
+    ann.ask("history.back()");
+    ann.wait_for(".compose-here textarea");
     ann.set_size(1280, 800);
 }
 
