@@ -212,10 +212,13 @@ async def window_hogs(scene):
     conns = [await client(scene.port) for _ in range(40)]
     for conn in conns:
         for _ in range(8):
-            conn.send(conn.stream(uni=True), bytes(1 << 20))
-    await asyncio.sleep(6)
+            stream = conn.stream()
+            conn._quic.send_stream_data(stream, bytes(1 << 20))
+            conn._quic._streams[stream].sender._pending.subtract(0, 1)
+        conn.transmit()
+    await asyncio.sleep(2)
     taken = sum(min(conn._quic._remote_max_data_used, conn._quic._remote_max_data) for conn in conns)
-    return "40 connections, 8 MiB each on streams that nobody reads", f"took {taken >> 20} MiB; {await all_end(conns, 0.1)}"
+    return "40 connections, 8 MiB each behind a gap", f"took {taken >> 20} MiB; {await all_end(conns, 0.1)}"
 
 
 @attack
