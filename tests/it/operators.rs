@@ -122,6 +122,16 @@ async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_closed_cluster_gives_no_invite() {
+    let mut cluster = Cluster::prepare(Ups::One);
+    let text = cluster.lenss().replace("registration = \"open\"", "registration = \"closed\"");
+    std::fs::write(cluster.topology(), text).unwrap();
+    cluster.start_again().await;
+    let refused = cluster.gaggle(&["invite"]).await;
+    assert!(refused.status == Some(2) && refused.err.contains("takes nobody new"), "{refused:?}");
+}
+
 /// Whoever is logged in there may add a device meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
