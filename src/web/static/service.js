@@ -45,6 +45,8 @@ async function open(event) {
 
 addEventListener("fetch", (event) => {
   const { request } = event;
+  // Some browsers say of whatever is sent from here that it comes from our page, also if it is the form of another.
+  if (request.method !== "GET") return;
   const { pathname } = new URL(request.url);
   if (pathname.startsWith("/static/")) event.respondWith(caches.match(request).then((kept) => kept ?? fetch(request)));
   // A link that lets somebody in works once.

@@ -335,3 +335,26 @@ async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
     })
     .await;
 }
+
+/// Some browsers say of whatever the worker sends that it comes from our page.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_worker_of_the_page_sends_no_form_on() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        let worker = ann.ask(
+            "return navigator.serviceWorker.ready.then(({ active }) => fetch(active.scriptURL)).then((one) => one.text())",
+        );
+        let taken = ann.ask(&format!(
+            "const on = {{}}, taken = [];
+            ((addEventListener, fetch) => {{ {} }})((type, then) => (on[type] = then), () => new Promise(() => {{}}));
+            for (const method of ['GET', 'POST']) for (const path of ['/oauth/authorize', '/signup', '/static/x']) {{
+                const request = {{ method, mode: 'navigate', url: location.origin + path }};
+                on.fetch({{ request, respondWith: (answer) => taken.push(method) && answer.catch(() => {{}}) }});
+            }}
+            return taken",
+            worker.as_str().unwrap()
+        ));
+        assert_eq!(taken, json!(["GET", "GET", "GET"]));
+    })
+    .await;
+}
