@@ -70,6 +70,8 @@ pub(crate) struct Session {
     seen: Seen,
     /// The last failure, for messages.
     trouble: Option<(ProcessId, Trouble)>,
+    /// The last process that did not prove its key.
+    wrong_key: Option<ProcessId>,
 }
 
 /// Where a request goes next whose answer was that something is missing.
@@ -94,6 +96,7 @@ impl Session {
             feeds: Feeds::default(),
             seen: Seen::new(config.token),
             trouble: None,
+            wrong_key: None,
         }
     }
 
@@ -265,7 +268,7 @@ impl Session {
             self.cx.cluster.avoid(self.cx.at, process);
             self.calls.on_unreachable(&mut self.cx, process, &trouble);
         }
-        self.trouble = Some((process, trouble));
+        self.note_trouble(process, trouble);
         if self.server.is(id) {
             // The process is gone or leaving. If it comes back, somebody says so with a newer epoch.
             self.cx.cluster.avoid(self.cx.at, process);
@@ -279,6 +282,17 @@ impl Session {
         self.feeds.leave(id, &mut self.cx.out);
     }
 
+    /// A wrong key is also told with the silence of another process, which is still worth waiting for.
+    fn note_trouble(&mut self, process: ProcessId, mut trouble: Trouble) {
+        self.wrong_key.take_if(|of| *of == process);
+        if trouble.kind == TroubleKind::Identity {
+            self.wrong_key = Some(process);
+        } else if let Some(other) = self.wrong_key {
+            trouble.why += &format!(", and {other} has another key than the one that is here ({other}.pub)");
+        }
+        self.trouble = Some((process, trouble));
+    }
+
     /// Looks at every silence that has lasted.
     fn watch_connections(&mut self) {
         for (id, silence) in self.cx.connections.watch(self.cx.at, self.feeds_on()) {
@@ -288,7 +302,7 @@ impl Session {
             };
             if let Some(process) = self.cx.process(id) {
                 let why = format!("silent for {} ms", silent.as_millis());
-                self.trouble = Some((process, Trouble { kind: TroubleKind::Network, why }));
+                self.note_trouble(process, Trouble { kind: TroubleKind::Network, why });
             }
             if self.server.is(id) {
                 self.server.tell_lost(&mut self.cx);
@@ -305,6 +319,7 @@ impl Session {
         let at = self.cx.at;
         let Some(process) = self.cx.process(id) else { return };
         self.cx.connections.on_heard(at, id);
+        self.wrong_key.take_if(|of| *of == process);
         match frame {
             ServerFrame::Hello { versions, process: named, host } => {
                 match self.cx.connections.on_hello(at, id, versions, (named, host)) {

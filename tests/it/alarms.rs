@@ -121,6 +121,7 @@ async fn the_doctor_finds_what_is_wrong_here() {
     let new = Identity::load_or_make(&replaced.join("certs/private/W9.key")).unwrap();
     fs::write(replaced.join("certs/W9.pub"), new.public_key().to_string()).unwrap();
     let ended = cluster.gaggle(&["doctor", "--json", "--topology", replaced.join("t.toml").to_str().unwrap()]).await;
+    assert!(ended.out.contains("another key answers than the one that is here for W9 at"), "{}", ended.out);
     assert!(ended.out.contains("lenss1 does not know the present keys of this machine"), "{}", ended.out);
 
     let key = cluster.path("certs/private/W5.key");

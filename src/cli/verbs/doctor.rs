@@ -21,7 +21,8 @@ use crate::cli::output::{Paint, read_or_not};
 use crate::cli::profile::ProcessRow;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::client::{
-    Client, ClientOptions, ClusterStatus, HostReport, HostStatus, Identity, IdentityError, Life, ServerAddr,
+    Client, ClientError, ClientOptions, ClusterStatus, HostReport, HostStatus, Identity, IdentityError, Life,
+    ServerAddr,
 };
 use crate::id::{HostId, ProcessId};
 use crate::limits;
@@ -394,7 +395,7 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
         asked.spawn(async move { (server, ask(server, key).await) });
     }
     let (mut findings, mut status, mut strange) = (Vec::new(), None, BTreeSet::new());
-    let mut silent = BTreeMap::<_, BTreeSet<String>>::new();
+    let mut failed = BTreeMap::<_, BTreeSet<String>>::new();
     while let Some(answer) = asked.join_next().await {
         match answer {
             Ok((ServerAddr { id, .. }, Ok(mut found))) => {
@@ -404,17 +405,23 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
                 }
                 status = Some(found);
             }
-            Ok((ServerAddr { id, addr, .. }, Err(_))) => {
+            Ok((ServerAddr { id, addr, .. }, Err(error))) => {
                 let host = file.topology.process(id).map(|process| process.host);
-                silent.entry(host).or_default().insert(format!("{id} at {addr}"));
+                let has_other_key = matches!(error, ClientError::Identity { .. });
+                failed.entry((host, has_other_key)).or_default().insert(format!("{id} at {addr}"));
             }
             Err(_) => {}
         }
     }
-    findings.extend(silent.into_values().map(|processes| {
-        let hint = "start what does not run, correct the address in the topology file, open the UDP port, copy the present *.pub here, or \
-                    let packets of 1,280 bytes pass (`ip link` shows the MTU)";
-        bad("network", format!("no answer from {}", Vec::from_iter(processes).join(", ")), hint)
+    findings.extend(failed.into_iter().map(|((_, has_other_key), processes)| {
+        let processes = Vec::from_iter(processes).join(", ");
+        if has_other_key {
+            let message = format!("another key answers than the one that is here for {processes}");
+            return bad("keys", message, "copy the present *.pub of that machine here, or correct the address in the topology file");
+        }
+        let hint = "start what does not run, correct the address in the topology file, open the UDP port, or let packets of 1,280 \
+                    bytes pass (`ip link` shows the MTU)";
+        bad("network", format!("no answer from {processes}"), hint)
     }));
     findings.extend(strange.into_iter().map(|host| {
         let message = format!("{host} does not know the present keys of this machine, and refuses its processes");
@@ -433,7 +440,7 @@ async fn check_cluster(file: &TopologyFile, stopped: &[HostId], own: Vec<Identit
     findings
 }
 
-async fn ask(server: ServerAddr, key: Option<Identity>) -> Result<ClusterStatus, crate::client::ClientError> {
+async fn ask(server: ServerAddr, key: Option<Identity>) -> Result<ClusterStatus, ClientError> {
     let options = ClientOptions::new([server]).timeout(ANSWER_WAIT);
     Client::connect(key.into_iter().fold(options, ClientOptions::identity)).await?.status().await
 }

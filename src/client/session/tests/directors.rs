@@ -190,3 +190,29 @@ fn a_server_that_hangs_up_before_it_greets_gives_way_to_another_host() {
     rig.input(Input::Connected { conn: ConnId(2) });
     assert_eq!(rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("busy") }), [dial(3, "W8")]);
 }
+
+/// The host whose key is known is down, and the others were replaced.
+#[test]
+fn a_wrong_key_is_told_though_another_process_was_silent_since() {
+    let error_after = |kinds: fn(ProcessId, u64) -> TroubleKind| {
+        let mut rig = Rig::new(|_| {});
+        let mut out = rig.input(Input::Start);
+        out.extend(rig.call(1, post_body("a")));
+        loop {
+            match out.pop() {
+                Some(Output::Answer { result, .. }) => return result.unwrap_err(),
+                Some(Output::Dial { conn, process, .. }) => {
+                    let trouble = Trouble { kind: kinds(process, rig.ms), why: String::new() };
+                    out.extend(rig.input(Input::ConnectFailed { conn, trouble }));
+                }
+                Some(_) => {}
+                None => out = rig.due(),
+            }
+        }
+    };
+    let wrong =
+        error_after(|process, _| if process == id("M1") { TroubleKind::Identity } else { TroubleKind::Network });
+    assert!(matches!(&wrong, ClientError::Unreachable { why } if why.contains("M1.pub")), "{wrong:?}");
+    let past = error_after(|_, ms| if ms == 0 { TroubleKind::Identity } else { TroubleKind::Network });
+    assert!(matches!(&past, ClientError::Unreachable { why } if !why.contains(".pub")), "{past:?}");
+}
