@@ -26,12 +26,24 @@ pub(crate) fn size() -> (usize, usize) {
 /// The columns that a character takes at most. Where it has several parts, some terminals add them up. A row that is wider than thought
 /// would be wrapped by the terminal, and its end could pass for a line of ours.
 pub(crate) fn columns_of(grapheme: &str) -> usize {
-    let apart = |part: char| if VOWEL_SIGNS.contains(part) { 1 } else { part.width().unwrap_or(0) };
+    let apart = |part: char| match part {
+        _ if NARROW.contains(part) => 1,
+        _ if WIDE.contains(part) => 2,
+        _ => part.width().unwrap_or(0),
+    };
     grapheme.width().max(grapheme.chars().map(apart).sum())
 }
 
-/// Signs of Indian scripts that stand beside their letter, though Unicode counts them as parts of it without a width.
-const VOWEL_SIGNS: &str = "\u{9be}\u{9d7}\u{b3e}\u{b57}\u{bbe}\u{bd7}\u{cc0}\u{cc2}\u{cc7}\u{cc8}\u{cca}\u{ccb}\u{cd5}\u{cd6}\u{d3e}\u{d57}\u{dcf}\u{ddf}";
+/// Characters to which `wcwidth` of glibc gives one column, and `unicode_width` none: most are signs that stand beside their letter.
+const NARROW: &str = "\u{ad}\u{605}\u{70f}\u{890}\u{891}\u{8e2}\u{9be}\u{9d7}\u{b3e}\u{b57}\u{bbe}\u{bd7}\u{cc0}\
+    \u{cc2}\u{cc7}\u{cc8}\u{cca}\u{ccb}\u{cd5}\u{cd6}\u{d3e}\u{d4e}\u{d57}\u{dcf}\u{ddf}\u{1715}\
+    \u{1734}\u{1b35}\u{1b3b}\u{1b3d}\u{1b43}\u{1b44}\u{1baa}\u{1bf2}\u{1bf3}\u{a8fa}\u{a953}\u{a9c0}\u{ffa0}\
+    \u{111c0}\u{111c2}\u{111c3}\u{11235}\u{1133e}\u{1134d}\u{11357}\u{114b0}\u{114bd}\u{115af}\u{116b6}\u{11930}\u{1193d}\
+    \u{1193f}\u{11941}\u{11a84}\u{11a85}\u{11a86}\u{11a87}\u{11a88}\u{11a89}\u{11d46}\u{1d165}\u{1d166}\u{1d16d}\u{1d16e}\
+    \u{1d16f}\u{1d170}\u{1d171}\u{1d172}";
+/// Those to which it gives two, and `unicode_width` fewer.
+const WIDE: &str =
+    "\u{302e}\u{302f}\u{3164}\u{3248}\u{3249}\u{324a}\u{324b}\u{324c}\u{324d}\u{324e}\u{324f}\u{16ff0}\u{16ff1}";
 
 /// The rows of a text, as ranges of its bytes. A row ends at a line break, or else behind the last word that fits. A word
 /// that is longer than a row is cut. Spaces at the end of a row may stand out.
@@ -212,6 +224,7 @@ mod tests {
     #[test]
     fn characters_of_several_parts_take_as_many_columns_as_they_may() {
         assert_eq!(rows("কাকাকা", 4), ["কাকা", "কা"]);
+        assert_eq!(rows("a\u{3164}\u{ad}b", 4), ["a\u{3164}\u{ad}", "b"]);
         assert_eq!(rows("👍🏽👍🏽", 4), ["👍🏽", "👍🏽"]);
     }
 

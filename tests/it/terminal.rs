@@ -207,3 +207,12 @@ async fn a_line_that_was_never_stored_is_given_back() {
     stays.shows("not stored: one").await;
     leaves.shows("not stored: two").await;
 }
+
+/// The terminal would put the end of a long line at its left edge, where it could pass for one of ours.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_long_profile_is_wrapped_with_an_indent() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["profile", "--about", &format!("{} forged", "x".repeat(75)), "--json"]).await.json();
+    Terminal::of_kind("xterm", (24, 80), &cluster, &["profile"]).shows("\n    forged").await;
+}

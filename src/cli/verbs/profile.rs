@@ -103,5 +103,5 @@ pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     let [posts, joined, joined_by] = [*posts, *joined, *joined_by].map(count_text);
     let counts =
         format!("posts: {posts}, joined: {joined}, joined by: {joined_by}, since {}", seconds_text(since.wall()));
-    output.print(value, &format!("{name}{also}: {counts}{about}"))
+    if output.is_json() { output.print(value, "") } else { output.text_line(&format!("{name}{also}: {counts}{about}")) }
 }
