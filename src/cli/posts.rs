@@ -140,7 +140,7 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Resul
 
 /// The clock of the post that has this link on the page: `https://HOST/@NAME/NUMBER`.
 pub(crate) fn clock_of_link(text: &str) -> Option<Hlc> {
-    let (_, place) = text.strip_prefix("http")?.split_once("://")?;
+    let (_, place) = text.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
     let (_, post) = place.split_once("/@")?;
     post.split(['/', '?', '#']).nth(1)?.parse().ok().map(Hlc)
 }
@@ -246,7 +246,13 @@ mod tests {
         for link in ["https://social.example/@ann/117", "http://127.0.0.1:6080/@ann~3f2a/117?x=1#top"] {
             assert_eq!(clock_of_link(link), Some(Hlc(117)), "{link}");
         }
-        for other in ["etukp4", "ann/01a28384", "https://social.example/@ann", "https://social.example/tags/117"] {
+        for other in [
+            "etukp4",
+            "httpfan/http://x/@ann/117",
+            "ann/01a28384",
+            "https://social.example/@ann",
+            "https://social.example/tags/117",
+        ] {
             assert_eq!(clock_of_link(other), None, "{other}");
         }
     }
