@@ -134,6 +134,11 @@ impl Kind for Register {
             let message = format!("the name {name} is kept for those who run this cluster: choose another name");
             return Err(Refusal::new(ErrorCode::NameTaken, message));
         }
+        if asker.rules.source != Source::Import && folded.starts_with('-') {
+            let message =
+                format!("commands would take the name {name} for an option: choose one that does not begin with '-'");
+            return Err(Refusal::new(ErrorCode::NameTaken, message));
+        }
         // Before the invite: whoever has the name needs none on another device. In an export, two may have taken it.
         if asker.rules.source != Source::Import && names::owner(asker.rows, &folded).is_some() {
             let proof = match asker.rules.source {

@@ -184,6 +184,7 @@ fn some_names_are_kept() {
         assert_eq!(refusal.code, ErrorCode::NameTaken);
         assert!(refusal.message.contains("kept for those who run this cluster"), "{refusal}");
     }
+    assert!(host.login(1, "--json", None).unwrap_err().message.contains("option"));
 }
 
 #[test]
