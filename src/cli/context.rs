@@ -238,12 +238,20 @@ impl ProcessRow {
     }
 }
 
-/// Whether a file that nobody has named may say where one's posts go.
+/// Whether a file that nobody has named may say where one's posts go: it and its folder are one's own, or root's.
 fn is_trusted(path: &Path) -> bool {
     let me = geteuid();
     // As git does: root trusts whoever has typed `sudo`, and nobody else.
     let sudo = std::env::var("SUDO_UID").ok().and_then(|uid| uid.parse().ok()).filter(|_| me.is_root());
-    path.metadata().is_ok_and(|found| [0, sudo.unwrap_or(me.as_raw())].contains(&found.uid()))
+    let is_own =
+        |path: &Path| path.metadata().is_ok_and(|found| [0, sudo.unwrap_or(me.as_raw())].contains(&found.uid()));
+    path.ancestors().take(2).all(is_own)
+}
+
+/// The file that a profile remembers, unless another user may have made it anew: where all may write, such as in /tmp.
+fn remembered_file(profile: &Profile) -> Option<PathBuf> {
+    let is_open = |folder: &Path| folder.metadata().is_ok_and(|found| found.mode() & 0o002 != 0);
+    profile.file.topology.clone().filter(|path| is_trusted(path) || !path.ancestors().any(is_open))
 }
 
 impl Context {
@@ -256,7 +264,7 @@ impl Context {
         if !here.exists() {
             return Ok(None);
         }
-        if [here.parent(), Some(here)].into_iter().flatten().all(is_trusted) {
+        if is_trusted(here) {
             return Ok(Some(here.to_owned()));
         }
         // Whoever can write to this folder could have posts and passwords sent to a cluster of his own.
@@ -269,7 +277,7 @@ impl Context {
         if let Some(path) = self.topology_path()? {
             return TopologyFile::read(&path);
         }
-        let of_profile = self.profile_that_helps()?.and_then(|profile| profile.file.topology);
+        let of_profile = self.profile_that_helps()?.as_ref().and_then(remembered_file);
         let of_system = PathBuf::from(SYSTEM_TOPOLOGY);
         if let Some(path) = of_profile.into_iter().chain([of_system]).find(|path| path.exists()) {
             return TopologyFile::read(&path);
@@ -313,7 +321,7 @@ impl Context {
             Some(path) => Some(TopologyFile::read(path)?),
             None => {
                 let here = self.topology_path()?.map(|path| TopologyFile::read(&path)).transpose()?;
-                let own = profile.file.topology.as_ref().and_then(|path| self.file_if_usable(path)).filter(is_of);
+                let own = remembered_file(profile).and_then(|path| self.file_if_usable(&path)).filter(is_of);
                 let is_other = |here: &TopologyFile| here.path.canonicalize().ok() != profile.file.topology;
                 let knows = |here: &TopologyFile| here.known_processes().is_ok_and(|rows| rows.iter().any(is_known));
                 if let Some(here) = here.filter(|here| is_of(here) && is_other(here) && knows(here)) {

@@ -126,3 +126,16 @@ fn the_file_and_the_profile_both_name_ways_in() {
     assert_eq!(ways(&context.target().unwrap()), ["A1 7001", "A9 7009"]);
     assert_eq!(ways(&context.target_of_profile(&context.profile().unwrap()).unwrap()), ["A1 7001", "A9 7009"]);
 }
+
+#[test]
+fn a_profile_does_not_believe_who_has_made_its_file_anew() {
+    let home = tempfile::tempdir_in("/tmp").unwrap();
+    let mut context = context(home.path(), "other");
+    let mut profile = context.profile().unwrap();
+    profile.file.topology = context.options.topology.take().map(|path| path.canonicalize().unwrap());
+    assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7001"]);
+    // Only root can give a file away.
+    if std::os::unix::fs::chown(home.path().join("t.toml"), Some(54_321), None).is_ok() {
+        assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7009", "A9 7009"]);
+    }
+}
