@@ -38,8 +38,8 @@ pub(crate) fn escape_lines(text: &str) -> String {
 
 /// For programs: one line of JSON. Control characters can only stand inside its strings, and become JSON's own escapes, so
 /// that nothing is lost.
-pub(crate) fn json_line(value: &serde_json::Value) -> String {
-    let plain = value.to_string();
+pub(crate) fn json_line(json: &impl ToString) -> String {
+    let plain = json.to_string();
     let mut shown = String::with_capacity(plain.len());
     for character in plain.chars() {
         if is_control(character) {

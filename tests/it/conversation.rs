@@ -247,3 +247,13 @@ async fn lines_are_posted_however_slowly_the_answers_are_read() {
     let ended = post.wait_with_output().await.unwrap();
     assert_eq!((ended.status.code(), String::from_utf8_lossy(&ended.stdout).lines().count()), (Some(0), 1_000));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scripts_get_only_data_and_whole_lines() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "one\u{2028}line", "--json"]).await.json();
+    cluster.wait("converged", |status| status.is_converged()).await;
+    let exported = cluster.gaggle(&["export"]).await;
+    assert!(exported.out.contains(r"one\u2028line"), "{exported:?}");
+}

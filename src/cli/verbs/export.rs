@@ -6,6 +6,7 @@ use clap::Args;
 
 use crate::cli::context::Context;
 use crate::cli::copies::Line;
+use crate::cli::escape::json_line;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::Output;
 use crate::cli::runner::{Verb, as_operator};
@@ -88,7 +89,7 @@ pub(super) async fn next(
 fn print(output: Output, lines: &[Exported]) -> Result<(), Failure> {
     let mut text = String::new();
     for line in lines.iter().filter_map(Line::of) {
-        text += &serde_json::to_string(&line).map_err(|error| Failure::failed(error.to_string()))?;
+        text += &json_line(&serde_json::to_string(&line).map_err(|error| Failure::failed(error.to_string()))?);
         text.push('\n');
     }
     if text.is_empty() { Ok(()) } else { output.raw(&text) }
