@@ -254,6 +254,8 @@ async fn scripts_get_only_data_and_whole_lines() {
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.gaggle(&["post", "one\u{2028}line", "--json"]).await.json();
     cluster.wait("converged", |status| status.is_converged()).await;
+    let nothing = cluster.gaggle(&["notifications"]).await;
+    assert!(nothing.out.is_empty() && nothing.err.contains("nothing new"), "{nothing:?}");
     let exported = cluster.gaggle(&["export"]).await;
     assert!(exported.out.contains(r"one\u2028line"), "{exported:?}");
 }

@@ -52,7 +52,7 @@ impl PersonVerb for Notifications {
                 true => "nobody has mentioned, answered or joined you yet".to_owned(),
                 false => format!("nothing new; `{}notifications --all` shows what you have read", prefix()),
             };
-            output.line(&text)?;
+            output.notice("nothing-found", &text);
         }
         Ok(())
     }
