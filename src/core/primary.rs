@@ -136,6 +136,11 @@ impl Primary {
         self.room == Room::Enough
     }
 
+    /// What other hosts have taken may use half of the reserve.
+    fn takes_entries(&self) -> bool {
+        self.is_writable() || self.store_state.disk.free >= limits::DISK_RESERVE / 2
+    }
+
     /// Judges the free space that the store has told. Once short of room, it needs twice the reserve, so that it does not flap.
     fn look_for_room(&mut self) {
         let needed = if self.is_writable() { limits::DISK_RESERVE } else { limits::DISK_RESERVE * 2 };
@@ -341,7 +346,10 @@ impl Primary {
         let is_behind =
             agreement == Agreement::All && self.is_writable() && !self.progress.is_held_by_all(&self.trimmed);
         let keep = self.trimming.on_timeout(now, if is_behind { Agreement::NotYet } else { agreement }, steady);
-        if let Some(keep) = keep.filter(|_| self.can_make_room()) {
+        if let Some(mut keep) = keep.filter(|_| self.can_make_room()) {
+            // Each entry that is on its way may delete a post that is counted here.
+            let coming = if self.takes_entries() { self.progress.lacking() } else { 0 };
+            keep.posts = keep.posts.map(|count| count.saturating_add(coming));
             self.writer.persist(Write::Trim(keep), out);
         }
     }
@@ -521,7 +529,7 @@ impl Primary {
         message: SenderMessage,
         out: &mut Outputs,
     ) {
-        if !self.is_writable() && self.store_state.disk.free < limits::DISK_RESERVE / 2 {
+        if !self.takes_entries() {
             // Their relays ask again.
             return self.receiver.close_all(out);
         }

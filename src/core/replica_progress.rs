@@ -102,6 +102,13 @@ impl ReplicaProgress {
         all_known && entries.iter().any(|(origin, seq)| seq > self.own.get(origin) && lost(origin))
     }
 
+    /// How many entries other hosts hold, and this one does not.
+    pub(crate) fn lacking(&self) -> u64 {
+        let mut all = self.own.clone();
+        self.others.values().for_each(|vector| all.merge(vector));
+        all.iter().map(|(origin, seq)| seq.0 - self.own.get(origin).0).fold(0, u64::saturating_add)
+    }
+
     /// Whether every host holds these entries.
     pub(crate) fn is_held_by_all(&self, entries: &VersionVector) -> bool {
         let holds = |host: &HostId| self.others.get(host).is_some_and(|vector| vector.covers(entries));

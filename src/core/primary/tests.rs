@@ -493,3 +493,24 @@ fn searches_with_one_number_are_not_one_search() {
     assert_eq!(reads(&search()), [(1, 1)]);
     assert_eq!(busy(&search()), [(1, 1)]);
 }
+
+/// It may hold a flood of posts, and not yet their deletes.
+#[test]
+fn a_host_that_catches_up_keeps_one_more_post_for_each_entry_that_it_lacks() {
+    let kept = |free: u64| {
+        let (other, posts) = ("z".parse().unwrap(), PostsKept { max_count: Some(10), ..PostsKept::default() });
+        let mut primary =
+            Primary::new(at(0), PrimarySettings { posts, ..settings(&[other]) }, store_state(1, Some(origin())));
+        let state = StoreState { disk: StoreDisk { free, ..StoreDisk::default() }, ..primary.store_state().clone() };
+        primary.on_persisted(at(1), committed(Vec::new(), state), &mut Outputs::new());
+        let mut held = upto(3);
+        held.set(Origin { host: other, ..origin() }, Seq(500));
+        primary.on_held(other, &held, &mut Outputs::new());
+        let mut out = Outputs::new();
+        primary.trim_posts(at(3_600_000), Agreement::All, Duration::ZERO, &mut out);
+        let [Output::Persist { write: Write::Trim(keep), .. }] = &out[..] else { panic!("{out:?}") };
+        keep.posts
+    };
+    // A full host takes no entries, and must make room.
+    assert_eq!([8, 3, 1].map(|quarters| kept(limits::DISK_RESERVE / 4 * quarters)), [Some(510), Some(510), Some(10)]);
+}
