@@ -231,6 +231,8 @@ pub(super) fn set_cookie(response: &mut Response, base: &str, token: Option<&Tok
 fn is_own_page(headers: &HeaderMap, base: &str) -> Option<bool> {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     match (text("sec-fetch-site"), text("origin")) {
+        // Safari forgets the site of a form that is sent again.
+        (_, Some(origin)) if origin != base && text("sec-fetch-mode") == Some("navigate") => Some(false),
         (Some("none"), _) => None,
         (Some(site), _) => Some(site == "same-origin"),
         (None, origin) => origin.map(|origin| origin == base),

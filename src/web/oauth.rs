@@ -466,9 +466,10 @@ async fn sign_up(visitor: &Visitor, params: &Params, token: &Token) -> ApiResult
 fn page(title: &str, body: &str) -> Response {
     // A link's form has a token.
     let keep = [(header::CACHE_CONTROL, "no-store")];
+    // With `no-referrer`, which proxies add, a form would not name its origin.
     let page = Html(format!(
         "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
-         <title>{title}</title><link rel=\"stylesheet\" href=\"/page.css\"><main class=\"card\"><h1>{title}</h1>{body}</main>"
+         <meta name=\"referrer\" content=\"same-origin\"><title>{title}</title><link rel=\"stylesheet\" href=\"/page.css\"><main class=\"card\"><h1>{title}</h1>{body}</main>"
     ));
     (keep, page).into_response()
 }

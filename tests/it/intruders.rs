@@ -126,8 +126,15 @@ fn check_pages_elsewhere(intruder: &Intruder) {
         ("GET", "/api/v1/timelines/public", &Value::Null, 401),
         ("GET", "/api/v1/timelines/home", &Value::Null, 401),
     ] {
-        let answer = intruder.send(method, path, &elsewhere, body);
-        assert_eq!((answer.status().as_u16(), cookie(&answer)), (expected, None), "{method} {path}: {}", answer.body());
+        for headers in [&elsewhere[..], &[elsewhere[0], OWN_PAGE, ("sec-fetch-mode", "navigate")]] {
+            let answer = intruder.send(method, path, headers, body);
+            assert_eq!(
+                (answer.status().as_u16(), cookie(&answer)),
+                (expected, None),
+                "{method} {path}: {}",
+                answer.body()
+            );
+        }
     }
     // A browser gets the page at any address, also at those that apps may ask.
     for path in ["/", "/nodeinfo/x"] {
