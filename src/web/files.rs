@@ -101,6 +101,8 @@ enum Keep {
     ForADay,
     /// Not at all: it asks, and is told when nothing is new.
     Asking,
+    /// A tab that is restored would take it without asking.
+    Never,
 }
 
 fn kind(name: &str) -> &'static str {
@@ -124,6 +126,7 @@ fn answer(name: &str, bytes: impl IntoResponse, keep: &Keep) -> Response {
         Keep::ForGood => "public, max-age=31536000, immutable",
         Keep::ForADay => "public, max-age=86400",
         Keep::Asking => "no-cache",
+        Keep::Never => "no-store",
     };
     ([(header::CONTENT_TYPE, kind(name)), (header::CACHE_CONTROL, keep)], bytes).into_response()
 }
@@ -157,7 +160,7 @@ pub(super) async fn named(uri: Uri, headers: HeaderMap) -> Response {
         name => name,
     };
     let keep = if kind(name).starts_with("image/") { Keep::ForADay } else { Keep::Asking };
-    unless_known(&headers, &VERSION, || file(name, &headers, &keep))
+    unless_known(&headers, || file(name, &headers, &keep))
 }
 
 /// The page, at each of its places; a refusal at any other address, which the page tells to whoever looks at it.
@@ -168,20 +171,14 @@ pub(super) async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Respon
         return ApiError::not_found().into_response();
     }
     let session = if cookie(&headers).is_some() { "yes" } else { "no" };
-    let make = || {
-        let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
-        let modules =
-            FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
-        let modules =
-            modules.map(|(name, _)| format!("<link rel=\"modulepreload\" href=\"/static/{VERSION_MARK}/{name}\">"));
-        let text = text.replace(MODULES_MARK, &modules.collect::<String>());
-        let text = text.replace(VERSION_MARK, &VERSION).replace(SESSION_MARK, session);
-        answer("index.html", text, &Keep::Asking)
-    };
-    match is_place(uri.path()) {
-        true => unless_known(&headers, &format!("{}-{session}", *VERSION), make),
-        false => (StatusCode::NOT_FOUND, make()).into_response(),
-    }
+    let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
+    let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
+    let modules =
+        modules.map(|(name, _)| format!("<link rel=\"modulepreload\" href=\"/static/{VERSION_MARK}/{name}\">"));
+    let text = text.replace(MODULES_MARK, &modules.collect::<String>());
+    let text = text.replace(VERSION_MARK, &VERSION).replace(SESSION_MARK, session);
+    let status = if is_place(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
+    (status, answer("index.html", text, &Keep::Never)).into_response()
 }
 
 fn is_place(path: &str) -> bool {
@@ -191,8 +188,8 @@ fn is_place(path: &str) -> bool {
 }
 
 /// Answers that nothing is new to a browser that has this version.
-fn unless_known(headers: &HeaderMap, version: &str, make: impl FnOnce() -> Response) -> Response {
-    let tag = format!("\"{version}\"");
+fn unless_known(headers: &HeaderMap, make: impl FnOnce() -> Response) -> Response {
+    let tag = format!("\"{}\"", *VERSION);
     let known = headers.get(header::IF_NONE_MATCH).and_then(|tags| tags.to_str().ok()).unwrap_or_default();
     let mut response = if known.contains(&tag) { StatusCode::NOT_MODIFIED.into_response() } else { make() };
     if let Ok(tag) = HeaderValue::from_str(&tag) {
@@ -250,8 +247,10 @@ mod tests {
         let (_, headers, body) = ask(&format!("/static/{}/main.js", *VERSION), "").await;
         assert!(cache(&headers).contains("immutable") && !body.is_empty());
         assert_eq!(cache(&ask("/static/old/main.js", "").await.1), "no-cache");
-        let (_, headers, _) = ask("/", "").await;
-        let (status, _, body) = ask("/", headers[header::ETAG].to_str().unwrap()).await;
+        // It says whether somebody is logged in, and a tab that is restored would not ask.
+        assert_eq!(cache(&ask("/", "").await.1), "no-store");
+        let (_, headers, _) = ask("/icon.png", "").await;
+        let (status, _, body) = ask("/icon.png", headers[header::ETAG].to_str().unwrap()).await;
         assert_eq!((status, body.as_str()), (StatusCode::NOT_MODIFIED, ""));
         // Whoever goes back after somebody else has logged in must not find it.
         assert_eq!(cache(&ask("/api/v1/bookmarks", "").await.1), "no-store");
