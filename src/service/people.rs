@@ -86,12 +86,12 @@ pub(super) fn count_people(view: View<'_>, setting: Setting, about: &Subject, co
     count(view, Table::SettingsBySubject, &people, |key, _| keys::parse_user(&key[people.len()..]).is_some_and(&counts))
 }
 
-/// How many rows with this prefix count, among the first so many.
+/// How many rows with this prefix count, up to the limit. At most twice as many are looked at.
 pub(super) fn count(view: View<'_>, table: Table, prefix: &[u8], counts: impl Fn(&[u8], &[u8]) -> bool) -> u32 {
     let (mut looked, mut count) = (0, 0);
     view.rows.ascend(table, prefix, &keys::end(prefix), &mut |key, value| {
         (looked, count) = (looked + 1, count + u32::from(counts(key, value)));
-        if looked < limits::COUNT_MAX { Walk::On } else { Walk::Stop }
+        if count < limits::COUNT_MAX && looked < 2 * limits::COUNT_MAX { Walk::On } else { Walk::Stop }
     });
     count
 }
