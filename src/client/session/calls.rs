@@ -359,6 +359,7 @@ fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<
     let failed = || trouble.map(|(process, trouble)| format!("{process}: {}", trouble.why));
     let why = refused.or_else(failed).unwrap_or_else(|| match (call.state, via) {
         (CallState::Sent(_), _) => "a host has the request, and may need more time".to_owned(),
+        _ if let Route::Process(process) = call.route => format!("{process} does not answer"),
         (_, Some(host)) => format!("no process of {host} serves, or its keys (*.pub) that are here are old"),
         (_, None) => "no host serves".to_owned(),
     });

@@ -216,3 +216,14 @@ fn a_wrong_key_is_told_though_another_process_was_silent_since() {
     let past = error_after(|_, ms| if ms == 0 { TroubleKind::Identity } else { TroubleKind::Network });
     assert!(matches!(&past, ClientError::Unreachable { why } if !why.contains(".pub")), "{past:?}");
 }
+
+#[test]
+fn a_process_that_is_asked_by_name_is_named_if_it_is_silent() {
+    let mut rig = Rig::served(|_| {});
+    rig.call(1, RequestBody::Drain { process: id("W8") });
+    rig.ms = 5_000;
+    let mut out = Vec::new();
+    rig.session.handle_timeout(rig.now(), &mut out);
+    let silent = ClientError::Unreachable { why: "W8 does not answer".to_owned() };
+    assert!(out.contains(&Output::Answer { call: CallId(1), result: Err(silent) }), "{out:?}");
+}
