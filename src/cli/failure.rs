@@ -251,7 +251,8 @@ const fn hint_by_kind(kind: Kind) -> &'static str {
         Kind::Identity => "`gaggle profiles` shows the keys of this machine",
         Kind::Unreachable | Kind::Degraded => "`gaggle status` shows what runs",
         Kind::OutcomeUnknown => "ask again with the same --id",
-        Kind::Failed | Kind::Interrupted | Kind::OutputClosed => "remove the cause, then ask again",
+        Kind::Interrupted => "run the command again to go on",
+        Kind::Failed | Kind::OutputClosed => "remove the cause, then ask again",
         Kind::Refused(code) => hint_for(code),
     }
 }

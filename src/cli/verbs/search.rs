@@ -12,6 +12,8 @@ use crate::convert::to_usize;
 use crate::limits;
 
 /// Find posts that have all these words, newest first
+///
+/// A word is also found inside a longer one.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # one behind the other\n  gaggle search '#geese'   # posts with this hashtag\n  gaggle search @an        # people"

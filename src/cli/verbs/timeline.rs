@@ -29,7 +29,7 @@ const HELP: &str = "For scripts: with --follow, a post that was shown comes agai
 pub(crate) struct Timeline {
     #[command(flatten)]
     list: List,
-    /// Maximum number of posts; default: 20, or with --since all
+    /// Maximum number of posts: the newest, or the first after a cursor; default: 20, or with --since 100,000
     #[arg(short = 'n', value_name = "N",
           value_parser = clap::value_parser!(u32).range(0..=i64::from(limits::TIMELINE_POSTS_MAX)))]
     count: Option<u32>,
