@@ -76,8 +76,10 @@ impl Node {
         }
         let (key, share) = self.sessions.log_in(now.mono, client, request.key)?;
         let is_registration = matches!(&request.body, RequestBody::Write { op: WriteOp::Register(_), .. });
-        // A name that is free here may be taken.
-        if is_registration && let Some(behind) = self.behind(now.mono) {
+        // A name that is free here may be taken, and a key or password revoked. Only a post can be removed again, and need not wait.
+        let needs_all = matches!(&request.body, RequestBody::Write { op, .. } if !matches!(op, WriteOp::Post(_)))
+            || request.body == RequestBody::Ask(Question::Own(Setting::Password));
+        if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }
         let is_cut_off = self.members.views().filter(|view| view.up).count() + 1 < self.config.topology.hosts.len();

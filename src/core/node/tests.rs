@@ -290,12 +290,12 @@ fn nothing_is_called_unknown_that_another_host_may_know() {
         let result = Err(Refusal::new(code, "x"));
         answer(node, Input::QueryDone { client, number: 1, epoch: Epoch(1), result }).unwrap()
     };
-    let registers = |node: &mut Node| {
-        let op = WriteOp::register("ann".parse().unwrap());
+    let writes = |node: &mut Node, op| {
         let body = RequestBody::Write { id: "x".parse().unwrap(), op, ack: None };
         let request = Request { number: 1, token: SessionToken::default(), key: None, body };
         answer(node, Input::Client { client, request })
     };
+    let registers = |node: &mut Node| writes(node, WriteOp::register("ann".parse().unwrap()));
     let mut clock = 0;
     let mut lacks = |node: &mut Node, host: &str, missing| {
         clock += 1;
@@ -312,6 +312,12 @@ fn nothing_is_called_unknown_that_another_host_may_know() {
     assert_eq!(found(&mut node, ErrorCode::NotRegistered), ErrorCode::Behind);
     assert_eq!(found(&mut node, ErrorCode::Blocked), ErrorCode::Blocked, "this is known");
     assert_eq!(registers(&mut node), Some(ErrorCode::Behind), "the name may be taken");
+    assert_eq!(
+        writes(&mut node, WriteOp::set_password("x").unwrap()),
+        Some(ErrorCode::Behind),
+        "the key may be revoked"
+    );
+    assert_eq!(writes(&mut node, WriteOp::post("hello".parse().unwrap())), None);
     lacks(&mut node, "b", 1);
     assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::UnknownUser, "each lacks something");
     assert_eq!(registers(&mut node), None);
