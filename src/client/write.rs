@@ -103,10 +103,17 @@ impl Client {
         self.call(RequestBody::Import { id, op }, self.deadline(), take).await
     }
 
-    /// Deletes the account, for good: first its posts, then what its person says about oneself, and last the name is hidden, which nobody
+    /// Deletes the account, for good: first what its person says about oneself, then its posts, and last the name is hidden, which nobody
     /// can have again. Returns how many posts there were. If it fails, it can be done again.
     pub async fn delete_account(&self) -> Result<usize, ClientError> {
         let name = self.profile(None).await?.name;
+        // Writes come first: they lead away from a host that is catching up, and does not know all posts.
+        for setting in Setting::texts_about_oneself() {
+            match self.write(WriteOp::set_own(setting, Value::Off)).await {
+                Err(ClientError::Refused(refusal)) if refusal.code == ErrorCode::NotJoined => {}
+                result => drop(result?),
+            }
+        }
         let mut count = 0;
         for posts in [PostList::By(name.clone()), PostList::Marked(Setting::Remove)] {
             loop {
@@ -119,11 +126,6 @@ impl Client {
                 for part in page.chunks(DELETED_AT_ONCE) {
                     try_join_all(part.iter().map(|post| self.delete_if_there(post.post_id()))).await?;
                 }
-            }
-        }
-        for setting in Setting::texts_about_oneself() {
-            if !self.own_text(setting).await?.is_empty() {
-                self.write(WriteOp::set_own(setting, Value::Off)).await?;
             }
         }
         match self.write(WriteOp::set_person(Setting::Suspend, name, Value::On)).await {
