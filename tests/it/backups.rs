@@ -29,6 +29,7 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let load = Load::start(&cluster, PEOPLE).await;
     load.wait_for_posts(10 * PEOPLE).await;
+    cluster.gaggle(&["login", "yan", "--via", HOST, "--json"]).await.json();
     let several = cluster.gaggle(&["backup", "create", "file", "--json"]).await;
     assert_eq!(several.status, Some(2), "{several:?}");
     let made = cluster.gaggle(&["backup", "create", "file", "--host", HOST, "--json"]).await.json();
