@@ -43,8 +43,8 @@ fn host_json(host: &HostStatus) -> Value {
     value["vector"] = Value::Object(vector);
     value["digest"] = json!(host.digest.to_string());
     let report = host.report.as_ref();
-    value["disk_free"] = json!(report.map(|report| report.health.disk_free));
-    value["commit_us"] = json!(report.map(|report| report.health.commit_us));
+    value["disk_free"] = json!(host.health().map(|health| health.disk_free));
+    value["commit_us"] = json!(host.health().map(|health| health.commit_us));
     value["wire"] = json!(report.map(|report| report.wire));
     let trim = report.map(|report| report.trimmed_before).filter(|trim| *trim > Hlc::ZERO);
     value["trimmed_before"] = json!(trim.map(|trim| rfc3339(trim.wall())));

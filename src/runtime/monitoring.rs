@@ -118,10 +118,9 @@ fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
     let hosts = |value: &dyn Fn(&HostStatus) -> f64| {
         status.hosts.iter().map(|host| (vec![("host", host.name.to_string())], value(host))).collect()
     };
-    // Of a host that has not reported, nothing is known.
     let health = |value: fn(&HostHealth) -> f64| {
-        let reported = status.hosts.iter().filter_map(|host| Some((host, host.report.as_ref()?)));
-        reported.map(|(host, report)| (vec![("host", host.name.to_string())], value(&report.health))).collect()
+        let reported = status.hosts.iter().filter_map(|host| Some((host, host.health()?)));
+        reported.map(|(host, health)| (vec![("host", host.name.to_string())], value(health))).collect()
     };
     add("host_up", "Whether the host is reached", hosts(&|host| f64::from(u8::from(host.up))));
     add("host_clients", "Connected people and programs", hosts(&|host| f64::from(host.sessions)));
@@ -186,6 +185,9 @@ mod tests {
         assert_eq!(names(page), names(&text));
         assert!(names(board).is_subset(&names(&text)), "{:?}", names(board));
         assert!(serde_json::from_str::<serde_json::Value>(board).is_ok());
+        // What is left of a report that is old.
+        status.hosts[0].report.iter_mut().for_each(|report| report.health = HostHealth::default());
+        assert!(!encode(&status).unwrap().contains("gaggle_host_disk_free_bytes{"));
     }
 
     #[tokio::test]

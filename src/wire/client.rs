@@ -16,7 +16,7 @@ use crate::service::query::{Answer, FeedItem, LiveList, Question};
 use crate::topology::{AckLevel, Role};
 use crate::wire::Versions;
 use crate::wire::heartbeat::{Duty, Life};
-use crate::wire::report::HostReport;
+use crate::wire::report::{HostHealth, HostReport};
 
 /// What a feed tells, and to whom.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -272,6 +272,11 @@ pub struct HostStatus {
 }
 
 impl HostStatus {
+    /// How it is. Nothing is known if it has not reported lately: an old report has an empty health.
+    pub fn health(&self) -> Option<&HostHealth> {
+        self.report.as_ref().map(|report| &report.health).filter(|health| **health != HostHealth::default())
+    }
+
     /// Whether it lacks more than it holds, as after its disk was lost.
     pub fn lacks_most(&self) -> bool {
         self.lag > self.entries.max(limits::FEW_ENTRIES)
