@@ -229,9 +229,15 @@ impl Topology {
     }
 
     /// Whether this has another name for the host on which a process runs: that host is gone, and the process is in one that does
-    /// not run. It would begin empty.
-    pub fn renames(&self, host: HostId, process: ProcessId, runs: impl Fn(HostId) -> bool) -> bool {
-        self.host(host).is_none() && self.process(process).is_some_and(|process| !runs(process.host))
+    /// not run. It would begin empty. The process is known by its id or by its address, because ids often change with the name.
+    pub fn renames(
+        &self,
+        host: HostId,
+        (id, addr): (ProcessId, Option<SocketAddr>),
+        runs: impl Fn(HostId) -> bool,
+    ) -> bool {
+        let is_it = |process: &ProcessSpec| process.id == id || Some(process.addr) == addr;
+        self.host(host).is_none() && self.processes().any(|process| is_it(process) && !runs(process.host))
     }
 
     /// Every process, in the order of the file.

@@ -54,8 +54,9 @@ impl TopologyFile {
     /// An alarm if the file names a cluster or a host that does not run, or is refused.
     pub(crate) fn difference(&self, status: &ClusterStatus) -> Option<String> {
         let runs = |host: HostId| status.hosts.iter().any(|known| known.name == host);
-        let is_renamed =
-            |host: &&HostStatus| host.processes.iter().any(|one| self.topology.renames(host.name, one.id, runs));
+        let is_renamed = |host: &&HostStatus| {
+            host.processes.iter().any(|one| self.topology.renames(host.name, (one.id, one.addr), runs))
+        };
         let (file, host) = (self.shown(), status.hosts.iter().find(is_renamed).map(|host| host.name.to_string()));
         if let Some(name) = host.or((self.topology.cluster != status.cluster).then(|| status.cluster.clone())) {
             return Some(format!(

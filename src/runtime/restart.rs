@@ -204,12 +204,11 @@ impl Restart {
         if fixed(&topology) != fixed(&self.topology) {
             return Err("`cluster` cannot change; for `data` or `certs`, stop the whole host".to_owned());
         }
-        let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
-            return Ok(Change::Removed);
-        };
-        if topology.renames(old.host, self.me, |host| self.topology.host(host).is_some()) {
+        let Some(old) = self.topology.process(self.me) else { return Ok(Change::Removed) };
+        if topology.renames(old.host, (self.me, Some(old.addr)), |host| self.topology.host(host).is_some()) {
             return Err(format!("{} has the data of {}: a host cannot be renamed", self.me, old.host));
         }
+        let Some(new) = topology.process(self.me) else { return Ok(Change::Removed) };
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
         if new.addr != old.addr {
             UdpSocket::bind(new.addr).map_err(cannot_use)?;
@@ -453,6 +452,8 @@ mod tests {
         assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
         assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
         assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
+        let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
+        assert!(restart.change(&renamed).unwrap_err().contains("cannot be renamed"));
         let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
         assert_eq!(
             restart.change(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001")),

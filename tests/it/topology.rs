@@ -141,7 +141,16 @@ async fn processes_go_on_if_their_successors_could_not_start() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn renamed_hosts_are_an_alarm_and_do_not_start() {
     let mut cluster = Cluster::start(Ups::One).await;
-    std::fs::write(cluster.topology(), cluster.lenss().replace("name = \"lenss", "name = \"new")).unwrap();
+    let renamed = cluster.lenss().replace("name = \"lenss", "name = \"new");
+    // Ids often begin with the name of their host.
+    std::fs::write(
+        cluster.topology(),
+        cluster.lenss().replace("lenss3", "new3").replace("W5", "N5").replace("W6", "N6").replace("W7", "N7"),
+    )
+    .unwrap();
+    let status = cluster.gaggle(&["status"]).await;
+    assert!(status.out.contains("another name for lenss3"), "{status:?}");
+    std::fs::write(cluster.topology(), renamed).unwrap();
     let status = cluster.gaggle(&["status"]).await;
     assert!(status.status == Some(8) && status.out.contains("another name for lenss1"), "{status:?}");
     let doctor = cluster.gaggle(&["doctor"]).await;
