@@ -251,9 +251,14 @@ pub(super) async fn grant(visitor: Visitor, params: Params) -> ApiResult {
     let offered = device_code(&code, &request.client_id, &request.redirect_uri, &request.challenge);
     let op = WriteOp::offer_code(&offered, caller.client.time_in(CODE)).map_err(ApiError::unreadable)?;
     caller.client.write(op).await?;
-    if here.is_none() {
-        // The person has let an app in, and not this browser, which may be somebody else's.
-        end(&caller).await?;
+    // The person has let an app in, and not this browser, which may be somebody else's.
+    if let (None, Some(token)) = (here, &caller.token) {
+        match caller.client.revoke_own(UserId::of(&token.key())).await {
+            // The only device stays, as after `gaggle invite --back`. Nobody is given its token.
+            Err(ClientError::Refused(refusal)) if refusal.code == ErrorCode::Oneself => {}
+            ended => ended?,
+        }
+        caller.door.forget(&caller.me()?.name);
     }
     Ok(match request.redirect_uri.as_str() {
         // The keyboard can select all of a field, and in this one everybody sees all of it.

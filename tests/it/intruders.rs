@@ -49,6 +49,15 @@ fn cookie(answer: &Response<String>) -> Option<String> {
     Some(answer.headers().get("set-cookie")?.to_str().unwrap().split(';').next()?.to_owned())
 }
 
+/// Whose account was taken back has no password, and no other device.
+fn check_app_by_code(intruder: &Intruder, code: &Value) {
+    let app =
+        intruder.json("/api/v1/apps", &json!({"client_name": "phone", "redirect_uris": [BACK], "scopes": "read"}));
+    let login = json!({"client_id": app["client_id"], "redirect_uri": BACK, "username": "cat", "code": code});
+    let allowed = intruder.send("POST", "/oauth/authorize", &[OWN_PAGE], &login);
+    assert!(allowed.status() == 303 && cookie(&allowed).is_none(), "{}", allowed.body());
+}
+
 /// It knows the code that it was granted, and all that a door makes of it.
 fn check_app(intruder: &Intruder, anns: &str) {
     let app =
@@ -286,6 +295,8 @@ async fn nobody_gets_more_than_was_granted() {
     let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/signup", &[OWN_PAGE], &ann)).unwrap());
     let cat = json!({"username": "cat", "password": "correct horse"});
     tokio::task::block_in_place(|| intruder.send("POST", "/signup", &[OWN_PAGE], &cat));
+    let first = cluster.invite_back("cat").await;
+    tokio::task::block_in_place(|| check_app_by_code(&intruder, &first["code"]));
     let invite = cluster.invite_back("cat").await;
     tokio::task::block_in_place(|| {
         check_link(&intruder, invite["url"].as_str().unwrap());
