@@ -145,6 +145,8 @@ async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
     assert!(undone.out.contains("except at hosts") && undone.err.contains(" of 3 copies"), "{undone:?}");
     let password = cli::run(&mut cluster.command(&["password", "--as", "ann"]), "correct horse\n").await;
     assert!(password.out.contains("old one still works") && password.err.contains(" of 3 copies"), "{password:?}");
+    let unknown = cluster.gaggle(&["invite", "--undo", "aaaa-bbbb-cccc-dddd"]).await;
+    assert!(unknown.err.contains("nothing was ended") && unknown.err.contains("--back NAME"), "{unknown:?}");
     let early = cluster.gaggle(&["invite", "--back", "jonas"]).await;
     assert!(early.out.contains("this again once all hosts are up") && early.err.contains(" of 3 copies"), "{early:?}");
     cluster.start_host("lenss4");

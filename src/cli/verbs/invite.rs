@@ -62,8 +62,12 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
     let (id, op) = (used.unwrap_or_else(|| session.new_id()), WriteOp::end_invite(person, code.as_str()));
     let ended = session.write_with(Retry::Anew, id, op, Some(AckLevel::All)).await;
     let ended = ended.map_err(|failure| {
-        let message = format!("{text} lets nobody in: compare it with what `gaggle invite` printed");
-        if failure.kind == Kind::Refused(ErrorCode::NotJoined) { Failure { message, ..failure } } else { failure }
+        if failure.kind != Kind::Refused(ErrorCode::NotJoined) {
+            return failure;
+        }
+        let hint =
+            "compare it with what `gaggle invite` printed; a code of `invite --back NAME` needs the same --back NAME";
+        Failure::new(failure.kind, format!("nothing was ended: no open invite is {text}; {hint}")).hint(hint)
     })?;
     let except = if ended.lacks_copies() { ", except at hosts that cannot be reached now" } else { "" };
     ended.print(session.output(), json!({"ended": text}), &format!("{text} lets nobody in any more{except}"))
