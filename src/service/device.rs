@@ -294,9 +294,12 @@ fn is_offered(asker: Asker<'_>, person: UserId, code: &str) -> bool {
 fn is_outdated(asker: Asker<'_>, person: UserId, code: &str, offered: Timestamp) -> bool {
     let password =
         |before| View::new(asker.rows, asker.held).setting_before(person, Setting::Password, &Subject::Oneself, before);
-    let mut is_outdated = password(None).is_some_and(|(at, _)| at > offered && password(Some(at)).is_some());
+    let is_grant = code.starts_with(GRANT);
+    // The first password ends only what no revocation does.
+    let mut is_outdated =
+        password(None).is_some_and(|(at, _)| at > offered && (is_grant || password(Some(at)).is_some()));
     // A browser that only lets an app in is revoked before the app comes. And an app offers no further code.
-    if !code.starts_with(GRANT) {
+    if !is_grant {
         each_change(asker.rows, person, &mut |at, set| is_outdated |= at > offered && set.value == Value::Off);
     }
     is_outdated

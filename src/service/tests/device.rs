@@ -73,7 +73,10 @@ fn a_revocation_or_another_password_ends_the_codes_from_before() {
     assert_eq!(refused(host.add_device(3, "ann", "next")), ErrorCode::WrongCode);
     host.rules.source = Source::Door;
     assert!(host.add_device(3, "ann", &grant).is_ok(), "a browser that only lets an app in is logged out at once");
+    let unused = format!("{GRANT}y");
+    offer(&mut host, 1, &unused);
     host.ask(1, WriteOp::set_password("the first").unwrap());
+    assert_eq!(refused(host.add_device(4, "ann", &unused)), ErrorCode::WrongCode);
     offer(&mut host, 1, "later");
     host.ask(1, WriteOp::set_password("the second").unwrap());
     assert_eq!(refused(host.add_device(4, "ann", "later")), ErrorCode::WrongCode);
