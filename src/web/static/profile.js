@@ -35,6 +35,12 @@ function restoreBegun(form) {
 /** The form for one's own profile. */
 function Edit({ account, onChange }) {
   const { source } = account;
+  const [isRestored, setRestored] = useState(begun?.fields.length > 0 && begun.id === me.value?.id);
+  const discard = () => {
+    begun = null;
+    setRestored(false);
+  };
+  const button = html`<button type="reset" class="link" data-action="discard-edit">Discard it</button>`;
   const { onSubmit, isBusy, error } = useForm(async (form, until) => {
     const written = new FormData(form);
     const fields = [0, 1, 2, 3].map((at) => ({ name: written.get(`name ${at}`), value: written.get(`value ${at}`) }));
@@ -50,7 +56,8 @@ function Edit({ account, onChange }) {
     begun = null;
     closeDialog();
   });
-  return html`<form class="form" ref=${restoreBegun} onInput=${keepBegun} onSubmit=${onSubmit}>
+  return html`<form class="form" ref=${restoreBegun} onInput=${keepBegun} onReset=${discard} onSubmit=${onSubmit}>
+    ${isRestored && html`<p class="hint">This is a change that you have not saved. ${button}</p>`}
     <label>
       Name
       <input name="display_name" dir="auto" maxlength=${2 * NAME_MAX} defaultValue=${account.display_name} placeholder=${account.username} />

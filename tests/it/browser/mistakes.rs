@@ -358,3 +358,26 @@ async fn the_worker_of_the_page_sends_no_form_on() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_of_the_profile_that_was_given_up_can_be_discarded() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        ann.open(&format!("{door}/@ann"));
+        let edit = || {
+            ann.wait_until("!document.querySelector('dialog textarea')");
+            ann.click("[data-action=edit-profile]");
+            ann.wait_for("dialog textarea");
+        };
+        edit();
+        ann.write("dialog textarea", "rude");
+        ann.click("dialog [aria-label=Close]");
+        edit();
+        ann.click("[data-action=discard-edit]");
+        ann.wait_until("document.querySelector('dialog textarea').value === ''");
+        ann.click("dialog [aria-label=Close]");
+        edit();
+        assert_eq!(ann.ask("return document.querySelector('dialog textarea').value"), "");
+    })
+    .await;
+}
