@@ -1,11 +1,11 @@
 // What was written with a hashtag.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { get, post } from "./api.js";
+import { get } from "./api.js";
 import { Feed, useList } from "./lists.js";
 import { me } from "./me.js";
+import { act } from "./outbox.js";
 import { Post } from "./post.js";
-import { notice } from "./posts.js";
 import { Top } from "./top.js";
 
 export function Tag({ name }) {
@@ -13,8 +13,7 @@ export function Tag({ name }) {
   const address = `/api/v1/tags/${encodeURIComponent(name)}`;
   useEffect(() => void get(address).then(setTag, () => {}), [address]);
   const list = useList(`/api/v1/timelines/tag/${encodeURIComponent(name)}`, { stream: `hashtag:${name.toLowerCase()}` });
-  const change = () =>
-    post(`${address}/${tag.following ? "unfollow" : "follow"}`).then(setTag, (error) => notice.set(error.message));
+  const change = () => act(`${address}/${tag.following ? "unfollow" : "follow"}`).then((changed) => changed && setTag(changed));
   return html`
     <${Top} title=${`#${name}`} hasBack>
       ${
