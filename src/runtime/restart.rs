@@ -204,11 +204,19 @@ impl Restart {
         if fixed(&topology) != fixed(&self.topology) {
             return Err("`cluster` cannot change; for `data` or `certs`, stop the whole host".to_owned());
         }
-        let Some(old) = self.topology.process(self.me) else { return Ok(Change::Removed) };
-        if topology.renames(old.host, (self.me, Some(old.addr)), |host| self.topology.host(host).is_some()) {
-            return Err(format!("{} has the data of {}: a host cannot be renamed", self.me, old.host));
+        // Also another host: it would refuse the file, and go on alone.
+        let runs = |host| self.topology.host(host).is_some();
+        if let Some(old) =
+            self.topology.processes().find(|old| topology.renames(old.host, (old.id, Some(old.addr)), runs))
+        {
+            return Err(format!(
+                "{} has the data of {}: a host cannot be renamed; to replace it, remove it first",
+                old.id, old.host
+            ));
         }
-        let Some(new) = topology.process(self.me) else { return Ok(Change::Removed) };
+        let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
+            return Ok(Change::Removed);
+        };
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
         if new.addr != old.addr {
             UdpSocket::bind(new.addr).map_err(cannot_use)?;
@@ -454,6 +462,7 @@ mod tests {
         assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
         let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
         assert!(restart.change(&renamed).unwrap_err().contains("cannot be renamed"));
+        assert!(change("\"b\"", "\"z\"").unwrap_err().contains("cannot be renamed"), "it would go on alone");
         let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
         assert_eq!(
             restart.change(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001")),
