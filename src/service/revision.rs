@@ -82,6 +82,11 @@ impl Kind for Revision {
         if let Some(text) = &request.text
             && let Some(row) = records::request(asker.rows, *author, id)
         {
+            // It would be taken for a repeat, and change nothing.
+            if row.revisions.iter().any(|known| known.request == *asker.id && known.text != request.text) {
+                let message = format!("the id {} was used for another edit of this post: choose a new one", asker.id);
+                return Err(Refusal::new(ErrorCode::IdReused, message));
+            }
             post::check_named(asker, text)?;
             let edits = row.revisions.len();
             if edits >= limits::POST_EDITS_MAX {

@@ -214,6 +214,8 @@ fn an_edit_changes_the_text_and_nothing_else() {
     assert_eq!(refused(host.try_ask(1, "e", edit.clone())), ErrorCode::NotAuthor);
     let first = host.try_ask(2, "e", edit.clone()).unwrap();
     host.ask(2, WriteOp::edit(post.clone(), "hello, #world!".parse().unwrap()));
+    let other = WriteOp::edit(post.clone(), "goodbye".parse().unwrap());
+    assert_eq!(refused(host.try_ask(2, "e", other)), ErrorCode::IdReused);
     assert_eq!(host.try_ask(2, "e", edit).unwrap().entry, first.entry, "a retry does not undo a later edit");
     assert_eq!(host.texts(1, PostList::Home), ["hello, #world!", "later"]);
     assert!(host.posts(1, PostList::Home)[0].details.edited.is_some());
