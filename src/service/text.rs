@@ -97,10 +97,13 @@ fn link(text: &str) -> Option<(Part<'_>, usize)> {
     let scheme = ["https://", "http://"].into_iter().find(begins_with)?;
     let address = &text[..span(text, 0, |char| !char.is_whitespace() && !AFTER_LINK.contains(char))];
     // A mark at the end belongs to the sentence, and so does a bracket that began before the address.
-    let trimmed = address.trim_end_matches(['.', ',', ';', ':', '!', '?', ')', '\'', '：']);
-    let is_open = trimmed.matches('(').count() > trimmed.matches(')').count();
-    let address =
-        if is_open && address[trimmed.len()..].starts_with(')') { &address[..=trimmed.len()] } else { trimmed };
+    let mut end = address.trim_end_matches(['.', ',', ';', ':', '!', '?', ')', ']', '\'', '’', '：']).len();
+    let (trimmed, marks) = address.split_at(end);
+    for (open, close) in [('(', ')'), ('[', ']')] {
+        let unclosed = trimmed.matches(open).count().saturating_sub(trimmed.matches(close).count());
+        end = marks.match_indices(close).take(unclosed).map(|(at, _)| trimmed.len() + at + 1).fold(end, usize::max);
+    }
+    let address = &address[..end];
     (address.len() > scheme.len()).then_some((Part::Link(address), address.len()))
 }
 
@@ -142,6 +145,14 @@ mod tests {
             assert_eq!(parts(&format!("{tag}!")), [Part::Hashtag(tag), Part::Plain("!")]);
         }
         assert_eq!(Hashtag::fold("#Cafe\u{301}"), Hashtag::fold("café"));
+        for (text, link) in [
+            ("‘http://x/a’", "http://x/a"),
+            ("[http://x/a].", "http://x/a"),
+            ("http://x/?a=[[1],['b']].", "http://x/?a=[[1],['b']]"),
+            ("(http://x/a_(b[c]))", "http://x/a_(b[c])"),
+        ] {
+            assert!(parts(text).contains(&Part::Link(link)), "{text}");
+        }
         let link = Part::Link("https://example.com/a");
         let text = "詳しくはhttps://example.com/a。";
         assert_eq!(parts(text), [Part::Plain("詳しくは"), link, Part::Plain("。")]);
