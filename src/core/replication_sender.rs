@@ -55,6 +55,8 @@ struct Stream {
     digests_reading: Option<(ReadId, VersionVector)>,
     /// Timeouts count from here: the last answer or attempt, or the end of the pause after a failed read.
     timer_from: Instant,
+    /// When entries or a question were last sent. Answers come over another link.
+    sent_at: Instant,
     /// When something in flight was last acknowledged, or nothing was in flight.
     progress_at: Instant,
     /// How long a receiver that talks may acknowledge nothing of what is in flight.
@@ -357,7 +359,7 @@ impl ReplicationSender {
     /// Says something to each receiver that was sent nothing for a while: a link that carries nothing ends, and the next post would wait for
     /// a new one.
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
-        let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.timer_from + limits::LINK_USE;
+        let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.sent_at + limits::LINK_USE;
         self.streams.values_mut().filter(|stream| is_idle(stream)).for_each(|stream| stream.probe(now, out));
     }
 
@@ -388,6 +390,7 @@ impl Stream {
             digests_sent: VersionVector::new(),
             digests_reading: None,
             timer_from: now,
+            sent_at: now,
             progress_at: now,
             patience: limits::REPLICATION_STALL,
             answer_wait: limits::FORWARD_AFTER,
@@ -423,6 +426,7 @@ impl Stream {
             (self.progress_at, self.timer_from) = (now, now);
         }
         self.in_flight.push_back((now, last));
+        self.sent_at = now;
         self.send(SenderMessage::Batch { hlc, batches }, out);
     }
 
@@ -529,7 +533,7 @@ impl Stream {
     /// Asks a silent receiver for a sign of life. It says what it holds, or that it does not know this stream. What is in flight may take
     /// long over a thin link, and to send it again would take longer.
     fn probe(&mut self, now: Instant, out: &mut Outputs) {
-        self.timer_from = now;
+        (self.timer_from, self.sent_at) = (now, now);
         self.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() }, out);
     }
 

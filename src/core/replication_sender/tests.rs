@@ -393,7 +393,12 @@ fn a_silent_receiver_is_asked_for_a_sign_of_life_and_nothing_is_sent_again() {
     assert_eq!(wait(&mut rig, limits::LINK_USE), []);
     let mut out = Outputs::new();
     (0..2).for_each(|_| rig.sender.keep_links(rig.now, &mut out));
-    assert_eq!(out, [question], "a link that carries nothing ends");
+    assert_eq!(out, std::slice::from_ref(&question), "a link that carries nothing ends");
+    assert_eq!(wait(&mut rig, limits::LINK_USE), []);
+    rig.held(9);
+    out.clear();
+    rig.sender.keep_links(rig.now, &mut out);
+    assert_eq!(out, [question], "what the receiver says comes over a link of its own");
 }
 
 /// After a restore, the others stood still for minutes: what was forwarded beyond the bound depended on the host's own entries, which were
