@@ -127,3 +127,26 @@ async fn posts_from_a_file_stop_where_no_host_answers_and_the_same_command_posts
     let texts = timeline.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].take());
     assert_eq!(texts.collect::<Vec<_>>(), ["1", "2", "3"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notifications_are_followed_also_by_who_may_write_nothing() {
+    let mut cluster = Cluster::prepare(Ups::One);
+    std::fs::write(cluster.topology(), cluster.lenss().replace("per_day = 1_000_000", "per_day = 1")).unwrap();
+    cluster.start_again().await;
+    for name in ["ann", "bob"] {
+        cluster.gaggle(&["login", name, "--json"]).await.json();
+    }
+    let mut too_much = cluster.command(&["post", "-", "--as", "ann", "--via", "lenss3"]);
+    let refused = cli::run(&mut too_much, &format!("{}\n", "🪿".repeat(1_000)).repeat(600)).await;
+    assert_eq!(refused.status, Some(1));
+
+    let mut command = cluster.command(&["notifications", "--follow", "--as", "ann", "--via", "lenss3"]);
+    let mut child = command.kill_on_drop(true).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut shown = BufReader::new(child.stdout.take().unwrap()).lines();
+    let mut told = BufReader::new(child.stderr.take().unwrap()).lines();
+    for text in ["@ann one", "@ann two"] {
+        cluster.gaggle(&["post", text, "--as", "bob", "--json"]).await.json();
+        assert!(timeout(PATIENCE, shown.next_line()).await.unwrap().unwrap().unwrap().contains(text));
+        while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("not marked as read") {}
+    }
+}

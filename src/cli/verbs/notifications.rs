@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::sync::watch;
 
 use crate::cli::failure::Failure;
 use crate::cli::output::{Output, prefix, rfc3339, with_warning};
@@ -41,11 +41,16 @@ impl PersonVerb for Notifications {
             session.keep_ids(notification.post.as_slice());
             print(output, notification, reading)?;
         }
-        if let Some(newest) = found.first() {
-            mark_read(session, newest.timestamp).await?;
-        }
+        let newest = found.first().map(|newest| newest.timestamp);
         if self.follow {
-            return follow(output, session, cursor).await;
+            let (shown, to_mark) = watch::channel(newest);
+            return tokio::select! {
+                ended = follow(output, session, cursor, &shown) => ended,
+                () = keep_marking(session, to_mark) => Ok(()),
+            };
+        }
+        if let Some(newest) = newest {
+            mark_read(session, newest).await?;
         }
         if found.is_empty() && !output.is_json() {
             let text = match self.all {
@@ -70,32 +75,37 @@ async fn unread(session: &Session, read: ReadOnes) -> Result<(Vec<Notification>,
     Ok((found, cursor))
 }
 
-/// Prints notifications as they come.
-async fn follow(output: Output, session: &Session, cursor: VersionVector) -> Result<(), Failure> {
+/// Prints notifications as they come, and tells which is the newest.
+async fn follow(
+    output: Output,
+    session: &Session,
+    cursor: VersionVector,
+    shown: &watch::Sender<Option<Timestamp>>,
+) -> Result<(), Failure> {
     let mut feed = session.client().follow(LiveList::Notifications, cursor).await;
-    let mut shown = None;
-    let pause = tokio::time::sleep(READ_AFTER);
-    tokio::pin!(pause);
+    while let Some(item) = feed.next().await.transpose()? {
+        let FeedItem::Notification { notification, .. } = item else { continue };
+        session.keep_ids(notification.post.as_slice());
+        let at = Some(notification.timestamp);
+        print_aside(move || print(output, &notification, Reading::Later)).await?;
+        shown.send_modify(|newest| *newest = at.max(*newest));
+    }
+    Ok(())
+}
+
+/// Marks what is shown as read. If that fails, it is marked with the next one: whoever may not write can still read along.
+async fn keep_marking(session: &Session, mut shown: watch::Receiver<Option<Timestamp>>) {
     loop {
-        tokio::select! {
-            item = feed.next() => match item.transpose()? {
-                Some(FeedItem::Notification { notification, .. }) => {
-                    session.keep_ids(notification.post.as_slice());
-                    if shown.is_none() {
-                        pause.as_mut().reset(Instant::now() + READ_AFTER);
-                    }
-                    shown = shown.max(Some(notification.timestamp));
-                    print_aside(move || print(output, &notification, Reading::Later)).await?;
-                }
-                Some(FeedItem::Post(_) | FeedItem::Edited(_) | FeedItem::Deleted { .. } | FeedItem::Gone { .. }) => {}
-                None => return Ok(()),
-            },
-            () = &mut pause, if shown.is_some() => {
-                if let Some(newest) = shown.take() {
-                    mark_read(session, newest).await?;
-                }
-            }
+        let newest = *shown.borrow_and_update();
+        if let Some(newest) = newest
+            && let Err(failure) = mark_read(session, newest).await
+        {
+            session.output().notice("not-kept", &format!("not marked as read: {}", failure.message));
         }
+        if shown.changed().await.is_err() {
+            return;
+        }
+        tokio::time::sleep(READ_AFTER).await;
     }
 }
 
