@@ -27,7 +27,7 @@ pub(crate) struct GlobalOptions {
     /// Connect to this host instead of the assigned one
     #[arg(long, global = true, value_name = "HOST")]
     pub(crate) via: Option<HostId>,
-    /// Give up after this many seconds
+    /// Give up after this many seconds without an answer
     #[arg(long, global = true, value_name = "SECONDS", default_value = "30", value_parser = seconds)]
     pub(crate) timeout: Duration,
     /// Print one JSON object per line, for programs

@@ -95,7 +95,6 @@ impl TimelineRequest<'_> {
 
     /// Reads in as many answers as it takes: back from the newest post, or on from the cursor.
     async fn read(mut self) -> Result<TimelinePage, ClientError> {
-        let deadline = self.client.deadline();
         let (mut pages, mut newest) = (Vec::new(), None);
         let mut before = self.before.map(Hlc::at).and_then(first_of);
         loop {
@@ -105,7 +104,7 @@ impl TimelineRequest<'_> {
                 // Who answers does not know of this end, and begins with the newest.
                 body.limit = limits::TIMELINE_POSTS_MAX;
             }
-            let (mut posts, mut more, cursor) = self.client.posts(self.posts.clone(), body, deadline).await?;
+            let (mut posts, mut more, cursor) = self.client.posts(self.posts.clone(), body).await?;
             let (first, last) =
                 (posts.first().map(|post| post.timestamp), posts.last().map(|post| post.cursor.clone()));
             let is_early = |at: Timestamp| self.not_before.is_some_and(|time| at.hlc.wall() < time);
@@ -197,7 +196,7 @@ impl Client {
             PageOf::After(after) => (None, Some(after)),
         };
         let request = PostsRequest { limit, since: None, before, after };
-        self.posts(of, request, self.deadline()).await.map(|(posts, ..)| posts)
+        self.posts(of, request).await.map(|(posts, ..)| posts)
     }
 
     /// One answer with posts, whether there are more, and its cursor. Goes on behind posts that the reader is not shown.
@@ -205,8 +204,8 @@ impl Client {
         &self,
         of: PostList,
         mut request: PostsRequest,
-        deadline: Instant,
     ) -> Result<(Vec<ShownPost>, bool, VersionVector), ClientError> {
+        let deadline = self.deadline();
         loop {
             let PostsRequest { limit, since, before, after } = request.clone();
             let question = Question::Timeline { of: of.clone(), limit, since, before, after };
@@ -227,11 +226,10 @@ impl Client {
 
     /// The names of all users, of those one has joined, or of those who joined one; sorted without case.
     pub async fn list(&self, part: ListPart) -> Result<Vec<String>, ClientError> {
-        let deadline = self.deadline();
         let (mut all, mut after) = (Vec::new(), String::new());
         loop {
             let take = |answer| if let Answer::Names { names, next } = answer { Some((names, next)) } else { None };
-            let (names, next) = self.ask_until(deadline, Question::List { part, after }, take).await?;
+            let (names, next) = self.ask(Question::List { part, after }, take).await?;
             all.extend(names);
             match next {
                 Some(next) => after = next,

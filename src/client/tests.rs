@@ -1,7 +1,7 @@
 //! The client against small servers on real QUIC: each has a script of what it does with a request.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ use crate::wire::client::{
 };
 
 const PATIENCE: Duration = Duration::from_secs(20);
+const SLOW: Duration = Duration::from_millis(100);
 
 fn host(name: &str) -> HostId {
     name.parse().unwrap()
@@ -56,6 +57,8 @@ struct World {
     posts: AtomicU64,
     /// The time of the host.
     clock: AtomicU64,
+    /// Whether an answer has only one post, and takes [`SLOW`].
+    is_slow: AtomicBool,
 }
 
 impl World {
@@ -84,7 +87,8 @@ impl World {
             RequestBody::Ask(Question::Timeline { limit, since, before, .. }) => {
                 // As the service does: `more` means that the answer's own limit cut it short of what was asked for.
                 let all = self.posts.load(Ordering::Relaxed);
-                let page = u64::from(limit.min(limits::ANSWER_POSTS_MAX));
+                let page = if self.is_slow.load(Ordering::Relaxed) { 1 } else { limits::ANSWER_POSTS_MAX };
+                let page = u64::from(limit.min(page));
                 let end = before.map_or(all, |before| before.hlc.0 - 1);
                 let begin = since.as_ref().map_or(end.saturating_sub(page), |since| since.get(origin()).0);
                 let end = end.min(begin + page);
@@ -151,6 +155,9 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: TaskTracker)
                         ServerFrame::Hello { versions: Versions::OURS, process: id, host: host("h") }
                     }
                     ClientFrame::Request(request) => {
+                        if world.is_slow.load(Ordering::Relaxed) && request.body != RequestBody::PROBE {
+                            tokio::time::sleep(SLOW).await;
+                        }
                         let revokes = WriteOp::revoke_device(UserId([0; 16]));
                         let is_again = matches!(&request.body, RequestBody::Write { op, .. } if *op == revokes);
                         let revoked = Refusal::new(ErrorCode::NotRegistered, "this device was revoked");
@@ -222,6 +229,18 @@ async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
     assert_eq!(seqs, (5..=1_104).collect::<Vec<_>>());
     assert_eq!(page.cursor, vector(1_104));
     timeout(PATIENCE, client.close()).await.unwrap();
+    server.end();
+}
+
+#[tokio::test]
+async fn a_long_list_may_take_longer_than_an_answer() {
+    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let server = Server::start("A", &world, &tasks);
+    assign(&world, &server, &[&server], 1);
+    world.posts.store(50, Ordering::Relaxed);
+    let client = Client::connect(options(&[&server]).timeout(SLOW * 40)).await.unwrap();
+    world.is_slow.store(true, Ordering::Relaxed);
+    assert_eq!(client.timeline().limit(50).await.unwrap().posts.len(), 50);
     server.end();
 }
 
