@@ -46,7 +46,7 @@ impl Client {
 
     /// What happens to the connection from now on.
     pub fn notices(&self) -> Notices {
-        Notices(self.session.shared.notices.subscribe())
+        Notices { told: self.session.shared.notices.subscribe(), closed: self.session.cancel.clone() }
     }
 }
 
@@ -80,13 +80,21 @@ impl Feed {
 
 /// Notices of a client, for people. A slow reader misses the oldest.
 #[derive(Debug)]
-pub struct Notices(broadcast::Receiver<Notice>);
+pub struct Notices {
+    told: broadcast::Receiver<Notice>,
+    closed: CancellationToken,
+}
 
 impl Notices {
     /// The next notice; none when the client has been closed. Cancel-safe.
     pub async fn next(&mut self) -> Option<Notice> {
         loop {
-            match self.0.recv().await {
+            let told = tokio::select! {
+                biased;
+                told = self.told.recv() => told,
+                () = self.closed.cancelled() => return None,
+            };
+            match told {
                 Ok(notice) => return Some(notice),
                 Err(broadcast::error::RecvError::Lagged(_)) => {}
                 Err(broadcast::error::RecvError::Closed) => return None,

@@ -44,7 +44,7 @@ pub(super) struct Handle {
     permits: Arc<Semaphore>,
     next_id: AtomicU64,
     timeout: Duration,
-    cancel: CancellationToken,
+    pub(super) cancel: CancellationToken,
     _stop: DropGuard,
     tasks: TaskTracker,
 }

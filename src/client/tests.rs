@@ -228,7 +228,9 @@ async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
     let seqs: Vec<_> = page.posts.iter().map(|post| post.seq.0).collect();
     assert_eq!(seqs, (5..=1_104).collect::<Vec<_>>());
     assert_eq!(page.cursor, vector(1_104));
-    timeout(PATIENCE, client.close()).await.unwrap();
+    let mut notices = client.notices();
+    timeout(PATIENCE, client.clone().close()).await.unwrap();
+    while timeout(PATIENCE, notices.next()).await.expect("an end, though a clone lives").is_some() {}
     server.end();
 }
 
