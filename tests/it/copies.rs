@@ -91,6 +91,15 @@ fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_mirror_tells_of_a_database_that_does_not_answer() {
+    let (cluster, silent) = (Cluster::start(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
+    let mut child = cluster.command(&["mirror", &address]).kill_on_drop(true).stderr(Stdio::piped()).spawn().unwrap();
+    let mut told = BufReader::new(child.stderr.take().unwrap()).lines();
+    while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("does not answer") {}
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");

@@ -24,7 +24,7 @@ use crate::cli::verbs::export::{LOOK_EVERY, Until, next};
 use crate::client::ExportCursor;
 use crate::convert;
 
-/// How long a connection may take, and how long a database may be silent.
+/// How long a connection may take, how long its machine may be silent, and after how long people are told of a wait.
 const DATABASE_WAIT: Duration = Duration::from_secs(10);
 /// The pause before a database is asked again that was lost.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -110,7 +110,7 @@ fn described(error: &dyn std::error::Error) -> String {
 }
 
 async fn mirror(session: &Session, config: &Config, cluster: &str) -> Result<(), Failure> {
-    let mut database = connect(config).await.map_err(|error| {
+    let mut database = patiently(session, connect(config)).await.map_err(|error| {
         let message = described(&error);
         // The library has no other way to tell these apart.
         let hint = match &message {
@@ -134,12 +134,22 @@ async fn mirror(session: &Session, config: &Config, cluster: &str) -> Result<(),
         database = loop {
             session.output().notice("database", &format!("{}: trying again", described(&error)));
             tokio::time::sleep(AGAIN_AFTER).await;
-            match connect(config).await {
+            match patiently(session, connect(config)).await {
                 Ok(database) => break database,
                 Err(next) => error = next,
             }
         };
     }
+}
+
+/// Waits as long as it takes. Whoever holds a lock, such as to make an index, would have a new connection wait as well.
+async fn patiently<T>(session: &Session, answer: impl Future<Output = T>) -> T {
+    tokio::pin!(answer);
+    if let Ok(answer) = tokio::time::timeout(DATABASE_WAIT, &mut answer).await {
+        return answer;
+    }
+    session.output().notice("database", "the database does not answer: waiting (`pg_stat_activity` shows for whom)");
+    answer.await
 }
 
 async fn connect(config: &Config) -> Result<Client, tokio_postgres::Error> {
@@ -153,17 +163,21 @@ async fn connect(config: &Config) -> Result<Client, tokio_postgres::Error> {
     Ok(client)
 }
 
-/// Writes what happens, from where the database stands, until something fails.
-async fn follow(session: &Session, database: &mut Client, cluster: &str) -> Result<(), Trouble> {
+/// Makes the tables if one is missing, and reads where the database stands.
+async fn stored_cursor(database: &Client, cluster: &str) -> Result<String, tokio_postgres::Error> {
     if let Err(error) = database.batch_execute(ALL_TABLES).await {
         if error.code() != Some(&SqlState::UNDEFINED_TABLE) {
-            return Err(error.into());
+            return Err(error);
         }
         database.batch_execute(TABLES).await?;
     }
     database.execute("INSERT INTO gaggle_cursor VALUES ($1, '') ON CONFLICT (cluster) DO NOTHING", &[&cluster]).await?;
-    let row = database.query_one("SELECT cursor FROM gaggle_cursor WHERE cluster = $1", &[&cluster]).await?;
-    let mut stored: String = row.try_get(0)?;
+    database.query_one("SELECT cursor FROM gaggle_cursor WHERE cluster = $1", &[&cluster]).await?.try_get(0)
+}
+
+/// Writes what happens, from where the database stands, until something fails.
+async fn follow(session: &Session, database: &mut Client, cluster: &str) -> Result<(), Trouble> {
+    let mut stored = patiently(session, stored_cursor(database, cluster)).await?;
     let unknown = || Failure::failed("the cursor in gaggle_cursor is not one of ours").hint("drop the gaggle_ tables");
     let start =
         if stored.is_empty() { ExportCursor::default() } else { convert::from_text(&stored).ok_or_else(unknown)? };
@@ -182,7 +196,7 @@ async fn follow(session: &Session, database: &mut Client, cluster: &str) -> Resu
                 return Ok(stored);
             }
             let reached = convert::to_text(&reached);
-            write(database, cluster, (&stored, &reached), &batch).await.map(|()| reached)
+            patiently(session, write(database, cluster, (&stored, &reached), &batch)).await.map(|()| reached)
         };
         let (following, written) = tokio::join!(following, writing);
         stored = written?;
