@@ -139,7 +139,7 @@ impl Post {
                             let failure = of_batch(failure);
                             output.failure(&failure);
                             first_failure.get_or_insert(failure.kind);
-                            if is_input_open && matches!(failure.kind, Kind::Unreachable | Kind::OutcomeUnknown) {
+                            if is_input_open && !matches!(failure.kind, Kind::Refused(_) | Kind::Usage) {
                                 is_input_open = false;
                                 output.notice("stopped", &format!("nothing after line {last} is posted"));
                             }
