@@ -45,6 +45,11 @@ impl ApiError {
         Self::new(StatusCode::NOT_FOUND, "Record not found")
     }
 
+    /// For what a browser sends from another page than that of the service.
+    pub(super) fn other_page(base: &str) -> Self {
+        Self::new(StatusCode::FORBIDDEN, format!("only the page at {base} may send this"))
+    }
+
     pub(super) fn unauthorized() -> Self {
         Self::new(StatusCode::UNAUTHORIZED, "The access token is invalid")
     }

@@ -227,7 +227,7 @@ async fn of_cookie(visitor: &Visitor) -> Option<Caller> {
 /// `POST /oauth/authorize`: the person agrees.
 pub(super) async fn grant(visitor: Visitor, params: Params) -> ApiResult {
     if is_from_elsewhere(&visitor.headers, &visitor.base) {
-        return Err(ApiError::new(StatusCode::FORBIDDEN, "only the page of this service may send this"));
+        return Err(ApiError::other_page(&visitor.base));
     }
     let request = Request::read(&visitor.door, &params).await?;
     if params.flag("refused") == Some(true) {

@@ -15,7 +15,7 @@ use crate::web::tokens::Token;
 /// `POST /login`, `POST /signup`: lets a browser in.
 pub(in crate::web) async fn enter(visitor: Visitor, uri: Uri, params: Params) -> ApiResult {
     if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
-        return Err(ApiError::new(StatusCode::FORBIDDEN, "only the page of this service may send this"));
+        return Err(ApiError::other_page(&visitor.base));
     }
     // The page and the form of a link bring their token: a second attempt is the same request again. Who signs up has none: an app's would
     // set the password of the person who let the app in.
@@ -80,7 +80,7 @@ pub(in crate::web) async fn enter_by_link(visitor: Visitor, uri: Uri, params: Pa
 /// `POST /logout`. A browser forgets a token that lets nobody in any more, too, such as that of an account that was just deleted.
 pub(in crate::web) async fn leave(visitor: Visitor, caller: ApiResult<Caller>) -> ApiResult {
     if is_from_elsewhere(&visitor.headers, &visitor.base) {
-        return Err(ApiError::new(StatusCode::FORBIDDEN, "only the page of this service may send this"));
+        return Err(ApiError::other_page(&visitor.base));
     }
     let ended = match caller {
         Ok(caller) => end(&caller).await,
