@@ -83,6 +83,15 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     hasher.finalize().to_hex()[..12].to_owned()
 });
 
+/// The text of the page, with all filled in that is the same for everybody.
+static PAGE: LazyLock<String> = LazyLock::new(|| {
+    let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
+    let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
+    let modules =
+        modules.map(|(name, _)| format!("<link rel=\"modulepreload\" href=\"/static/{VERSION_MARK}/{name}\">"));
+    text.replace(MODULES_MARK, &modules.collect::<String>()).replace(VERSION_MARK, &VERSION)
+});
+
 /// The files that are text, compressed. They count against no budget, so a request for one must cost no more than a refusal.
 static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
     let gzip = |bytes: &[u8]| {
@@ -171,12 +180,7 @@ pub(super) async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Respon
         return ApiError::not_found().into_response();
     }
     let session = if cookie(&headers).is_some() { "yes" } else { "no" };
-    let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
-    let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
-    let modules =
-        modules.map(|(name, _)| format!("<link rel=\"modulepreload\" href=\"/static/{VERSION_MARK}/{name}\">"));
-    let text = text.replace(MODULES_MARK, &modules.collect::<String>());
-    let text = text.replace(VERSION_MARK, &VERSION).replace(SESSION_MARK, session);
+    let text = PAGE.replace(SESSION_MARK, session);
     let status = if is_place(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
     (status, answer("index.html", text, &Keep::Never)).into_response()
 }
