@@ -27,6 +27,7 @@ pub(crate) fn size() -> (usize, usize) {
 /// would be wrapped by the terminal, and its end could pass for a line of ours.
 pub(crate) fn columns_of(grapheme: &str) -> usize {
     let apart = |part: char| match part {
+        ' '..='~' => 1,
         _ if NARROW.contains(part) => 1,
         _ if WIDE.contains(part) => 2,
         _ => part.width().unwrap_or(0),
