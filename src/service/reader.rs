@@ -50,7 +50,7 @@ impl<'a> Lines<'a> {
         Some(cache.posts.get(self.view.rows, found.timestamp, line))
     }
 
-    /// The same without the likes, boosts and replies: to count them costs a look at each.
+    /// The same without the likes, boosts and replies, or whether what it answers is there: each costs a look.
     pub(super) fn uncounted(&mut self, found: &Found) -> Option<ShownPost> {
         // First what costs one look: a suspended person may have thousands of posts.
         if self.hidden.has_all_of(found.author) {
@@ -78,13 +78,11 @@ impl<'a> Lines<'a> {
     fn post(&mut self, found: &Found, author: UserId, row: &[u8]) -> Option<ShownPost> {
         let PostRow { cause, text, reply_to, presentation } = records::decode(row)?;
         let id = PostId { author, request: cause.request };
-        let made = |post: &PostId| records::request(self.view.rows, post.author, &post.request);
-        let made = |post: &PostId| made(post)?.entries.first().map(|first| first.hlc);
+        let made = || Some(records::request(self.view.rows, author, &id.request)?.entries.first()?.hlc);
         let details = PostDetails {
             user: author,
-            made: if found.kind == KindId::Post { found.timestamp.hlc } else { made(&id).unwrap_or_default() },
+            made: if found.kind == KindId::Post { found.timestamp.hlc } else { made().unwrap_or_default() },
             edited: cause.revised.then(|| edited(self.view.rows, &id)).flatten(),
-            reply_to_made: reply_to.as_ref().and_then(made),
             reply_to,
             presentation,
             ..PostDetails::default()
@@ -114,6 +112,9 @@ impl<'a> Lines<'a> {
             ]
         });
         [post.details.likes, post.details.boosts, post.details.replies] = *counts;
+        let question = post.details.reply_to.as_ref().filter(|question| !hidden.has(question));
+        post.details.reply_to_made =
+            question.and_then(|question| post::find(view.rows, question)).map(|(at, _)| at.hlc);
         post
     }
 }

@@ -143,6 +143,18 @@ fn answer(who: &App, to: &Value, status: &str) -> Value {
     who.call("POST", "/api/v1/statuses", status, &json!({"status": status, "in_reply_to_id": to["id"]}))
 }
 
+/// Apps fetch what a post answers, and some end if that is not there.
+fn check_deleted_question(ann: &App) {
+    let question = ann.post("rash");
+    let path = |post: &Value| format!("/api/v1/statuses/{}", text(&post["id"]));
+    let reply = path(&answer(ann, &question, "very rash"));
+    assert_eq!(ann.get(&reply)["in_reply_to_id"], question["id"]);
+    ann.call("DELETE", &path(&question), "", &json!({}));
+    let left = ann.get(&reply);
+    assert_eq!((&left["in_reply_to_id"], &left["in_reply_to_account_id"]), (&Value::Null, &question["account"]["id"]));
+    ann.call("DELETE", &reply, "", &json!({}));
+}
+
 /// Everybody's posts are shown without answers to others, which few understand. Who goes on with an own post does not answer anybody.
 fn check_everybody(ann: &App, bob: &App) {
     let question = ann.post("who has time?");
@@ -492,6 +504,7 @@ async fn answers_are_as_apps_expect_them() {
         check_people(&ann, &bob);
         check_posts(&ann, &bob);
         check_edits(&ann);
+        check_deleted_question(&ann);
         check_everybody(&ann, &bob);
         check_profile(&ann, &carl);
         check_hashtags(&ann);

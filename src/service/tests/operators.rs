@@ -425,6 +425,18 @@ fn a_removed_reply_is_not_counted() {
     }
 }
 
+/// Apps would ask for it, and some end if it is not there.
+#[test]
+fn a_reply_does_not_lead_to_what_was_removed() {
+    let mut host = posts::three_people();
+    let rude = host.say(1, "rude", None);
+    host.say(2, "why?", Some(&rude));
+    for (value, is_there) in [(Value::On, false), (Value::Off, true)] {
+        host.remove(&rude, value);
+        assert_eq!(host.posts(2, PostList::By("bob".into()))[0].details.reply_to_made.is_some(), is_there);
+    }
+}
+
 #[test]
 fn authors_find_what_was_removed_of_theirs_and_can_delete_it() {
     let mut host = posts::three_people();

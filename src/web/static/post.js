@@ -197,7 +197,7 @@ function draw({ outer, status, place, isPinned }) {
   const { account } = status;
   const isMain = place === "main";
   // In a thread, the place of an answer shows it to those who see it.
-  const tellsParent = status.in_reply_to_id && (!place || place === "below");
+  const tellsParent = status.in_reply_to_account_id && (!place || place === "below");
   const [reason, parent, text] = ["reason", "parent", "text"].map((part) => `${part}-${outer.id}`);
   return html`<article
     class="post ${place}"
