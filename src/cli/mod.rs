@@ -150,7 +150,7 @@ fn usage_failure(error: &clap::Error, arguments: &[OsString]) -> Failure {
     let hint = if let Some(tip) = tip {
         tip.to_owned()
     } else if is_unknown && verb.get_positionals().any(clap::Arg::is_allow_hyphen_values_set) {
-        "write a text of several words in quotes".to_owned()
+        format!("write a text of several words in quotes; gaggle {name} --help lists the options")
     } else if is_unknown && !arguments.is_empty() {
         format!("gaggle {name} takes {}", arguments.join(", "))
     } else {

@@ -150,3 +150,14 @@ async fn notifications_are_followed_also_by_who_may_write_nothing() {
         while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("not marked as read") {}
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn posts_and_replies_may_have_a_warning() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    for verb in [&["post"][..], &["reply", "last"]] {
+        cluster.gaggle(&[verb, &["--warning", "the film", "he dies", "--json"]].concat()).await.json();
+        let shown = cluster.gaggle(&["timeline", "-n", "1", "--json"]).await.json();
+        assert_eq!((&shown["warning"], shown["reply_to"].is_null()), (&json!("the film"), verb == ["post"]));
+    }
+}

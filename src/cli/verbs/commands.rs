@@ -119,6 +119,10 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
                 Failure::usage(format!("there is no option {text} here")).hint("if it is the text, put it in quotes")
             );
         }
+        if words.last().is_some_and(|text| text.starts_with("--warning")) {
+            let hint = "for a warning, use the page, or `gaggle post` or `gaggle reply` in a shell";
+            return Err(Failure::usage("here, all of the line is the text").hint(hint));
+        }
         if let Some((text, after)) = words.last().copied().and_then(quoted) {
             if after.trim_start().starts_with("--") {
                 return Err(Failure::usage("options have no place here: the text reaches to the end of the line"));
@@ -202,7 +206,8 @@ pub(super) fn help() -> Vec<CommandHelp> {
 
 /// An option that can be used here, and what it does.
 fn option(argument: &clap::Arg) -> Option<String> {
-    let name = argument.get_long().filter(|name| !argument.is_hide_set() && !["id", "follow"].contains(name))?;
+    let is_usable = |name: &&str| !argument.is_hide_set() && !["id", "follow", "warning"].contains(name);
+    let name = argument.get_long().filter(is_usable)?;
     let value = argument.get_value_names().filter(|_| argument.get_action().takes_values()).and_then(<[_]>::first);
     let usage = format!("--{name} {}", value.map(ToString::to_string).unwrap_or_default());
     Some(format!("{usage:<20} {}", argument.get_help()?))
@@ -279,6 +284,9 @@ mod tests {
         assert!(text("profile --about I like geese").ends_with("in quotes; help profile lists its options"));
         assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; write: reply POST TEXT");
         assert!(text("list all").ends_with("; write: list"), "{}", text("list all"));
+        for line in ["post", "reply last", "edit last"].map(|verb| format!("{verb} --warning film he dies")) {
+            assert!(text(&line).contains("for a warning"), "and nobody reads the end");
+        }
         assert!(text("timeline --follow").contains("CHAT"));
     }
 

@@ -37,12 +37,28 @@ pub(crate) struct Post {
     /// The id of the request; a retry with the same id has no second effect. Line n of standard input gets ID/n
     #[arg(long, value_name = "ID")]
     id: Option<RequestId>,
-    /// Hide the text behind this, which says what it is about: readers open it if they want to
-    #[arg(long, value_name = "TEXT")]
-    warning: Option<String>,
+    #[command(flatten)]
+    warning: Warning,
     /// The copies to wait for: on one host, on two, or on all; default: as the topology says
     #[arg(long, value_name = "LEVEL", value_parser = ack_level())]
     ack: Option<AckLevel>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Warning {
+    /// Hide the text behind this, which says what it is about: readers open it if they want to
+    #[arg(long, value_name = "TEXT")]
+    warning: Option<String>,
+}
+
+impl Warning {
+    /// A post with this text behind it.
+    pub(super) fn before(&self, text: &str) -> Result<client::Post, Failure> {
+        let warning =
+            self.warning.as_deref().filter(|warning| !warning.trim().is_empty()).map(post_text).transpose()?;
+        let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
+        Ok(client::Post { presentation: presentation.map(Box::new), ..client::Post::new(post_text(text)?) })
+    }
 }
 
 /// Post a text
@@ -57,10 +73,6 @@ pub(crate) struct PostText {
 
 impl PersonVerb for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        if self.text.starts_with("--warning") {
-            let failure = Failure::usage("here, all of the line is the text");
-            return Err(failure.hint("for a warning, write in a shell: gaggle post --warning TEXT TEXT"));
-        }
         post_one(session, self.request.id(session.client()), WriteOp::post(post_text(&self.text)?), None).await
     }
 }
@@ -77,7 +89,7 @@ impl Verb for Post {
                 .map_err(of_batch);
         }
         as_person(context, async |session| {
-            let op = self.op(&self.text)?;
+            let op = WriteOp::Post(self.warning.before(&self.text)?);
             post_one(session, self.id.unwrap_or_else(|| session.new_id()), op, self.ack).await
         })
     }
@@ -110,14 +122,6 @@ struct Sent {
 }
 
 impl Post {
-    fn op(&self, text: &str) -> Result<WriteOp, Failure> {
-        let warning =
-            self.warning.as_deref().filter(|warning| !warning.trim().is_empty()).map(post_text).transpose()?;
-        let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
-        let text = post_text(text)?;
-        Ok(WriteOp::Post(client::Post { presentation: presentation.map(Box::new), ..client::Post::new(text) }))
-    }
-
     async fn post_lines(&self, output: Output, session: &Session) -> Result<(), Failure> {
         let is_typed = stdin().is_terminal();
         if is_typed {
@@ -162,7 +166,7 @@ impl Post {
     fn send(&self, session: &Session, line: Line) -> Result<Sent, Failure> {
         let number = line.number;
         let send = |text: String| {
-            let op = self.op(&text)?;
+            let op = WriteOp::Post(self.warning.before(&text)?);
             let id = self.id.as_ref().map_or_else(|| Ok(session.new_id()), |base| line_id(base, number))?;
             let write = session.begin_write(id.clone(), op, self.ack);
             Ok(Sent { number, id, write })

@@ -3,12 +3,11 @@
 use clap::Args;
 
 use crate::cli::failure::Failure;
-use crate::cli::input::post_text;
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
-use crate::cli::verbs::post;
-use crate::client::WriteOp;
+use crate::cli::verbs::post::{self, Warning};
+use crate::client::{Post, WriteOp};
 
 /// Answer a post
 #[derive(Debug, Args)]
@@ -20,13 +19,15 @@ pub(crate) struct Reply {
     #[arg(allow_hyphen_values = true)]
     text: String,
     #[command(flatten)]
+    warning: Warning,
+    #[command(flatten)]
     request: RequestOptions,
 }
 
 impl PersonVerb for Reply {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (text, id) = (post_text(&self.text)?, self.request.id(session.client()));
-        let op = WriteOp::reply(session.post_for(&id, &self.post).await?, text);
+        let (reply, id) = (self.warning.before(&self.text)?, self.request.id(session.client()));
+        let op = WriteOp::Post(Post { reply_to: Some(session.post_for(&id, &self.post).await?), ..reply });
         let answer = session.write(id.clone(), op, None).await?;
         post::print(session.output(), &id, &answer)
     }
