@@ -219,8 +219,10 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
       send({ text: written, warning: shown, reply: parent });
     }
     draft.set("");
-    warningDraft.set("");
-    setWarning(false);
+    // The editor in a thread stays, and so does its warning.
+    const kept = parent && !onDone ? shown : "";
+    warningDraft.set(kept);
+    setWarning(Boolean(kept));
     setCursor(0);
     // The button cannot be pressed again before there is a text.
     if (event.submitter?.matches(":focus-visible")) area.current.focus();
@@ -238,6 +240,12 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
   const onInput = ({ target }) => {
     draft.set(target.value);
     setCursor(target.selectionStart);
+  };
+  // A reply begins behind the warning of what it answers.
+  const wasFocused = useRef(false);
+  const onFocus = () => {
+    if (parent && !warning && !wasFocused.current) beginWith(purpose, "", signalOf(parent).value?.spoiler_text);
+    wasFocused.current = true;
   };
   // The browser would send the form.
   const leaveWarning = (event) => {
@@ -279,6 +287,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         aria-controls=${options.length > 0 ? list : undefined}
         aria-activedescendant=${options[active] ? `${list}-${active}` : undefined}
         onInput=${onInput}
+        onFocus=${onFocus}
         onKeyDown=${onKeyDown}
         onSelect=${({ target }) => setCursor(target.selectionStart)}
         onClick=${({ target }) => setCursor(target.selectionStart)}

@@ -28,6 +28,19 @@ fn check_warning(ann: &Page) {
     let shown = "return [document.querySelector('main article').innerText.includes('the end of the film'),
         document.querySelector('.compose-here .about')]";
     assert_eq!(ann.ask(shown), json!([true, Value::Null]));
+    // An answer would give it away.
+    ann.click("main article [data-action=reply]");
+    ann.wait_until("document.querySelector('dialog .about')?.value === 'the end of the film'");
+    assert_eq!(ann.ask("return document.activeElement.tagName"), "TEXTAREA");
+    ann.click("dialog [aria-label=Close]");
+    ann.ask("location = document.querySelector('main article a[href^=\"/@ann/\"]').href");
+    for count in [1, 2] {
+        ann.write(".thread textarea", "so sad");
+        ann.ask("document.querySelector('.thread form').requestSubmit()");
+        let hidden =
+            "[...document.querySelectorAll('.thread article')].filter((one) => one.innerText.includes('the end of'))";
+        ann.wait_until(&format!("{hidden}.length === {count} + 1"));
+    }
 }
 
 /// The page has not heard yet that a post was changed elsewhere.
