@@ -104,6 +104,12 @@ pub(crate) fn is_option(text: &str) -> bool {
     }
 }
 
+/// An option in a text, if it is one without which the text must not be posted.
+pub(crate) fn option_in(text: &str) -> Option<&str> {
+    let mut names = text.split_whitespace().filter_map(|word| word.split('=').next());
+    names.find(|name| ["--warning", "--as"].contains(name))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -22,7 +22,7 @@ pub(crate) use history::History;
 
 use crate::cli::escape::{escape, escape_lines};
 use crate::cli::failure::Failure;
-use crate::cli::input::post_text;
+use crate::cli::input::{option_in, post_text};
 use crate::cli::output::{Output, Paint};
 use crate::cli::session::notice_text;
 use crate::client::{HostId, Notice, PostId, ProcessId};
@@ -72,9 +72,10 @@ pub(crate) fn is_private(line: &str) -> bool {
     let line = line.trim().trim_start_matches(['.', '/']).to_lowercase();
     let words: Vec<&str> = line.split_whitespace().collect();
     match words[..] {
-        ["password", ..] | ["gaggle", "password" | "block" | "mute" | "login", ..] | ["block" | "mute", _] => true,
+        ["password", ..] | ["gaggle", "password" | "block" | "mute" | "login", ..] => true,
+        ["block" | "mute", _] | ["block" | "mute", _, "--undo"] | ["block" | "mute", "--undo", _] => true,
         ["login", ref rest @ ..] => rest.iter().any(|word| word.starts_with("--")),
-        _ => false,
+        _ => option_in(&line).is_some(),
     }
 }
 

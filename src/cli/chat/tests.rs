@@ -82,7 +82,13 @@ fn a_line_is_a_post_and_a_slash_begins_a_command() {
 #[test]
 fn a_secret_is_neither_posted_nor_kept_by_mistake() {
     let mut chat = chat(Place::Chat);
-    for text in ["Password correct horse", "gaggle login ann --code secret", "block bob"] {
+    for text in [
+        "Password correct horse",
+        "gaggle login ann --code secret",
+        "block bob",
+        "mute bob --undo",
+        "he dies --warning film",
+    ] {
         assert_eq!(say(&mut chat, text), [], "{text}");
         assert_eq!(drawn(&mut chat, 60, NOON).0[1], MEANT_AS_POST);
         assert_eq!(control(&mut chat, 'c'), [], "no file keeps it");

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Command};
 use crate::cli::chat::{CommandHelp, Names};
 use crate::cli::escape::escape;
 use crate::cli::failure::Failure;
-use crate::cli::input::is_option;
+use crate::cli::input::{is_option, option_in};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::{
@@ -119,9 +119,10 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
                 Failure::usage(format!("there is no option {text} here")).hint("if it is the text, put it in quotes")
             );
         }
-        if words.last().is_some_and(|text| text.starts_with("--warning")) {
-            let hint = "for a warning, use the page, or `gaggle post` or `gaggle reply` in a shell";
-            return Err(Failure::usage("here, all of the line is the text").hint(hint));
+        let is_open = |text: &&&str| quoted(text).is_none_or(|(_, after)| !after.is_empty());
+        if let Some(option) = words.last().filter(is_open).and_then(|text| option_in(text)) {
+            let hint = "a shell has it; if it is part of the text, put all of that in quotes";
+            return Err(Failure::usage(format!("there is no option {option} here")).hint(hint));
         }
         if let Some((text, after)) = words.last().copied().and_then(quoted) {
             if after.trim_start().starts_with("--") {
@@ -285,8 +286,11 @@ mod tests {
         assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; write: reply POST TEXT");
         assert!(text("list all").ends_with("; write: list"), "{}", text("list all"));
         for line in ["post", "reply last", "edit last"].map(|verb| format!("{verb} --warning film he dies")) {
-            assert!(text(&line).contains("for a warning"), "and nobody reads the end");
+            assert!(text(&line).contains("no option --warning"), "and nobody reads the end");
         }
+        assert!(text("reply last he dies --warning=film").contains("no option --warning"));
+        assert!(text("post 'Dune' is great --as bob").contains("no option --as"));
+        assert!(parsed("post 'try --as bob'").is_ok());
         assert!(text("timeline --follow").contains("CHAT"));
     }
 
