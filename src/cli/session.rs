@@ -68,6 +68,8 @@ struct Inner {
     warned: AtomicBool,
     /// Whether the person is told at the next write whose profile it is.
     tells_source: AtomicBool,
+    /// Whether the newest post got no acknowledgement.
+    has_post_failed: AtomicBool,
     /// The hosts of the cluster: what `--ack all` means.
     hosts: u32,
     /// Writes without an answer. A plain mutex: held for one insertion, never across an await.
@@ -242,6 +244,7 @@ impl Session {
             cluster: target.shown(),
             warned: AtomicBool::new(false),
             tells_source: AtomicBool::new(false),
+            has_post_failed: AtomicBool::new(false),
             hosts: u32::try_from(hosts).unwrap_or(u32::MAX),
             pending: Mutex::new(BTreeMap::new()),
             shown: Mutex::new(VecDeque::new()),
@@ -335,6 +338,9 @@ impl Session {
         self.pending(|pending| pending.insert(id.clone(), retry));
         let result = self.0.client.write(op).id(id.clone()).ack(ack).await;
         self.pending(|pending| pending.remove(&id));
+        if is_post {
+            self.0.has_post_failed.store(result.is_err(), Ordering::Relaxed);
+        }
         let written = result.map_err(Failure::from).map_err(|failure| {
             if failure.kind == Kind::OutcomeUnknown { failure.hint(retry.hint(&id)) } else { failure }
         })?;

@@ -188,6 +188,24 @@ async fn chat_says_when_a_post_has_one_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_post_is_not_an_older_one_after_one_that_failed() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "dear", "--json"]).await.json();
+    let mut ann = Terminal::start(&cluster, &["chat"]);
+    ann.shows("dear").await;
+    for (post, error) in [("ann/nothing", "there is no post"), ("9lr5kx", "no recent post")] {
+        ann.types(&format!("\u{15}/reply {post} a typo\r"));
+        ann.shows(error).await;
+        ann.types("\u{15}/delete last\r");
+        ann.shows("your last post failed").await;
+        // Commands take turns: the post is acknowledged before this one is answered.
+        ann.types("\u{15}all is well\r/like last\r");
+        ann.shows("liked").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_that_was_never_stored_is_given_back() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();

@@ -1,5 +1,7 @@
 //! Finds the post that a person names: among those that were shown, and then in the cluster.
 
+use std::sync::atomic::Ordering;
+
 use super::Session;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::prefix;
@@ -22,6 +24,14 @@ impl Session {
         self.find_post(text).await.inspect(|post| posts::note_meant(&path, &naming, post))
     }
 
+    /// The same for a reply, which has failed if there is none.
+    pub(crate) async fn question_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
+        let found = self.post_for(request, text).await;
+        // A reply to `last` must find it at its next attempt.
+        self.0.has_post_failed.fetch_or(found.is_err() && text != "last", Ordering::Relaxed);
+        found
+    }
+
     /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
     pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
         let text = text.trim();
@@ -34,6 +44,10 @@ impl Session {
                 }
             }
             return Err(unknown(format!("there is no post {text}: {WHY_MISSING}")));
+        }
+        // In chat, the command may have been typed before the answer came.
+        if text == "last" && self.0.has_post_failed.load(Ordering::Relaxed) {
+            return Err(unknown("your last post failed: name the post that you mean by its id".to_owned()));
         }
         let (shown, me) = (self.shown_posts(), self.0.profile.as_ref().map(|profile| profile.file.name.as_str()));
         if text != "last"

@@ -27,7 +27,7 @@ pub(crate) struct Reply {
 impl PersonVerb for Reply {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let (reply, id) = (self.warning.before(&self.text)?, self.request.id(session.client()));
-        let op = WriteOp::Post(Post { reply_to: Some(session.post_for(&id, &self.post).await?), ..reply });
+        let op = WriteOp::Post(Post { reply_to: Some(session.question_for(&id, &self.post).await?), ..reply });
         let answer = session.write(id.clone(), op, None).await?;
         post::print(session.output(), &id, &answer)
     }
