@@ -177,7 +177,7 @@ async fn chat_says_when_a_post_has_one_copy() {
     cluster.kill_host("lenss4").await;
     let (chat, warning) = (["chat", "--via", "lenss3"], "only 1 of 2 copies");
     let piped = cli::run(&mut cluster.command(&chat), "from a script\n").await;
-    assert!(piped.err.contains(warning), "{piped:?}");
+    assert!(piped.err.contains(warning) && piped.err.contains("every line is posted"), "{piped:?}");
 
     let mut ann = Terminal::start(&cluster, &chat);
     ann.shows("commands").await;

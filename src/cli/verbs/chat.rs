@@ -71,6 +71,10 @@ impl Lines {
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
         let page = session.timeline(None, limits::TIMELINE_POSTS, None).await?;
         self.unless_input_waits(session.show(&page.posts))?;
+        if !stdin().is_terminal() && !self.output.is_json() {
+            let told = "without a terminal, every line is posted, also one like /quit (ssh has one with -t)";
+            self.output.notice("no-terminal", told);
+        }
         let mut feed = session.client().follow(LiveList::Home, page.cursor).await;
         let (mut lines, mut is_input_open) = (input::lines(), true);
         let mut last_wait = None;
