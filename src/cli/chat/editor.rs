@@ -99,7 +99,9 @@ impl Editor {
     }
 
     fn cut(&mut self, part: Range<usize>) {
-        self.cut = self.text[part.clone()].to_owned();
+        if !part.is_empty() {
+            self.cut = self.text[part.clone()].to_owned();
+        }
         self.remove(part);
     }
 
@@ -221,6 +223,7 @@ mod tests {
         assert_eq!(shown("ok, great 👍 👍🏽 ^w"), "ok, great 👍 |");
         assert_ne!(shown("今日は雨です^w"), "|");
         assert_eq!(shown("one two^a^k"), "|");
+        assert_eq!(shown("one two^u^u^y"), "one two|");
         assert_eq!(shown("one^jtwo^u"), "one\n|");
         assert_eq!(shown("one^jtwo^a<^ax"), "x|one\ntwo");
         assert_eq!(shown("ab<^d^d^h"), "|");
