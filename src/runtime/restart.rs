@@ -247,14 +247,15 @@ impl Restart {
         Ok(file)
     }
 
-    /// Fails if the process that went last is dead, or has only just been started again: it may die each time. Not if the topology does
+    /// Fails if the process that went last is dead, or has only just been started again: it may die each time. Not if this host does
     /// not have it any more.
     fn check_last(&self, text: &str) -> io::Result<()> {
         let last = std::fs::read_to_string(&self.turn)?.parse::<ProcessId>().ok();
-        let Some(last) = last.filter(|last| Topology::parse(text, "").is_ok_and(|all| all.process(*last).is_some()))
-        else {
-            return Ok(());
+        let host_in = |topology: &Topology, id| topology.process(id).map(|process| process.host);
+        let is_here = |last: &ProcessId| {
+            Topology::parse(text, "").is_ok_and(|all| host_in(&all, *last) == host_in(&self.topology, self.me))
         };
+        let Some(last) = last.filter(is_here) else { return Ok(()) };
         let path = self.turn.with_file_name(last.to_string());
         let written = std::fs::metadata(&path).and_then(|found| found.modified());
         let is_new = written.is_ok_and(|at| at.elapsed().is_ok_and(|age| age < SETTLE));
@@ -417,20 +418,22 @@ mod tests {
     #[test]
     fn nobody_goes_while_who_went_last_is_dead() {
         let folder = tempfile::tempdir().unwrap();
-        let restart = restart(TWO_HOSTS, folder.path().join("turn"));
+        let pair = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
+        let restart = restart(&pair, folder.path().join("turn"));
         std::fs::write(&restart.turn, "").unwrap();
-        assert!(restart.check_last(TWO_HOSTS).is_ok(), "nobody has gone yet");
+        assert!(restart.check_last(&pair).is_ok(), "nobody has gone yet");
         std::fs::write(&restart.turn, "W2").unwrap();
         let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
         pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
-        assert!(restart.check_last(TWO_HOSTS).unwrap_err().to_string().starts_with("W2 has not come up"));
-        assert!(restart.check_last(&TWO_HOSTS.replace("W2", "W3")).is_ok(), "it was taken out");
+        assert!(restart.check_last(&pair).unwrap_err().to_string().starts_with("W2 has not come up"));
+        assert!(restart.check_last(&pair.replace("W2", "W3")).is_ok(), "it was taken out");
+        assert!(restart.check_last(TWO_HOSTS).is_ok(), "it has moved to another host");
         pids::write_left(&path).unwrap();
-        assert!(restart.check_last(TWO_HOSTS).is_ok(), "it was stopped");
+        assert!(restart.check_last(&pair).is_ok(), "it was stopped");
         pids::write_pid_file(&path, me).unwrap();
-        assert!(restart.check_last(TWO_HOSTS).is_err(), "it may die again");
+        assert!(restart.check_last(&pair).is_err(), "it may die again");
         File::options().write(true).open(&path).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
-        assert!(restart.check_last(TWO_HOSTS).is_ok(), "it runs");
+        assert!(restart.check_last(&pair).is_ok(), "it runs");
     }
 
     #[test]
