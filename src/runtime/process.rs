@@ -197,6 +197,8 @@ async fn run(
     (file, program): (PathBuf, PathBuf),
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
+    // First: after a restart, its pid is known already, and the signal would end it.
+    let asked = restart::asked().map_err(start_error)?;
     let clock = Clock::start();
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
@@ -208,7 +210,7 @@ async fn run(
     let endpoint = NodeEndpoint::over(socket, identity).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
     let signals = Signals::new().map_err(start_error)?;
-    let (mut ends, asked) = (Signals::new().map_err(start_error)?, restart::asked().map_err(start_error)?);
+    let mut ends = Signals::new().map_err(start_error)?;
     // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
     let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
 
