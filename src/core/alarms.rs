@@ -132,7 +132,7 @@ fn process_alarm(host: &HostStatus, process: &ProcessStatus, health: &HostHealth
     let (id, name) = (process.id, host.name);
     Some(match process.life {
         Life::Up if health.drained.contains(&id) => {
-            format!("{id} of {name} is drained and takes no work: `gaggle restart` there ends that")
+            format!("{id} of {name} is drained, and works only if no other can: `gaggle restart` there ends that")
         }
         Life::Up => return None,
         Life::Stopped => format!("{id} of {name} is stopped: `kill -CONT PID` there lets it go on"),
