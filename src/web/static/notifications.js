@@ -3,9 +3,10 @@
 import { html, useEffect } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
+import { openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
-import { AvatarLink, nameOf } from "./people.js";
+import { AvatarLink, People, nameOf } from "./people.js";
 import { Post, addressOf } from "./post.js";
 import { keepPerson, keepPost, recount, shunned, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
@@ -92,7 +93,13 @@ function grouped(ids) {
   return new Map([...groups.values()].map((group) => [group[0], group]));
 }
 
-const others = (count) => (count === 1 ? "1 other" : `${count} others`);
+/** Leads to all who did the same. */
+function Others({ people, what }) {
+  const label = `People who ${what}`;
+  const show = () => openDialog(label, () => html`<${People} accounts=${people} label=${label} />`);
+  const text = people.length === 2 ? "1 other" : `${people.length - 1} others`;
+  return html`and <button class="link" data-action="others" onClick=${show}>${text}</button> ${what}`;
+}
 
 function Notification({ ids }) {
   const { type, account, status, created_at: at } = notifications.get(ids[0]);
@@ -100,8 +107,8 @@ function Notification({ ids }) {
   if (status && !isThere) return null;
   if (type === "mention") return html`<${Post} id=${status.id} />`;
   const { sign, text: what } = KINDS[type] ?? { sign: "bell", text: type };
-  const people = new Set(ids.map((id) => notifications.get(id).account.acct)).size;
-  const text = people > 1 ? `and ${others(people - 1)} ${what.replace("likes", "like")}` : what;
+  const people = [...new Map(ids.map((id) => notifications.get(id).account).map((one) => [one.id, one])).values()];
+  const text = people.length > 1 ? html`<${Others} people=${people} what=${what.replace("likes", "like")} />` : what;
   const label = `notification-${ids[0]}`;
   return html`<article class="notification ${sign}" tabindex="0" data-post=${status?.id} aria-labelledby=${label}>
     ${icon(sign)}

@@ -97,3 +97,19 @@ async fn whoever_does_not_see_the_page_finds_the_way() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_author_finds_out_who_likes_a_post() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        let post = answer(&ann, "", "hello");
+        for name in ["bob", "carl"] {
+            let like = format!("return fetch('/api/v1/statuses/{post}/favourite', {{ method: 'POST' }}).then(() => 0)");
+            Page::register(driver, door, name, PASSWORD).ask(&like);
+        }
+        ann.open(&format!("{door}/notifications"));
+        ann.click("[data-action=others]");
+        ann.wait_until("document.querySelector('dialog')?.innerText.includes('@bob')");
+    })
+    .await;
+}
