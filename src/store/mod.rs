@@ -36,7 +36,7 @@ pub enum StoreError {
     /// There is no space. Reads still work, and writes will when there is space again.
     #[error("the disk or the store's map is full: {0}")]
     Full(String),
-    /// A row is damaged. What else is stored can still be read and written.
+    /// A row or a page is damaged. What else is stored can still be read, and written until the journal has rows for such a page.
     #[error("{0}")]
     Damaged(String),
     /// The disk failed. Nobody knows what is left of the batch, so the process must end.

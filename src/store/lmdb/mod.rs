@@ -192,22 +192,26 @@ impl LmdbStore {
     fn row_error(&self, error: RowError) -> StoreError {
         match error {
             RowError::Lmdb(error) => self.classify(error),
-            RowError::Damaged(row) => {
-                let note = self.files.folder().join(DAMAGED);
-                if !note.exists() {
-                    tracing::error!("{row}");
-                    if let Err(error) = std::fs::write(note, &row) {
-                        tracing::warn!(%error, "`gaggle status` cannot tell of this damage");
-                    }
-                }
-                StoreError::Damaged(row)
-            }
+            RowError::Damaged(row) => self.damaged(row),
         }
     }
 
-    /// Tells a full disk from a failed one.
+    /// Notes damage for all processes.
+    fn damaged(&self, what: String) -> StoreError {
+        let note = self.files.folder().join(DAMAGED);
+        if !note.exists() {
+            tracing::error!("{what}");
+            if let Err(error) = std::fs::write(note, &what) {
+                tracing::warn!(%error, "`gaggle status` cannot tell of this damage");
+            }
+        }
+        StoreError::Damaged(what)
+    }
+
+    /// Tells a full disk from a damaged and from a failed one.
     fn classify(&self, error: heed::Error) -> StoreError {
         let full = match &error {
+            heed::Error::Mdb(MdbError::Corrupted | MdbError::PageNotFound) => return self.damaged(explain(&error)),
             heed::Error::Mdb(error) => *error == MdbError::MapFull,
             heed::Error::Io(error) => match error.raw_os_error().map(Errno::from_raw_os_error) {
                 Some(Errno::NOSPC | Errno::DQUOT) => true,

@@ -156,6 +156,23 @@ fn a_damaged_row_fails_the_transaction_and_is_noted_for_all_processes() {
     assert!(matches!(outcome, Err(StoreError::Damaged(_))), "{outcome:?}");
 }
 
+/// Each process that was asked for it ended.
+#[test]
+fn an_emptied_page_is_damage_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    store.put(Table::Posts, &[(b"needle", b"1")]).unwrap();
+    store.flush();
+    let page = rustix::param::page_size();
+    drop(store);
+    let path = folder.path().join("store/data.mdb");
+    let mut bytes = std::fs::read(&path).unwrap();
+    bytes.chunks_mut(page).find(|page| page.windows(6).any(|part| part == b"needle")).unwrap().fill(0);
+    std::fs::write(path, bytes).unwrap();
+    let outcome = lmdb(folder.path()).read(&mut |rows| drop(rows.get(Table::Posts, b"needle")));
+    assert!(matches!(outcome, Err(StoreError::Damaged(_))) && LmdbStore::is_damaged(folder.path()), "{outcome:?}");
+}
+
 /// The index for searches reads all posts. Each process that tried it ended.
 #[test]
 fn a_host_with_a_damaged_post_goes_on_without_an_index() {
