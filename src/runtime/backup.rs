@@ -23,8 +23,8 @@ use super::process::{Occupied, occupied};
 use crate::core::node::too_old;
 use crate::limits;
 use crate::store::{
-    BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, disk_bytes,
-    restore_rows, write_backup,
+    BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
+    disk_bytes, restore_rows, write_backup,
 };
 use crate::wire::VERSION;
 
@@ -79,6 +79,11 @@ impl BackupError {
         Self::machine(format!("{}: {error}", path.display()), hint)
     }
 
+    fn store(place: &HostPlace, error: &StoreError) -> Self {
+        let message = format!("{}: {error}", place.folder().display());
+        Self::machine(message, "the store is damaged: make a backup of another host")
+    }
+
     fn io(path: &Path, error: &io::Error) -> Self {
         let hint = match error.kind() == ErrorKind::StorageFull {
             true => "free some space, or choose another place",
@@ -110,10 +115,13 @@ pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken)
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
     write(place, &store, file.as_file(), path, cancel)?;
-    drop(store);
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
-    let summary = verify(file.path(), path, cancel)?;
+    let summary = verify(file.path(), path, cancel).map_err(|error| {
+        // It may be a true copy of a store that has lost rows.
+        let found = if cancel.is_cancelled() { None } else { store.verify().err() };
+        found.map_or(error, |found| BackupError::store(place, &found))
+    })?;
     file.persist_noclobber(path).map_err(|error| match error.error.kind() == ErrorKind::AlreadyExists {
         true => taken(path),
         false => failed(error.error),
@@ -137,10 +145,7 @@ fn write(
     // Writing a backup also flushes it.
     written.map(drop).map_err(|error| match error {
         CreateError::Io(error) => failed(error),
-        CreateError::Store(error) => {
-            let message = format!("{}: {error}", place.folder().display());
-            BackupError::machine(message, "the store is damaged: make a backup of another host")
-        }
+        CreateError::Store(error) => BackupError::store(place, &error),
         CreateError::Unfinished => {
             BackupError::machine(error.to_string(), "wait until `gaggle status` says healthy, or use another host")
         }

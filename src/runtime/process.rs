@@ -30,7 +30,6 @@ use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
 use crate::service::commit::{self, StoreState};
-use crate::service::rows::{Table, Walk};
 use crate::store::{LmdbStore, OpenError, Store};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
 use crate::wire::{VERSION, VERSION_OLDEST, Versions};
@@ -384,18 +383,7 @@ pub fn check_data(place: &HostPlace) -> Result<Option<u64>, RunError> {
     if !place.has_store() {
         return Ok(None);
     }
-    let store = usable(place.open_existing())?;
-    let mut count = 0;
-    let read = store.read(&mut |rows| {
-        for table in Table::ALL {
-            rows.ascend(table, &[], &[], &mut |_, _| {
-                count += 1;
-                Walk::On
-            });
-        }
-    });
-    read.map_err(start_error)?;
-    Ok(Some(count))
+    usable(place.open_existing())?.verify().map(Some).map_err(start_error)
 }
 
 pub(super) fn node_config(options: &NodeOptions, store: &dyn Store) -> Result<NodeConfig, RunError> {

@@ -31,10 +31,11 @@ use super::{OpenError, Store, StoreError};
 use crate::error::REPLACE_DATA;
 use crate::id::Epoch;
 use crate::limits;
+use crate::service::DigestSum;
 use crate::service::commit::{
     self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
 };
-use crate::service::rows::{Rows, RowsMut};
+use crate::service::rows::{Rows, RowsMut, Table, Walk};
 use crate::time::Wall;
 
 /// So often the journal may begin anew while somebody begins to read. This takes many commits each time, so more often it is
@@ -90,6 +91,23 @@ impl LmdbStore {
     /// Whether any process, be it a backup, ever found a damaged row in this data folder.
     pub fn is_damaged(folder: &Path) -> bool {
         folder.join(SUBFOLDER).join(DAMAGED).exists()
+    }
+
+    /// Reads all rows, and counts them. Their checksums do not show that one is missing: the digest does.
+    pub fn verify(&self) -> Result<u64, StoreError> {
+        let (mut count, mut is_whole) = (0, false);
+        self.read(&mut |rows| {
+            let mut sum = DigestSum::default();
+            for table in Table::ALL {
+                rows.ascend(table, &[], &[], &mut |key, value| {
+                    count += 1;
+                    sum.add(table, key, value);
+                    Walk::On
+                });
+            }
+            is_whole = sum.digest() == commit::store_state(rows).digest;
+        })?;
+        if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or too old: {REPLACE_DATA}"))) }
     }
 
     fn of(env::Opened { env, dbs, journal, journal_since, files }: env::Opened) -> Self {
@@ -356,7 +374,7 @@ impl LmdbStore {
     }
 
     /// Writes a row without its checksum.
-    pub(super) fn put_raw(&self, table: crate::service::rows::Table, key: &[u8], stored: &[u8]) {
+    pub(super) fn put_raw(&self, table: Table, key: &[u8], stored: &[u8]) {
         self.flush();
         let mut txn = self.env.write_txn().unwrap();
         self.dbs[table as usize].put(&mut txn, key, stored).unwrap();
@@ -364,11 +382,11 @@ impl LmdbStore {
     }
 
     /// Every row of every table, with its checksum.
-    pub(super) fn all_raw(&self) -> Vec<(crate::service::rows::Table, Vec<u8>, Vec<u8>)> {
+    pub(super) fn all_raw(&self) -> Vec<(Table, Vec<u8>, Vec<u8>)> {
         self.flush();
         let txn = self.env.read_txn().unwrap();
         let mut rows = Vec::new();
-        for table in crate::service::rows::Table::ALL {
+        for table in Table::ALL {
             let all = self.dbs[table as usize].iter(&txn).unwrap().map(Result::unwrap);
             rows.extend(all.map(|(key, value)| (table, key.to_vec(), value.to_vec())));
         }

@@ -173,6 +173,23 @@ fn an_emptied_page_is_damage_too() {
     assert!(matches!(outcome, Err(StoreError::Damaged(_))) && LmdbStore::is_damaged(folder.path()), "{outcome:?}");
 }
 
+/// As after a disk has dropped a write: each row has a good checksum.
+#[test]
+fn rows_that_do_not_match_the_digest_are_damage() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    let epoch = store.take_epoch(&writer("W1", 1)).unwrap().epoch;
+    store.commit(epoch, Wall(1), [begin(1), requests()].concat()).unwrap();
+    assert!(store.verify().unwrap() > 0);
+    let (key, _) = store.all(Table::Posts).swap_remove(0);
+    let lose = &mut |rows: &mut dyn RowsMut| {
+        rows.delete(Table::Posts, &key);
+        Ok(())
+    };
+    store.change(lose).unwrap();
+    assert!(matches!(store.verify(), Err(StoreError::Damaged(_))) && LmdbStore::is_damaged(folder.path()));
+}
+
 /// The index for searches reads all posts. Each process that tried it ended.
 #[test]
 fn a_host_with_a_damaged_post_goes_on_without_an_index() {
