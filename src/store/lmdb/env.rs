@@ -17,7 +17,7 @@ use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, RoTxn, WithoutTls
 use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
 use super::explain;
-use super::journal::{JOURNAL, Journal};
+use super::journal::{JOURNAL, Journal, SYNCED};
 use super::rows::{Db, Dbs};
 use crate::error::REPLACE_DATA;
 use crate::id::HostId;
@@ -171,7 +171,14 @@ pub(super) enum IfMissing {
 /// Whether a data folder has a store.
 pub(super) fn exists(folder: &Path) -> bool {
     let place = folder.join(SUBFOLDER);
-    [Files::DATA, Files::LOCK].iter().all(|file| place.join(file).is_file())
+    [Files::DATA, Files::LOCK].iter().all(|file| place.join(file).is_file()) || has_lost_tables(&place)
+}
+
+/// Whether something was committed here, and the file of the tables is missing or empty.
+fn has_lost_tables(place: &Path) -> bool {
+    let has_bytes = |name| place.join(name).metadata().is_ok_and(|file| file.len() > 0);
+    // In this order, because another process may be making the store.
+    has_bytes(SYNCED) && !has_bytes(Files::DATA)
 }
 
 /// What a folder is opened with.
@@ -191,6 +198,10 @@ pub(super) fn open(
 ) -> Result<Opened, OpenError> {
     let opener = Opener { folder, identity, journal_bytes: options.journal, if_missing };
     let place = folder.join(SUBFOLDER);
+    // LMDB would begin anew.
+    if has_lost_tables(&place) {
+        return Err(opener.unusable(format!("{} is gone: {REPLACE_DATA}", Files::DATA)));
+    }
     match if_missing {
         IfMissing::Create => {
             DirBuilder::new().recursive(true).mode(0o700).create(&place).map_err(|error| opener.unusable(error))?;

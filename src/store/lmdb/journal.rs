@@ -25,7 +25,7 @@ use crate::service::rows::RowsVersion;
 /// The file's name.
 pub(super) const JOURNAL: &str = "journal";
 /// The name of the file that says how far it is synced.
-const SYNCED: &str = "journal.synced";
+pub(super) const SYNCED: &str = "journal.synced";
 /// Bytes of a checksum.
 const SUM_BYTES: usize = 16;
 /// Bytes before the rows of a record: the checksum and their length.

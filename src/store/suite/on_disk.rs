@@ -290,6 +290,27 @@ fn a_store_that_is_cut_short_is_refused() {
 }
 
 #[test]
+fn a_store_without_its_tables_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    lmdb(folder.path()).put(Table::Posts, &[(b"a", b"1")]).unwrap();
+    std::fs::write(folder.path().join("store/data.mdb"), "").unwrap();
+    let outcome = LmdbStore::open(folder.path(), &identity());
+    assert!(matches!(&outcome, Err(OpenError::Unusable { reason, .. }) if reason.contains("is gone")), "{outcome:?}");
+    std::fs::remove_file(folder.path().join("store/data.mdb")).unwrap();
+    assert!(LmdbStore::exists(folder.path()), "or `doctor` would say that there is no data yet");
+}
+
+/// Root may be who reads, and the host's processes could not use a file of root's.
+#[test]
+fn who_only_reads_makes_no_lock_file() {
+    let folder = tempfile::tempdir().unwrap();
+    lmdb(folder.path()).put(Table::Posts, &[(b"a", b"1")]).unwrap();
+    let lock = folder.path().join("store/lock.mdb");
+    std::fs::remove_file(&lock).unwrap();
+    assert!(LmdbStore::open_existing(folder.path(), &identity()).is_err() && !lock.exists());
+}
+
+#[test]
 fn a_store_without_its_journal_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     drop(lmdb(folder.path()));
