@@ -51,7 +51,7 @@ use profile::Profiles;
     version,
     about = "A highly available microblog: a mesh of QUIC processes with no broker and no coordinator",
     long_about = "A highly available microblog: a mesh of QUIC processes with no broker and no coordinator.\n\nWithout a verb, on a terminal, it opens the prompt: LIST, JOIN name, LEAVE name, CHAT, HELP, QUIT.",
-    after_help = "Start here:\n  gaggle up                 # every process of topology/lenss.toml\n  gaggle login ann          # in another terminal\n  gaggle post 'hello'\n  gaggle timeline --follow\n\nExit status: 0 done, 1 failed, 2 usage, 3 unknown user, 4 already or not joined, 5 identity refused, 6 no process reachable, 7 outcome unknown, 8 degraded, 130 interrupted."
+    after_help = "Start here:\n  gaggle up                 # every process of topology/lenss.toml\n  gaggle login ann          # in another terminal\n  gaggle post 'hello'\n  gaggle timeline --follow\n\nExit status: 0 done, 1 failed, 2 usage, 3 unknown user or post, 4 already or not joined, 5 identity refused or not allowed, 6 no process reachable, 7 outcome unknown, 8 degraded, 130 interrupted."
 )]
 struct Program {
     #[command(flatten)]

@@ -1,7 +1,7 @@
 //! `post`: one post, or each line of standard input.
 //!
 //! Lines go out as they come, up to [`WAITING_MAX`] at once, in their order on one connection; answers are printed in
-//! the order of the lines. A line that is refused does not stop the others. One that finds no host does: those after it would come first.
+//! the order of the lines. A line that is refused does not stop the others. Any other failure does: those after it would come first.
 
 use std::collections::VecDeque;
 use std::io::{IsTerminal, stdin};
