@@ -133,13 +133,17 @@ fn fitting(groups: impl Iterator<Item = String>, limit: usize) -> usize {
 pub(super) async fn read_one(caller: Caller, Path(id): Path<String>) -> ApiResult {
     caller.me()?;
     let clock = ids::clock(&id).ok_or_else(ApiError::not_found)?;
+    let one = named(&caller, clock).await?.ok_or_else(ApiError::not_found)?;
+    let people = caller.people(names([&one])).await?;
+    caller::json(&entities::notification(&one, &people, &caller.base))
+}
+
+/// The notification that an app names by its id, or by the number of its group.
+async fn named(caller: &Caller, clock: Hlc) -> ApiResult<Option<Notification>> {
     let before = crate::client::first_of(Hlc(clock.0.saturating_add(1)));
     let found = caller.client.notifications(ReadOnes::Included, before).await?.0;
     let one = found.first().filter(|one| one.timestamp.hlc == clock);
-    let one =
-        one.or_else(|| found.iter().find(|one| grouped::has_number(one, clock.0))).ok_or_else(ApiError::not_found)?;
-    let people = caller.people(names([one])).await?;
-    caller::json(&entities::notification(one, &people, &caller.base))
+    Ok(one.or_else(|| found.iter().find(|one| grouped::has_number(one, clock.0))).cloned())
 }
 
 /// Those of the kinds asked for that were neither read nor cleared.
@@ -208,8 +212,12 @@ pub(super) async fn set_markers(caller: Caller, params: Params) -> ApiResult {
     let mut found = Map::new();
     for (name, setting) in MARKERS {
         if let Some(id) = params.filled(&format!("{name}[last_read_id]")) {
-            let read = ids::clock(id).ok_or_else(|| ApiError::unprocessable("last_read_id is no id"))?;
+            let mut read = ids::clock(id).ok_or_else(|| ApiError::unprocessable("last_read_id is no id"))?;
             let before = clock_of(&caller.client, setting).await?;
+            // Some apps count up to the notification with exactly this id.
+            if setting == Setting::NotificationsRead && read != before {
+                read = named(&caller, read).await?.map_or(read, |one| one.timestamp.hlc);
+            }
             // A device that has slept knows less than the others. But a place in the future was a mistake, and must not stay.
             let is_kept = setting == Setting::NotificationsRead && before.wall() <= caller.client.time();
             let read = if is_kept { read.max(before) } else { read };

@@ -289,6 +289,8 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     for before in [number.to_string(), number.as_f64().unwrap().to_string()] {
         let older = ann.get(&format!("/api/v2/notifications?types[]=favourite&max_id={before}"));
         assert_ne!(older["notification_groups"][0]["group_key"], groups[0]["group_key"], "the app has this group");
+        let marked = ann.call("POST", "/api/v1/markers", "", &json!({"notifications": {"last_read_id": before}}));
+        assert_eq!(marked["notifications"]["last_read_id"], single[0]["id"], "other apps count up to this one");
     }
 }
 
