@@ -196,6 +196,7 @@ fn lacking() -> Router<Arc<Door>> {
         ("v1/notifications/{id}/dismiss", "dismissing of single notifications: clear all of them"),
         ("v1/push/subscription", "push messages"),
         ("v1/reports", "reports: tell those who run it"),
+        ("v1/statuses/{id}/interaction_policy", "quotes"),
         ("v2/media", FILES),
         ("v2/notifications/{group}/dismiss", "dismissing of single notifications: clear all of them"),
     ] {

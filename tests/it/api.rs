@@ -437,6 +437,7 @@ fn check_refusals(ann: &App) {
         ("GET", "/api/v1/timelines/tag/a?all[]=b&all[]=c&all[]=d&all[]=e&all[]=f", "", 422),
         ("POST", "/api/v1/lists", "{\"title\": \"x\"}", 422),
         ("POST", "/api/v1/push/subscription", "", 422),
+        ("PUT", "/api/v1/statuses/7/interaction_policy", "", 422),
         ("GET", "/api/v1/push/subscription", "", 404),
         ("POST", "/oauth/revoke", "", 403),
         ("POST", &format!("{me}/mute"), "{\"duration\": 3600}", 422),
