@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::num::NonZeroU64;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -66,17 +67,17 @@ struct RawWeb {
 struct RawPeople {
     registration: Option<Registration>,
     public: Option<bool>,
-    megabytes_per_day: Option<u64>,
-    registrations_per_hour: Option<u64>,
+    megabytes_per_day: Option<NonZeroU64>,
+    registrations_per_hour: Option<NonZeroU64>,
 }
 
 impl RawPeople {
     fn budgets(&self) -> Budgets {
         let usual = Budgets::default();
-        let bytes = self.megabytes_per_day.map(|megabytes| megabytes.saturating_mul(1_000_000));
+        let bytes = self.megabytes_per_day.map(|megabytes| megabytes.get().saturating_mul(1_000_000));
         Budgets {
             bytes_per_day: bytes.unwrap_or(usual.bytes_per_day),
-            registrations_per_hour: self.registrations_per_hour.unwrap_or(usual.registrations_per_hour),
+            registrations_per_hour: self.registrations_per_hour.map_or(usual.registrations_per_hour, NonZeroU64::get),
         }
     }
 }
@@ -481,6 +482,9 @@ mod tests {
             assert!(text.starts_with("t.toml:9: max_age must be whole days or hours"), "{text}");
         }
         assert!(refusal(&format!("{SMALL}[posts]\nmax_count = 0\n")).starts_with("t.toml:9: max_count must be"));
+        for budget in ["megabytes_per_day", "registrations_per_hour"] {
+            assert!(refusal(&format!("{SMALL}[people]\n{budget} = 0\n")).starts_with("t.toml:9: "), "{budget}");
+        }
         assert!(refusal(&format!("{SMALL}[posts]\nage = 3\n")).starts_with("t.toml:9: unknown field `age`"));
     }
 
