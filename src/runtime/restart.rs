@@ -138,7 +138,9 @@ impl Restart {
                     continue;
                 }
                 Ok(Change::KeepsFewer) if !asked => {
-                    "`[posts]` keeps fewer posts: `gaggle restart` confirms that".to_owned()
+                    "`[posts]` would remove posts for good at the next start (`gaggle config check` says which): \
+                     change it back, or confirm with `gaggle restart`"
+                        .to_owned()
                 }
                 Ok(change) => match self.try_turn(&last) {
                     Ok(lock) if change == Change::Removed => {

@@ -83,7 +83,9 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
 async fn a_lower_limit_is_an_alarm_until_it_is_confirmed_or_taken_back() {
     let cluster = Cluster::start(Ups::One).await;
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[posts]\nmax_count = 1\n").unwrap();
-    cluster.wait("an alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("keeps fewer posts"))).await;
+    cluster
+        .wait("an alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("would remove posts for good")))
+        .await;
     std::fs::write(cluster.topology(), cluster.lenss()).unwrap();
     cluster.wait("healthy", Status::is_healthy).await;
 }
