@@ -434,6 +434,14 @@ impl Context {
         })
     }
 
+    /// After a login or a logout: says so if commands go on as somebody else than who is current now.
+    pub(crate) fn tell_if_overruled(&self, current: Option<&UserName>) {
+        let name = std::env::var("GAGGLE_AS").unwrap_or_default();
+        if !name.is_empty() && current.is_none_or(|current| !current.as_str().eq_ignore_ascii_case(&name)) {
+            self.output.notice("profile", &format!("commands here still act as {name}, until you unset GAGGLE_AS"));
+        }
+    }
+
     /// The profile's key.
     pub(crate) fn identity(profile: &Profile) -> Result<Identity, Failure> {
         Ok(Identity::load(&profile.key_path())?)

@@ -161,3 +161,15 @@ async fn posts_and_replies_may_have_a_warning() {
         assert_eq!((&shown["warning"], shown["reply_to"].is_null()), (&json!("the film"), verb == ["post"]));
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn people_are_told_who_acts_and_how_to_get_back_in() {
+    let cluster = Cluster::start(Ups::One).await;
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    for (verb, name, is_told) in
+        [(&["login", "ann"][..], "bob", true), (&["login", "ann"], "ann", false), (&["logout"], "ann", true)]
+    {
+        let ended = cli::run(cluster.command(verb).env("GAGGLE_AS", name), "").await;
+        assert!(ended.status == Some(0) && ended.err.contains("GAGGLE_AS") == is_told, "{ended:?}");
+    }
+}

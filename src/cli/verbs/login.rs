@@ -139,6 +139,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     if profile_name != name {
         context.output.notice("profile", &format!("this profile is called {profile_name}: --as {profile_name}"));
     }
+    context.tell_if_overruled(Some(profile_name));
     if !key_existed || is_revoked {
         name_device(&session, UserId::of(&Context::identity(&profile)?.public_key())).await;
     }

@@ -33,6 +33,7 @@ impl Verb for Logout {
             }
             None => "nobody was logged in".to_owned(),
         };
+        context.tell_if_overruled(None);
         context.output.print(json!({"name": left.as_ref().map(UserName::as_str)}), &text)
     }
 }
