@@ -11,7 +11,7 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::GlobalOptions;
 use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
-use crate::client::{Identity, Keyring};
+use crate::client::{Identity, IdentityError, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::runtime::{HostPlace, Occupied, occupied};
 use crate::topology::{HostSpec, ProcessSpec, Topology};
@@ -444,7 +444,13 @@ impl Context {
 
     /// The profile's key.
     pub(crate) fn identity(profile: &Profile) -> Result<Identity, Failure> {
-        Ok(Identity::load(&profile.key_path())?)
+        Identity::load(&profile.key_path()).map_err(|error| {
+            let (is_missing, name) = (matches!(error, IdentityError::Missing { .. }), &profile.file.name);
+            let hint = format!(
+                "`gaggle login {name} --password` (or --code) makes a new one; else ask those who run the cluster"
+            );
+            if is_missing { Failure::from(error).hint(hint) } else { error.into() }
+        })
     }
 
     /// The host of `--via`, which must be one of the cluster's.

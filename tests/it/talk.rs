@@ -172,4 +172,9 @@ async fn people_are_told_who_acts_and_how_to_get_back_in() {
         let ended = cli::run(cluster.command(verb).env("GAGGLE_AS", name), "").await;
         assert!(ended.status == Some(0) && ended.err.contains("GAGGLE_AS") == is_told, "{ended:?}");
     }
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    assert!(cluster.gaggle(&["logout"]).await.out.contains("gaggle login bob --topology "));
+    std::fs::remove_file(cluster.path("home/profiles/ann/key")).unwrap();
+    let lost = cluster.gaggle(&["list", "--as", "ann"]).await;
+    assert!(lost.status == Some(5) && lost.err.contains("gaggle login ann --password"), "{lost:?}");
 }

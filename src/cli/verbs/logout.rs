@@ -26,8 +26,8 @@ impl Verb for Logout {
         let text = match &left {
             Some(name) => {
                 let person = profile.as_ref().map_or(name, |profile| &profile.name);
-                // The profile that is called like the person is of another cluster.
-                let file = profile.as_ref().filter(|_| person != name).and_then(|profile| profile.topology.as_ref());
+                // Without the file, a login could go to another cluster.
+                let file = profile.as_ref().and_then(|profile| profile.topology.as_ref());
                 let cluster = file.map(|file| format!(" --topology {}", file.display())).unwrap_or_default();
                 format!("{name} is logged out; the key stays on this machine (gaggle login {person}{cluster})")
             }
