@@ -7,6 +7,7 @@ use serde_json::json;
 
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
+use crate::cli::profile::ProfileFile;
 use crate::cli::runner::{Verb, as_person};
 use crate::client::{AckLevel, PASSWORD_CHARS_MIN, WriteOp, stretch_password};
 use crate::id::{InvalidName, UserName};
@@ -20,7 +21,10 @@ pub(crate) struct Password {}
 
 impl Verb for Password {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let password = ask(&context.profile()?.file.name)?;
+        // Another terminal may change the current profile while this one waits.
+        let context = &mut context.clone();
+        context.options.profile = context.options.profile.take().or(context.profiles.current()?);
+        let password = ask(&context.profile()?.file)?;
         as_person(context, async |session| {
             let name = session.who_am_i().await?.name;
             // The suffix of a contested name may change.
@@ -51,8 +55,8 @@ fn long_enough(password: String) -> Result<String, Failure> {
 }
 
 /// Asks for a new one, on a terminal twice.
-fn ask(name: &UserName) -> Result<String, Failure> {
-    let password = long_enough(read(&format!("New password for {name}: "))?)?;
+fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failure> {
+    let password = long_enough(read(&format!("New password for {name} at {cluster}: "))?)?;
     match stdin().is_terminal() && read("Again: ")? != password {
         true => Err(Failure::usage("the two are not the same: nothing was changed")),
         false => Ok(password),
