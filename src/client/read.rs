@@ -7,6 +7,7 @@ use tokio::time::Instant;
 use crate::client::error::ClientError;
 use crate::client::handle::Client;
 use crate::convert::to_usize;
+use crate::error::ErrorCode;
 use crate::id::{Origin, ProcessId, UserId, VersionVector};
 use crate::limits;
 use crate::service::device::Device;
@@ -216,7 +217,15 @@ impl Client {
                 let Answer::Posts { posts, more, cursor } = answer else { return None };
                 Some(Ok((posts, more, cursor)))
             };
-            match self.ask_until(deadline, question, take).await? {
+            let answer = match self.ask_until(deadline, question, take).await {
+                Err(ClientError::Refused(refusal))
+                    if refusal.code == ErrorCode::UnknownPost && matches!(of, PostList::At(_)) =>
+                {
+                    return Ok(Default::default());
+                }
+                answer => answer?,
+            };
+            match answer {
                 Ok(answer) => return Ok(answer),
                 Err(upto) if after.is_some() => request.after = Some(upto),
                 Err(upto) => request.before = first_of(upto),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::error::{ErrorCode, Refusal};
+use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::{Hashtag, UserId, VersionVector};
 use crate::limits;
 use crate::service::cache::Cache;
@@ -38,7 +38,12 @@ fn answer_in(view: View<'_>, readers: Readers, query: &Query) -> QueryResult {
         Question::List { part, after } => Ok(people::list(view, user, *part, after)),
         Question::Timeline { of: PostList::Thread(post), limit, .. } => thread::read(view, user, post, *limit),
         Question::Timeline { of: PostList::Versions(post), limit, .. } => history::read(view, user, post, *limit),
-        Question::Timeline { of: PostList::At(hlc), .. } => Ok(timeline::at(view, user, *hlc)),
+        Question::Timeline { of: PostList::At(hlc), .. } => {
+            let found = Some(timeline::at(view, user, *hlc));
+            // A refusal, because a host that lags must not say so itself.
+            let found = found.filter(|found| !matches!(found, Answer::Posts { posts, .. } if posts.is_empty()));
+            found.ok_or_else(|| Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}")))
+        }
         Question::Timeline { of: PostList::Search(words), limit, before, .. } => Ok(timeline::search(
             view,
             &mut Reader::new(view, user, Filter::Hidden),

@@ -490,3 +490,10 @@ fn a_count_reaches_its_limit_though_a_row_does_not_count() {
     let Ok(Answer::People { people, .. }) = host.read(&Query { user: user(1), question }) else { panic!("no people") };
     assert_eq!(people[0].posts, limits::COUNT_MAX);
 }
+
+/// Only such a refusal sends people on from a host that lags.
+#[test]
+fn a_clock_without_a_post_is_unknown() {
+    let query = Query { user: user(1), question: newest_posts(PostList::At(crate::time::Hlc(7)), 1) };
+    assert!(three_people().read(&query).unwrap_err().code.is_of_unknown());
+}
