@@ -3,7 +3,7 @@
 use crate::cli::chat::completion::POSTS_MAX;
 use crate::cli::chat::{Bell, Chat, Effect, Place, Until};
 use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{Paint, at_place, day_text, minutes_text, told_deleted};
 use crate::cli::posts::KnownPost;
 use crate::cli::short_id::short_id;
@@ -21,6 +21,7 @@ impl Chat {
         let at = self.pending.iter().position(|pending| pending.id == *id);
         match answer {
             Ok(printed) => {
+                self.unsure.retain(|_, unsure| unsure != id);
                 if let Some(at) = at {
                     self.pending[at].is_answered = true;
                     self.drop_done();
@@ -33,6 +34,12 @@ impl Chat {
             Err(failure) => {
                 let pending = at.map(|at| self.pending.remove(at));
                 let (typed, until) = pending.map_or_else(Default::default, |pending| (pending.typed, pending.until));
+                // Other commands do no harm twice, and typed again later they may mean something else.
+                let verb = typed.trim_start_matches('/').split_whitespace().next().unwrap_or_default().to_lowercase();
+                let is_post = until == Until::Shown || verb == "post" || verb == "reply";
+                if is_post && failure.kind == Kind::OutcomeUnknown {
+                    self.unsure.insert(typed.clone(), id.clone());
+                }
                 match until {
                     Until::Shown => self.give_back(&typed, &failure),
                     // The Up key brings a command back.
@@ -110,6 +117,7 @@ impl Chat {
 
     pub(super) fn handle_post(&mut self, post: &ShownPost) -> Vec<Effect> {
         self.pending.retain(|pending| pending.id != post.id);
+        self.unsure.retain(|_, unsure| *unsure != post.id);
         if self.is_printed(&post.post_id()) && post.details.boosted_by.is_none() {
             // It came as a notification, too.
             return Vec::new();

@@ -167,6 +167,8 @@ pub(crate) struct Chat {
     /// Why the last line was refused.
     refusal: Option<String>,
     pending: Vec<Pending>,
+    /// Posts, as they were typed, that failed and may be stored all the same. Sent again, each has its first id, and so takes effect once.
+    unsure: BTreeMap<String, RequestId>,
     /// Who posted, and when; the last one first.
     lately: Vec<(String, Wall)>,
     /// Posts that were printed, the last one first, and when their texts were edited.
@@ -201,6 +203,7 @@ impl Chat {
             pasted: None,
             refusal: None,
             pending: Vec::new(),
+            unsure: BTreeMap::new(),
             lately: Vec::new(),
             printed: VecDeque::new(),
             day: String::new(),
@@ -468,7 +471,7 @@ impl Chat {
     }
 
     fn begin(&mut self, typed: &str, until: Until, now: Wall) -> RequestId {
-        let id = (self.new_id)();
+        let id = self.unsure.get(typed).cloned().unwrap_or_else(&mut self.new_id);
         self.pending.push(Pending { id: id.clone(), typed: typed.to_owned(), since: now, until, is_answered: false });
         id
     }

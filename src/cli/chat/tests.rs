@@ -4,6 +4,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::view::View;
 use super::*;
+use crate::cli::failure::Kind;
 use crate::cli::output::minutes_text;
 use crate::cli::posts::KnownPost;
 use crate::client::{FeedItem, Notification, NotificationKind, PostDetails, ShownPost, Timestamp};
@@ -167,6 +168,24 @@ fn nothing_typed_is_lost() {
     assert_eq!(chat.input.text(), "x");
     press(&mut chat, KeyCode::Up);
     assert_eq!(chat.input.text(), "one");
+}
+
+#[test]
+fn a_post_that_may_be_stored_keeps_its_id_until_it_is() {
+    let mut chat = chat(Place::Chat);
+    let sent = |with| Effect::Post(id(with), "hello".parse().unwrap());
+    say(&mut chat, "hello");
+    for failure in [Failure::status(Kind::OutcomeUnknown), refusal("still no room")] {
+        chat.handle_answer(&id("id-1"), Err(failure));
+        assert_eq!(press(&mut chat, KeyCode::Enter), [sent("id-1")]);
+    }
+    chat.handle_answer(&id("id-1"), Ok(String::new()));
+    assert_eq!(say(&mut chat, "hello"), [sent("id-2")]);
+    for (line, first, again) in [("/Reply abc hi", "id-3", "id-3"), ("/delete last", "id-4", "id-5")] {
+        say(&mut chat, line);
+        chat.handle_answer(&id(first), Err(Failure::status(Kind::OutcomeUnknown)));
+        assert_eq!(say(&mut chat, line), [Effect::Run(id(again), line[1..].into())]);
+    }
 }
 
 #[test]

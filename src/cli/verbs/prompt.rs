@@ -122,7 +122,8 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
                 Ok(printed) => drop(output.raw(&notices(&printed))),
                 Err(failure) => {
                     output.failure(&failure);
-                    output.notice("refused", &format!("not stored: {typed}"));
+                    let perhaps = if failure.kind == Kind::OutcomeUnknown { "perhaps " } else { "" };
+                    output.notice("refused", &format!("{perhaps}not stored: {typed}"));
                     is_stored = false;
                 }
             }
@@ -130,7 +131,7 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
         is_stored
     };
     if timeout(SILENT_WAIT, wait(&mut left)).await.is_err() {
-        left.values().for_each(|typed| output.notice("waiting", &format!("not stored yet: {typed}")));
+        left.values().for_each(|typed| output.notice("waiting", &format!("no answer yet: {typed}")));
         output.notice("waiting", "waiting for it; Ctrl-C gives up");
         if wait(&mut left).await {
             output.notice("stored", "it is stored now");
@@ -381,13 +382,25 @@ impl Prompt<'_> {
 
 /// Asks again and again while no process answers. With one id, a write has its effect once.
 async fn until_answered<T, F: Future<Output = Result<T, Failure>>>(ask: impl Fn() -> F) -> Result<T, Failure> {
+    let mut may_be_stored = false;
     loop {
         match ask().await {
-            Err(failure) if matches!(failure.kind, Kind::Unreachable | Kind::OutcomeUnknown) => {
-                sleep(ASK_AGAIN_AFTER).await;
+            Err(Failure { kind: Kind::OutcomeUnknown, .. }) => may_be_stored = true,
+            Err(Failure { kind: Kind::Unreachable, .. }) => {}
+            // Who has no room has not looked whether an earlier attempt was stored.
+            Err(Failure {
+                kind: Kind::Refused(ErrorCode::DiskFull | ErrorCode::OverBudget | ErrorCode::Busy),
+                message,
+                ..
+            }) if may_be_stored => {
+                return Err(Failure::new(
+                    Kind::OutcomeUnknown,
+                    format!("perhaps stored at the first try; now {message}"),
+                ));
             }
             result => return result,
         }
+        sleep(ASK_AGAIN_AFTER).await;
     }
 }
 
@@ -425,5 +438,28 @@ async fn wait_until(time: Option<Instant>) {
     match time {
         Some(time) => sleep_until(time).await,
         None => pending().await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    /// What comes of asking, if these failures come first and then an answer.
+    async fn after(failures: &[Kind]) -> Result<(), Kind> {
+        let failures = RefCell::new(failures.iter());
+        let ask = || async { failures.borrow_mut().next().map_or(Ok(()), |kind| Err(Failure::status(*kind))) };
+        until_answered(ask).await.map_err(|failure| failure.kind)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn want_of_room_does_not_say_what_became_of_an_earlier_attempt() {
+        assert_eq!(after(&[Kind::OutcomeUnknown, Kind::Unreachable]).await, Ok(()));
+        for refused in [ErrorCode::DiskFull, ErrorCode::OverBudget, ErrorCode::Busy].map(Kind::Refused) {
+            assert_eq!(after(&[Kind::Unreachable, refused]).await, Err(refused));
+            assert_eq!(after(&[Kind::OutcomeUnknown, Kind::Unreachable, refused]).await, Err(Kind::OutcomeUnknown));
+        }
     }
 }
