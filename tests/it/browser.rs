@@ -482,6 +482,17 @@ fn check_refused(ann: &Page, door: &str, post: &str) {
     let answers = format!("return fetch('/api/v1/statuses/{post}/context').then((found) => found.json())");
     let is_answer = |answer: &Value| answer["spoiler_text"] == "a tea" && answer["in_reply_to_id"] == post;
     assert!(ann.ask(&answers)["descendants"].as_array().unwrap().iter().any(is_answer));
+    // Unchanged, it keeps its key: an earlier attempt may be stored.
+    let again = json!([{"key": "first", "by": me, "text": "once", "warning": "", "refusal": "no room"}]);
+    ann.ask(&format!("localStorage.setItem('outbox', JSON.stringify({again}))"));
+    ann.open(door);
+    ann.wait_for(".refused button");
+    ann.ask("const ask = fetch; window.fetch = (to, how) => ((window.key ??= new Headers(how?.headers).get('Idempotency-Key')), ask(to, how))");
+    ann.click(".refused .button");
+    ann.wait_for("dialog textarea");
+    ann.click("dialog [data-action=send]");
+    ann.wait_until("!document.querySelector('.refused')");
+    assert_eq!(ann.ask("return window.key"), "first");
     ann.ask("localStorage.clear()");
 }
 

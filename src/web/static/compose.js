@@ -8,7 +8,7 @@ import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { draftKey, me } from "./me.js";
-import { discard, send } from "./outbox.js";
+import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
@@ -77,7 +77,7 @@ const changeOf = ({ key }) => `refused ${key}`;
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
   for (const part of ["", " warning"]) draftOf(changeOf(item) + part).set("");
-  discard(item.key);
+  discardRefused(item.key);
 }
 
 /**

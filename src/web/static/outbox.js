@@ -39,10 +39,13 @@ function keep(item) {
   outbox.set(read());
 }
 
-export function discard(key) {
+function discard(key) {
   localStorage.removeItem(KEPT + key);
   outbox.set(read());
 }
+
+/** Forgets a post that was refused, unless it is on its way again. */
+export const discardRefused = (key) => read().some((item) => item.key === key && item.refusal) && discard(key);
 
 function add(item) {
   const key = crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}`;
@@ -52,7 +55,10 @@ function add(item) {
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
 export function send({ text, warning, reply }) {
-  add({ text, warning, reply });
+  // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
+  const isSame = (item) => item.text === text && item.warning === warning && item.reply === reply;
+  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item));
+  add({ text, warning, reply, ...(refused && { key: refused.key }) });
   deliver();
 }
 
