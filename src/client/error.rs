@@ -5,7 +5,8 @@ use crate::id::{ProcessId, RequestId};
 
 /// Why a call failed. Each variant says whose fault it is and what to do.
 ///
-/// Only [`OutcomeUnknown`](Self::OutcomeUnknown) leaves open whether a write took effect; after any other error it had none.
+/// Only [`OutcomeUnknown`](Self::OutcomeUnknown) leaves open whether a write took effect; after any other error this call had none.
+/// An earlier call with the same id may have had one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// The caller: a value is not allowed, or the options name no usable server. Correct it.

@@ -443,8 +443,10 @@ impl Primary {
     }
 
     fn disk_full(&self) -> Refusal {
-        let message =
-            format!("the disk of {} is full or damaged, and nothing was stored: free some space", self.settings.host);
+        let message = format!(
+            "the disk of {} is full or damaged, and this attempt stored nothing: free some space",
+            self.settings.host
+        );
         Refusal::new(ErrorCode::DiskFull, message)
     }
 
