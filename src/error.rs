@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) const WHY_MISSING: &str = "it was deleted, is too old to be kept, or is on a host that is down";
 
 /// What to do about a host whose data is damaged or wrong. An empty folder where no other host has the data would lose it all.
-pub(crate) const REPLACE_DATA: &str = "if other hosts have its data, stop its processes, move its data folder away, and start them again. If none has, `gaggle backup restore` brings a backup back";
+pub(crate) const REPLACE_DATA: &str = "if other hosts have its data, stop its processes, move its data folder away, and start them again. If none has or gets it, `gaggle backup restore` brings a backup back";
 
 /// What to do with a request that got an error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -284,7 +284,7 @@ impl Node {
                     out.push(Output::Send { to: asker, message: PeerMessage::VectorResponse { vector } });
                 }
             }
-            Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read),
+            Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read, out),
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),
             Input::QueryDone { client, number, epoch, result } => {

@@ -113,9 +113,9 @@ impl Relay {
         }
     }
 
-    pub(crate) fn on_read_failed(&mut self, now: Instant, read: ReadId) {
+    pub(crate) fn on_read_failed(&mut self, now: Instant, read: ReadId, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {
-            sender.on_read_failed(now, read);
+            sender.on_read_failed(now, read, out);
         }
     }
 

@@ -264,12 +264,19 @@ impl ReplicationSender {
         self.pump(now, host, out);
     }
 
-    /// A row that the receiver lacks is damaged here. The stream rests, and the receiver may get the row elsewhere.
-    pub(crate) fn on_read_failed(&mut self, now: Instant, read: ReadId) {
+    /// A row that the receiver lacks is damaged here. If it is of the log, the tables may be whole. If it is of the tables, the stream
+    /// rests, and the receiver may get the row elsewhere.
+    pub(crate) fn on_read_failed(&mut self, now: Instant, read: ReadId, out: &mut Outputs) {
         let Some(host) = self.reads.remove(&read) else { return };
-        if let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) {
-            (stream.reading, stream.state) = (None, State::Closed);
-            stream.timer_from = now + limits::REPLICATION_STALL;
+        let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
+        stream.reading = None;
+        if stream.state == State::Streaming {
+            let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
+            let cut = unsent.map(|(origin, _)| (origin, stream.sent.get(origin).next())).collect();
+            (stream.state, stream.timer_from) = (State::Offering { cut }, now);
+            stream.offer(out);
+        } else {
+            (stream.state, stream.timer_from) = (State::Closed, now + limits::REPLICATION_STALL);
         }
     }
 

@@ -141,25 +141,36 @@ async fn the_doctor_finds_what_is_wrong_here() {
     assert!(found.iter().any(|message| message.starts_with("lenss3: ") && message.contains("is damaged")), "{found:?}");
 }
 
+/// What stands before the text in the row of that post.
+const BEFORE_NEEDLE: &[u8] = b"in-the-hay\x00\x06";
+
+/// Posts "needle", and then more than the journal holds, so that it is in the tables of every host.
+async fn post_needle_in_hay(cluster: &Cluster) -> Status {
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
+    cluster.gaggle(&["post", "needle", "--id", "in-the-hay", "--json"]).await.json();
+    let hay = format!("{}\n", "x".repeat(950)).repeat(200);
+    assert_eq!(cli::run(&mut cluster.command(&["post"]), &hay).await.status, Some(0));
+    cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await
+}
+
+/// Changes a letter of it on the disk of lenss3, also in free pages, wherever the bytes before it are chosen.
+fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
+    let path = cluster.path("data/lenss3/store/data.mdb");
+    let (bytes, file) = (fs::read(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
+    let is_place = |at: &usize| bytes[*at..].starts_with(b"needle") && is_chosen(&bytes[..*at]);
+    let places: Vec<usize> = (0..bytes.len()).filter(is_place).collect();
+    assert!(!places.is_empty(), "the post is not where it was");
+    for at in places {
+        file.write_all_at(b"N", u64::try_from(at).unwrap()).unwrap();
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_with_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     let cluster = Cluster::start(Ups::One).await;
-    cluster.gaggle(&["login", "ann", "--json"]).await.json();
-    cluster.gaggle(&["post", "needle", "--id", "in-the-hay", "--json"]).await.json();
-    // More than the journal holds, so that the first post is in the tables.
-    let hay = format!("{}\n", "x".repeat(950)).repeat(200);
-    assert_eq!(cli::run(&mut cluster.command(&["post"]), &hay).await.status, Some(0));
-    let before = cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
-
-    let path = cluster.path("data/lenss3/store/data.mdb");
-    let (bytes, file) = (fs::read(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
-    // The row of the post, and what is left of it in free pages, but not its entry in the log.
-    let row = b"in-the-hay\x00\x06needle";
-    let places: Vec<usize> = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(row)).collect();
-    assert!(!places.is_empty(), "the post is not where it was");
-    for at in places {
-        file.write_all_at(b"N", u64::try_from(at + row.len() - 6).unwrap()).unwrap();
-    }
+    let before = post_needle_in_hay(&cluster).await;
+    // The row of the post, but not its entry in the log.
+    damage_needle(&cluster, |before| before.ends_with(BEFORE_NEEDLE));
     let all = ["timeline", "--user", "ann", "-n", "1000"];
     let refused = cluster.gaggle(&[&all[..], &["--via", "lenss3", "--timeout", "2"]].concat()).await;
     assert!(refused.status == Some(6) && refused.err.contains("damaged row in Posts"), "{refused:?}");
@@ -168,6 +179,23 @@ async fn a_host_with_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     assert!(timeline.status == Some(0) && timeline.out.contains("needle"), "another host has it: {timeline:?}");
     let pids = |status: &Status| status.processes().map(|process| process.pid).collect::<Vec<_>>();
     assert_eq!(pids(&cluster.status().await.unwrap()), pids(&before), "nobody died of it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
+    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    post_needle_in_hay(&cluster).await;
+    cluster.kill_host("lenss4").await;
+    cluster.kill_host("lenss1").await;
+    // The entry of the post, but not its row.
+    damage_needle(&cluster, |before| !before.ends_with(BEFORE_NEEDLE));
+    fs::remove_dir_all(cluster.path("data/lenss4")).unwrap();
+    cluster.start_host("lenss4");
+    cluster.wait("told", |status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is damaged"))).await;
+    // It answers when it has all that ann has seen.
+    let timeline = ["timeline", "--user", "ann", "-n", "1000", "--via", "lenss4", "--timeout", "25"];
+    let timeline = cluster.gaggle(&timeline).await;
+    assert!(timeline.out.contains("needle"), "{timeline:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

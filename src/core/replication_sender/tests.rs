@@ -132,12 +132,21 @@ fn parts_are_sent_ahead_from_the_key_asked_for_and_then_the_log_goes_on() {
 fn a_part_that_is_damaged_here_is_not_read_again_at_once() {
     let mut rig = Rig::offering(LONG);
     assert_eq!(rig.wanted(key(1)), [rig.read_tables(key(1))]);
-    rig.sender.on_read_failed(rig.now, rig.last());
+    rig.sender.on_read_failed(rig.now, rig.last(), &mut Outputs::new());
     let due = rig.sender.poll_timeout().unwrap();
     assert!(due > rig.now + limits::REPLICATION_STALL, "{due:?}");
     let mut out = Outputs::new();
     rig.sender.handle_timeout(due, &mut out);
     opened(&out);
+}
+
+/// A snapshot goes on where it broke only if its first part covers the cut, and so that must not grow with new entries.
+#[test]
+fn a_damaged_log_is_like_one_that_is_cut_at_the_next_entry() {
+    let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
+    assert_eq!(rig.held(5), [rig.read_log(5)]);
+    rig.sender.on_read_failed(rig.now, rig.last(), &mut out);
+    assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: upto(6) })]);
 }
 
 #[test]
