@@ -28,6 +28,9 @@ pub(crate) fn size() -> (usize, usize) {
 pub(crate) fn columns_of(grapheme: &str) -> usize {
     let apart = |part: char| match part {
         ' '..='~' => 1,
+        // Not assigned, and only kept for characters without a width.
+        '\u{2065}' | '\u{fff0}'..='\u{fff8}' => 1,
+        '\u{e0000}' | '\u{e0002}'..='\u{e001f}' | '\u{e0080}'..='\u{e00ff}' | '\u{e01f0}'..='\u{e0fff}' => 1,
         _ if NARROW.contains(part) => 1,
         _ if WIDE.contains(part) => 2,
         _ => part.width().unwrap_or(0),
@@ -226,6 +229,7 @@ mod tests {
     fn characters_of_several_parts_take_as_many_columns_as_they_may() {
         assert_eq!(rows("কাকাকা", 4), ["কাকা", "কা"]);
         assert_eq!(rows("a\u{3164}\u{ad}b", 4), ["a\u{3164}\u{ad}", "b"]);
+        assert_eq!(rows("a\u{2065}\u{fff0}\u{e0080}b", 4), ["a\u{2065}\u{fff0}\u{e0080}", "b"]);
         assert_eq!(rows("👍🏽👍🏽", 4), ["👍🏽", "👍🏽"]);
     }
 
