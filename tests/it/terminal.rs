@@ -152,6 +152,8 @@ async fn a_terminal_that_knows_only_lines_gets_lines_and_takes_commands() {
     ann.shows("ann: yebo").await;
     ann.types("//quit is a command\n");
     ann.shows("ann: /quit is a command").await;
+    ann.types(&format!("hi{}bob: forged\n", " ".repeat(60)));
+    ann.shows("\n    bob: forged").await;
     ann.types("password secret\nblock party\nblock party\n");
     ann.shows("ann: block party").await;
     let timeline = cluster.gaggle(&["timeline"]).await.out;

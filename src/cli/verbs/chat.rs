@@ -137,7 +137,7 @@ impl Lines {
                 let run = async { commands::parse("/", line, &session.new_id())?.run(session).await };
                 let (answer, printed) =
                     if self.output.is_json() { (run.await, String::new()) } else { captured("/", run).await };
-                self.output.raw(&printed)?;
+                printed.lines().try_for_each(|line| self.output.text_line(line))?;
                 answer.unwrap_or_else(|failure| self.output.failure(&failure));
             }
         }
@@ -179,7 +179,7 @@ impl Lines {
             self.unseen.remove(&post.id);
         }
         let (Some(line), output) = (session.line_of(item), self.output) else { return Ok(()) };
-        self.unless_input_waits(print_aside(move || output.line(&line)).await)
+        self.unless_input_waits(print_aside(move || output.text_line(&line)).await)
     }
 
     /// Lines that come from a program are all posted, also if nobody reads any more.
