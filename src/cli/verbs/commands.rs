@@ -82,20 +82,23 @@ impl Parsed {
     }
 }
 
+/// Says what to write instead of a verb that is no command.
+fn no_command(prefix: &str, verb: &str, rest: &str) -> Failure {
+    let has_undo = |entry: &Entry| entry.command().get_arguments().any(|one| one.get_long() == Some("undo"));
+    let hint = match ALL.iter().find(|entry| verb.strip_prefix("un") == Some(entry.name) && has_undo(entry)) {
+        Some(entry) => format!("write: {prefix}{} {rest} --undo", entry.name),
+        None if prefix.is_empty() => "help lists them, and the shell has more: gaggle --help".to_owned(),
+        None => format!("{prefix}help lists them; // begins a post with a slash"),
+    };
+    Failure::usage(format!("there is no command {prefix}{}", escape(verb))).hint(hint)
+}
+
 /// Reads a line such as `reply 7hd4mc I agree`; the prefix is what people write before it. A text reaches to the end of the
 /// line.
 pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, Failure> {
     let (verb, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     let named = |entry: &&Entry| entry.command().get_name_and_visible_aliases().contains(&verb.to_lowercase().as_str());
-    let Some(entry) = ALL.iter().find(named) else {
-        let hint = if prefix.is_empty() {
-            ", and the shell has more: gaggle --help"
-        } else {
-            "; // begins a post with a slash"
-        };
-        return Err(Failure::usage(format!("there is no command {prefix}{}", escape(verb)))
-            .hint(format!("{prefix}help lists them{hint}")));
-    };
+    let entry = ALL.iter().find(named).ok_or_else(|| no_command(prefix, verb, rest))?;
     let command = entry.command();
     let options = format!("{prefix}help {} lists its options", entry.name);
     let arguments = split(rest);
@@ -279,6 +282,7 @@ mod tests {
             text("dance"),
             "gaggle: there is no command dance; help lists them, and the shell has more: gaggle --help"
         );
+        assert_eq!(text("unmute bob"), "gaggle: there is no command unmute; write: mute bob --undo");
         assert!(text("post --help").ends_with("; help post lists its options"), "and nothing is posted");
         assert!(text("edit last --help").ends_with("; help edit lists its options"));
         assert_eq!(text("like --undo"), "gaggle: missing: <POST>; write: like POST");
