@@ -15,6 +15,9 @@ pub(super) const WORDS: [&str; 5] = ["read", "write", "follow", "push", "profile
 /// What Mastodon has besides. An app may ask for these, but gets only the others.
 const OTHER_WORDS: [&str; 2] = ["admin", "crypto"];
 
+/// How the token of a sign-up begins, and no other.
+const OF_SIGN_UP: &str = "p.~";
+
 /// What an app may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "as OAuth has them")]
@@ -99,6 +102,17 @@ impl Token {
     /// One for a browser in which the person logs in.
     pub(super) fn of_browser() -> ApiResult<Self> {
         Self::new(Scopes::ALL, None)
+    }
+
+    /// One for a browser in which somebody signs up: the same for the same secrets.
+    pub(super) fn of_sign_up(attempt: &str, password: &str) -> Self {
+        let secret = blake3::derive_key("gaggle sign-up", format!("{attempt} {password}").as_bytes());
+        Self { text: format!("{OF_SIGN_UP}{}", BASE64URL_NOPAD.encode(&secret)), scopes: Scopes::ALL }
+    }
+
+    /// Whether a browser may choose it for a login. With one of a sign-up, it could then set the password without knowing the present one.
+    pub(super) fn is_for_login(&self) -> bool {
+        self.scopes.account && !self.text.starts_with(OF_SIGN_UP)
     }
 
     /// Reads a token; none if no door gives out such.

@@ -369,6 +369,27 @@ async fn bodies_that_never_end_count_for_their_address() {
     }
 }
 
+/// With another key, a host that has not heard of the first attempt would make a second person.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sign_up_that_is_repeated_at_another_door_is_the_same_one() {
+    let cluster = Cluster::start(Ups::One).await;
+    let invite = cluster.gaggle(&["invite", "--json"]).await.json();
+    let sign_up = |door: &str, attempt: &str| {
+        let agent = Agent::config_builder().http_status_as_error(false).build().into();
+        let ann = json!({"username": "ann", "password": "correct horse", "invite_code": invite["invite"], "attempt": attempt});
+        cookie(&Intruder { agent, door: door.to_owned() }.send("POST", "/signup", &[OWN_PAGE], &ann))
+    };
+    let [first, second, _] = cluster.doors();
+    let ann = sign_up(&first, "one").unwrap();
+    assert_eq!([sign_up(&second, "one"), sign_up(&first, "another")], [Some(ann.clone()), None]);
+
+    // Whoever could log in with such a token could then set the password by signing up.
+    let brought = format!("{}x", ann.strip_prefix("gaggle=").unwrap());
+    let login = json!({"username": "ann", "password": "correct horse", "token": brought});
+    let intruder = Intruder { agent: Agent::new_with_defaults(), door: first };
+    assert!(!cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &login)).unwrap().ends_with(&brought));
+}
+
 /// They have places of its owner.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sockets_and_streams_end_with_their_token() {

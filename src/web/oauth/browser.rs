@@ -17,12 +17,14 @@ pub(in crate::web) async fn enter(visitor: Visitor, uri: Uri, params: Params) ->
     if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
         return Err(ApiError::other_page(&visitor.base));
     }
-    // The page and the form of a link bring their token: a second attempt is the same request again. Who signs up has none: an app's would
-    // set the password of the person who let the app in.
+    // The page and the form of a link bring their token: a second attempt is the same request again. Who signs up brings only a secret to make one
+    // of: an app's token would set the password of the person who let the app in.
     let brought = |name| params.filled(name).filter(|_| uri.path() == "/login");
     let is_link = brought("link").is_some();
-    let token = brought("link").or(brought("token")).and_then(Token::parse).filter(|token| token.scopes.account);
-    let token = token.map_or_else(Token::of_browser, Ok)?;
+    let token = brought("link").or(brought("token")).and_then(Token::parse).filter(Token::is_for_login);
+    let attempt = params.filled("attempt").filter(|_| uri.path() == "/signup");
+    let made = attempt.map(|attempt| Token::of_sign_up(attempt, params.filled("password").unwrap_or_default()));
+    let token = token.or(made).map_or_else(Token::of_browser, Ok)?;
     if is_link && of_cookie(&visitor).await.is_some() {
         // Somebody has logged in since the link was opened: asks again.
         let again = [("username", params.filled("username")), ("code", params.filled("code"))];

@@ -59,10 +59,11 @@ export async function findMe(reason = "You were logged out.") {
   }
 }
 
+const newSecret = () => crypto.getRandomValues(new Uint32Array(8)).join("-");
+
 /** Each attempt brings the same token. Else one whose answer is lost would use up a code, and leave a device that nobody has. */
 function enter(username, proof) {
-  const secret = crypto.getRandomValues(new Uint32Array(8)).join("-");
-  return post("/login", { username, ...proof, token: `p.${secret}` });
+  return post("/login", { username, ...proof, token: `p.${newSecret()}` });
 }
 
 /** `proof` is a password, or a code from another device. */
@@ -73,7 +74,7 @@ export async function logIn(name, proof) {
 
 export async function signUp(name, password, invite) {
   try {
-    await post("/signup", { username: name, password, invite_code: invite, agreement: true });
+    await post("/signup", { username: name, password, invite_code: invite, agreement: true, attempt: newSecret() });
   } catch (error) {
     // If an answer was lost, the name is ours already.
     if (!(error instanceof Refusal) || error.status !== 422) throw error;
