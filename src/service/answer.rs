@@ -11,7 +11,7 @@ use crate::service::query::{Answer, PostList, Query, QueryResult, Question};
 use crate::service::reader::{Filter, Reader};
 use crate::service::rows::{Rows, Table};
 use crate::service::search::Words;
-use crate::service::set::{self, Setting, Subject};
+use crate::service::set::{Setting, Subject};
 use crate::service::timeline::{self, Source};
 use crate::service::topic::Topic;
 use crate::service::view::View;
@@ -115,7 +115,7 @@ pub(super) fn sources(view: View<'_>, user: UserId, of: &PostList) -> Result<(Ve
 
 /// The lists of a person's own timeline.
 pub(super) fn home(view: View<'_>, user: UserId) -> Vec<Source> {
-    let blocked_by = set::all_of(view.rows, &[Setting::Block], user);
+    let blocked_by = people::refusing(view, user);
     let joined = view.people_on(user, Setting::Join).into_iter();
     let joined = joined.filter(|(author, _)| *author != user && !blocked_by.contains(author));
     let joined = joined.map(|(author, since)| Source { topic: Some(Topic::By(author)), after: Some(since) });

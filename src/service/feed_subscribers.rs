@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::id::{FeedId, UserId};
 use crate::service::entry::Timestamp;
+use crate::service::people::refused_by;
 use crate::service::query::LiveList;
 use crate::service::reader::Filter;
 use crate::service::rows::{Rows, Walk};
@@ -161,8 +162,7 @@ impl Subscribers {
         let own = self.homes.get(&author).into_iter().flatten();
         let mut found: Vec<Listener> = own.map(|index| (*index, None)).collect();
         let hidden_from = hidden_from(view.rows, author);
-        let blocked: BTreeSet<UserId> =
-            view.people_on(author, Setting::Block).into_iter().map(|(user, _)| user).collect();
+        let blocked = refused_by(view, author);
         let wants = |user: &UserId| *user != author && !hidden_from.contains(user) && !blocked.contains(user);
         for (user, since, feeds) in self.homes_on(view, Setting::Join, &Subject::Person(author)) {
             if wants(&user) {

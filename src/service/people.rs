@@ -45,16 +45,26 @@ pub(super) fn has_joined(view: View<'_>, follower: UserId, whom: UserId) -> bool
         && !view.is_on(whom, Setting::Block, &Subject::Person(follower))
 }
 
+/// Those whom a person may have joined in vain, as in [`has_joined`].
+pub(super) fn refusing(view: View<'_>, follower: UserId) -> BTreeSet<UserId> {
+    set::all_of(view.rows, &[Setting::Block], follower)
+}
+
+/// Those who may have joined a person in vain, as in [`has_joined`].
+pub(super) fn refused_by(view: View<'_>, whom: UserId) -> BTreeSet<UserId> {
+    view.people_on(whom, Setting::Block).into_iter().map(|(user, _)| user).collect()
+}
+
 pub(super) fn profile(view: View<'_>, user: UserId) -> Option<Profile> {
     let (since, _) = view.registration(user)?;
     let list = Topic::By(user).key();
     let posts = count(view, Table::Topics, &list, |_, value| {
         records::decode::<TopicRow>(value).is_some_and(|row| row.kind == KindId::Post)
     });
-    let blocked: BTreeSet<UserId> = view.people_on(user, Setting::Block).into_iter().map(|(user, _)| user).collect();
+    let blocked = refused_by(view, user);
     let hidden = Hidden::new(view.rows);
     let is_shown = |user| !blocked.contains(&user) && !hidden.has_all_of(user);
-    let blocked_by = set::all_of(view.rows, &[Setting::Block], user);
+    let blocked_by = refusing(view, user);
     let is_joined = |whom: &UserId| !blocked_by.contains(whom) && !hidden.has_all_of(*whom);
     let joined = view.people_on(user, Setting::Join).into_iter().filter(|(whom, _)| is_joined(whom));
     Some(Profile {
