@@ -209,8 +209,7 @@ impl<'a> FeedWalk<'a> {
     fn homes(&mut self, by: UserId, at: Timestamp, post: &ShownPost, topics: &[Topic]) -> BTreeSet<usize> {
         let listeners = self.listeners(by);
         let view = View::new(self.view.rows, &self.reached);
-        // Whoever listens to somebody wants all posts but some replies and boosts.
-        let is_plain = post.details.boosted_by.is_none() && post.details.reply_to.is_none();
+        let is_plain = Audience::all_want(post);
         // A person may have many feeds, and follow many of the hashtags.
         let mut decided = BTreeMap::new();
         let mut wants = |index: &usize| {

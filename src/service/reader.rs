@@ -177,6 +177,11 @@ impl<'a> Audience<'a> {
         self.hidden.contains(&whom)
     }
 
+    /// Whether [`Self::wants`] holds for all who have joined the author and do not hide them. Live feeds then do not ask it.
+    pub(super) fn all_want(post: &ShownPost) -> bool {
+        post.details.boosted_by.is_none() && post.details.reply_to.is_none()
+    }
+
     /// Whether a post belongs to the home timeline if `by`, who made or boosted it, does, or one of its hashtags: no replies
     /// to strangers, no boosts close behind the post, and no posts of strangers who keep them out of such lists.
     pub(super) fn wants(&self, by: UserId, post: &ShownPost) -> bool {
