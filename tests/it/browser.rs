@@ -449,8 +449,7 @@ fn check_refused(ann: &Page, door: &str, post: &str) {
     let me = ann.ask("return JSON.parse(localStorage.getItem('me')).id");
     let refused =
         |by| json!({"key": by, "by": by, "text": "hot tea", "warning": "a tea", "reply": post, "refusal": "no"});
-    let late =
-        json!({"key": "late", "by": me, "text": "me, too", "reply": "1", "refusal": "What you answered was deleted."});
+    let late = json!({"key": "late", "by": me, "text": "me, too", "reply": "1", "refusal": "The post you replied to is no longer available."});
     let refused = json!([refused(&json!("somebody else")), refused(&me), late]);
     ann.ask(&format!("localStorage.setItem('outbox', JSON.stringify({refused}))"));
     for purpose in [&format!("reply {post}"), "post"] {
@@ -553,11 +552,11 @@ fn check_keys(ann: &Page, door: &str) {
 fn check_link(ann: &Page, door: &str) {
     ann.open(&format!("{door}/login?username=Bob&code=used"));
     ann.wait_for("[data-action=confirm]");
-    assert!(ann.text().as_str().unwrap().contains("You are @ann here. Log in as @bob instead?"), "{}", ann.text());
+    assert!(ann.text().as_str().unwrap().contains("You are logged in as @ann. Switch to @bob?"), "{}", ann.text());
     ann.click("[data-action=confirm]");
     ann.wait_until("document.querySelector('.card h1')?.innerText === 'You are @bob'");
     ann.click(".card button");
-    ann.wait_until("document.querySelector('.login [role=alert]')?.innerText.includes('This link was used')");
+    ann.wait_until("document.querySelector('.login [role=alert]')?.innerText.includes('expired or was already used')");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -14,8 +14,8 @@ import { fullTime } from "./time.js";
 import { Top } from "./top.js";
 
 const NOT_EVERYWHERE =
-  "A machine of this service cannot be reached, and does not know of this yet. If the device was stolen: when Mesh shows that all is well, " +
-  "look here again, and change your password.";
+  "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows " +
+  "all hosts online, then check this list again and change your password.";
 
 const PASSWORD_CHARS_MIN = 8;
 
@@ -38,7 +38,7 @@ export function PasswordField({ label, isNew, ...rest }) {
     </label>
     ${
       isNew &&
-      html`<button type="button" class="link" onClick=${() => setShown(!isShown)}>${isShown ? "Hide" : "Show"} it</button>`
+      html`<button type="button" class="link" onClick=${() => setShown(!isShown)}>${isShown ? "Hide" : "Show"} password</button>`
     }
   </div>`;
 }
@@ -89,14 +89,14 @@ export async function leave(next) {
     "Set a password first",
     () =>
       html`<p class="hint">
-          You have no password yet. With one, you can log in as <b>@${me.value.acct}</b> again, here and elsewhere.
+          Your account has no password yet. Set one so that you can log back in as <b>@${me.value.acct}</b>.
         </p>
-        <${PasswordForm} action="Set it and log out" isFocused onDone=${out} />
+        <${PasswordForm} action="Set password and log out" isFocused onDone=${out} />
         ${
           isOnMachine &&
           html`<p class="hint">
-            Or <button class="link" data-action="log-out" onClick=${out}>log out without one</button>. The command${" "}
-            <code>gaggle device add</code> on your machine prints a code that lets you in again.
+            Or <button class="link" data-action="log-out" onClick=${out}>log out without a password</button>. To log back in, run${" "}
+            <code>gaggle device add</code> on your computer and enter the code it prints.
           </p>`
         }`,
   );
@@ -109,8 +109,8 @@ async function offerPassword() {
   openDialog(
     "Set a password",
     () =>
-      html`<p class="hint">Your link is used up. With a password, you can log in as <b>@${me.value.acct}</b> elsewhere, too.</p>
-        <${PasswordForm} action="Set it" isFocused onDone=${closeDialog} />`,
+      html`<p class="hint">Choose a password to log in as <b>@${me.value.acct}</b> on other devices and in apps.</p>
+        <${PasswordForm} action="Set password" isFocused onDone=${closeDialog} />`,
   );
 }
 
@@ -137,20 +137,20 @@ export function askToSwitch() {
   const name = query.get("username");
   if (!me.value || !name || !query.has("code")) return;
   go("/", { replace: true });
-  confirm(`You are @${me.value.acct} here. Log in as @${name.toLowerCase()} instead?`, "Log in", () => leave(`/login${search}`));
+  confirm(`You are logged in as @${me.value.acct}. Switch to @${name.toLowerCase()}?`, "Switch account", () => leave(`/login${search}`));
 }
 
 /** The command `gaggle` calls itself so; older ones gave no name. */
 const isMachine = ({ name }) => !name || name.startsWith("gaggle on ");
-const deviceName = (device) => device.name || "The command gaggle, on a machine";
+const deviceName = (device) => device.name || "Gaggle command-line client";
 
 function Device({ device, onRevoke }) {
   const name = deviceName(device);
-  const revoke = () => confirm(`End the access of “${name}”?`, "End it", () => onRevoke(device));
+  const revoke = () => confirm(`Revoke access for “${name}”?`, "Revoke", () => onRevoke(device));
   return html`<li>
     <div>
       <b>${name}</b>
-      <p class="acct">${device.this ? "You are here" : `Since ${fullTime(device.added)}${isMachine(device) ? ` (${device.id.slice(0, 8)})` : ""}`}</p>
+      <p class="acct">${device.this ? "This browser" : `Added ${fullTime(device.added)}${isMachine(device) ? ` (${device.id.slice(0, 8)})` : ""}`}</p>
     </div>
     ${
       device.this
@@ -191,7 +191,7 @@ function Hashtags() {
   useEffect(() => void getAll("/api/v1/followed_tags").then(setTags, () => {}), []);
   if (tags.length === 0) return null;
   return html`<section class="settings">
-    <h2>Hashtags that you follow</h2>
+    <h2>Followed hashtags</h2>
     <p class="chips">${tags.map(({ name }) => html`<a key=${name} href="/tags/${name}">#${name}</a>`)}</p>
   </section>`;
 }
@@ -203,7 +203,7 @@ function Contact() {
   if (!contact) return null;
   return html`<section class="settings" data-about="contact">
     <h2>Help</h2>
-    <p>If somebody bothers you, or is logged in as you, write to ${contact}. Send the links of posts that you mean.</p>
+    <p>To report abuse or a compromised account, contact ${contact}. Include links to any relevant posts.</p>
   </section>`;
 }
 
@@ -217,7 +217,7 @@ function EndForm({ id, hasPassword }) {
     <${Whose} />
     <${Current} hasPassword=${hasPassword} autofocus />
     ${error && html`<p role="alert">${error}</p>`}
-    ${isBusy && html`<p class="hint" role="status">This may have arrived already. Then Cancel does not take it back.</p>`}
+    ${isBusy && html`<p class="hint" role="status">The server may already have received this request. If so, Cancel will not undo it.</p>`}
     <div class="choices">
       <button type="button" class="quiet-button" autofocus=${!hasPassword} onClick=${closeDialog}>Cancel</button>
       <button class="button danger" data-action="confirm" disabled=${isBusy}>Delete</button>
@@ -230,12 +230,12 @@ function End({ hasPassword }) {
   const { id, acct } = me.value;
   const ask = () =>
     openDialog(
-      `Delete @${acct} with all posts? Nobody can bring them back.`,
+      `Delete @${acct} and all its posts? This cannot be undone.`,
       () => html`<${EndForm} id=${id} hasPassword=${hasPassword} />`,
     );
   return html`<section class="settings">
-    <h2>Delete your account</h2>
-    <p>Nobody sees your posts, your profile and your name then, and nobody else can have the name. Backups may keep them for a while.</p>
+    <h2>Delete account</h2>
+    <p>Your profile and posts will be permanently removed, and your username cannot be reused. Backups may retain your data for a while.</p>
     <p class="choices">
       <button class="quiet-button" data-action="delete-account" onClick=${ask}>Delete @${acct}</button>
     </p>
@@ -253,16 +253,16 @@ export function Settings() {
   const onRevoke = async ({ id }) => {
     const answer = await remove(`/api/gaggle/access/${id}`).catch((refusal) => notice.set(refusal.message));
     if (answer?.is_everywhere === false) setPartly(true);
-    if (answer?.wasUnknown) notice.set("This one was gone here already. If it shows up later, end its access again.");
+    if (answer?.wasUnknown) notice.set("This session was not found. If it reappears, revoke it again.");
     read();
   };
   const onPassword = () => {
-    notice.set("Your password is set. Those listed below stay logged in.");
+    notice.set("Password saved. The sessions and apps listed below stay logged in.");
     read();
   };
   const others = access?.devices.filter((device) => !device.this) ?? [];
   const endAll = () =>
-    confirm("End the access of all others? Each has to log in again.", "End it", () => Promise.all(others.map(onRevoke)));
+    confirm("Revoke all other sessions and apps? They will have to log in again.", "Revoke", () => Promise.all(others.map(onRevoke)));
   return html`
     <${Top} title="Settings" hasBack />
     ${error && html`<p class="empty" role="alert">${error}</p>`}
@@ -271,31 +271,31 @@ export function Settings() {
       html`<section class="settings">
           <h2>Password</h2>
           <p>
-            ${access.password ? "With it you log in, here and in apps." : "You have none yet. With one, you can log in elsewhere, and in apps."}
+            ${access.password ? "Use your password to log in on the web and in apps." : "Set a password to log in on other devices and in apps."}
           </p>
-          <${PasswordForm} action=${access.password ? "Change it" : "Set it"} hasPassword=${access.password} onDone=${onPassword} />
+          <${PasswordForm} action=${access.password ? "Change password" : "Set password"} hasPassword=${access.password} onDone=${onPassword} />
         </section>
         <section class="settings">
-          <h2>Who has access</h2>
-          <p>Browsers, apps and machines that can read and write in your name.</p>
+          <h2>Sessions and apps</h2>
+          <p>These browsers, apps and devices have access to your account.</p>
           ${isPartly && html`<p role="alert" ref=${bringIntoView}>${NOT_EVERYWHERE}</p>`}
           <ul class="devices">
             ${inOrder(access.devices).map((device) => html`<${Device} key=${device.id} device=${device} onRevoke=${onRevoke} />`)}
           </ul>
           ${
             others.length > 1 &&
-            html`<button class="quiet-button" data-action="revoke-all" onClick=${endAll}>Revoke all but this</button>`
+            html`<button class="quiet-button" data-action="revoke-all" onClick=${endAll}>Revoke all others</button>`
           }
         </section>`
     }
     <section class="settings">
-      <h2>Keys</h2>
+      <h2>Keyboard shortcuts</h2>
       <${SingleKeys} />
-      <p>Turn this off if you dictate, or often press a wrong key. It applies only to this browser.</p>
+      <p>Turn this off if you use speech input or trigger shortcuts by accident. This setting applies to this browser only.</p>
     </section>
     <${Hashtags} />
-    <${Silenced} title="Muted" list="mutes" action="unmute" text="Unmute" />
-    <${Silenced} title="Blocked" list="blocks" action="unblock" text="Unblock" />
+    <${Silenced} title="Muted users" list="mutes" action="unmute" text="Unmute" />
+    <${Silenced} title="Blocked users" list="blocks" action="unblock" text="Unblock" />
     <${Contact} />
     ${access && html`<${Save} /><${End} hasPassword=${access.password} />`}
   `;

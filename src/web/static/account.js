@@ -8,9 +8,9 @@ import { go } from "./router.js";
 const ITEMS = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],
   ["like", "Likes", () => go("/favourites")],
-  ["mesh", "Mesh", () => go("/mesh")],
+  ["mesh", "Cluster status", () => go("/mesh")],
   ["settings", "Settings", () => go("/settings")],
   ["logout", "Log out", leave],
 ];
 
-export const AccountMenu = () => html`<${Menu} label="Your account" items=${ITEMS} />`;
+export const AccountMenu = () => html`<${Menu} label="Account menu" items=${ITEMS} />`;

@@ -87,7 +87,7 @@ export function dropRefused(item) {
 export function writeAgain(item) {
   const { text, warning, reply: parent } = item;
   const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
-  openAnswer("Change it", reading, (question) => {
+  openAnswer("Edit and retry", reading, (question) => {
     beginWith(changeOf(item), text, warning);
     return editorFor(question, changeOf(item), () => {
       dropRefused(item);
@@ -116,8 +116,8 @@ function Edit({ status, text }) {
     for (const [draft, posted] of parts) draft.set(posted);
     setChanged(false);
   };
-  const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>Discard it</button>`;
-  return html`${isChanged && html`<p class="hint">This is a change that you have not saved. ${button}</p>`}
+  const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>Discard changes</button>`;
+  return html`${isChanged && html`<p class="hint">You have unsaved changes. ${button}</p>`}
     <${Compose} key=${String(isChanged)} edit=${status} isFocused onDone=${closeDialog} />`;
 }
 
@@ -153,7 +153,7 @@ function refuseFiles(event) {
   // Spreadsheets put a picture beside the text.
   if (files.length === 0 || types.includes("text/plain")) return;
   event.preventDefault();
-  notice.set("Only text can be posted here, no pictures.");
+  notice.set("This server does not support attachments.");
 }
 
 const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `reply ${parent}` : "post");
@@ -204,7 +204,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     if (changed) {
       const { id, visibility, language } = changed;
       const until = untilClosed();
-      until.onabort = () => notice.set("Your change may not be saved. It is kept: edit the post again.");
+      until.onabort = () => notice.set("Your edit may not have been saved. Edit the post again to recover your draft.");
       setBusy(true);
       try {
         const now = { status: written, spoiler_text: shown, visibility, language };
@@ -253,7 +253,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     event.preventDefault();
     area.current.focus();
   };
-  const question = changed ? "Text" : parent ? "Your reply" : "What is new?";
+  const question = changed ? "Post text" : parent ? "Your reply" : "What's on your mind?";
 
   return html`<form class="compose" onSubmit=${submit}>
     <${Avatar} of=${me.value} />
@@ -268,8 +268,8 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
           dir="auto"
           value=${warning}
           maxlength=${2 * WARNING_CHARS_MAX}
-          placeholder="What is it about?"
-          aria-label="Warning"
+          placeholder="Write your warning here"
+          aria-label="Content warning"
           enterkeyhint="next"
           onKeyDown=${leaveWarning}
           onInput=${({ target }) => warningDraft.set(target.value.trimStart())}
@@ -303,10 +303,10 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         class="warn"
         data-action="warn"
         aria-pressed=${String(isWarning)}
-        title="Show only what it is about, until somebody wants to read it"
+        title="Hide the post behind a content warning"
         onClick=${() => setWarning(!isWarning)}
       >
-        Warning
+        Content warning
       </button>
       <${Count} length=${length} />
       <button class="button" data-action="send" disabled=${!canSend}>${changed ? "Save" : parent ? "Reply" : "Post"}</button>

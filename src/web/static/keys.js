@@ -10,17 +10,17 @@ import { Signal, useSignal } from "./signal.js";
 const KEYS = [
   ["j", "Next post"],
   ["k", "Previous post"],
-  ["Enter", "Open the post"],
+  ["Enter", "Open post"],
   ["n", "New post"],
   ["r", "Reply"],
   ["l", "Like"],
   ["b", "Boost"],
   ["s", "Bookmark"],
   ["/", "Search"],
-  [".", "Back to the top, and what is new"],
+  [".", "Go to top and show new posts"],
   ["Ctrl Enter", "Send"],
   ["Esc", "Close"],
-  ["?", "These keys"],
+  ["?", "Show keyboard shortcuts"],
 ];
 
 const KEPT = "single-keys";
@@ -32,13 +32,13 @@ addEventListener("storage", ({ key, newValue }) => key === KEPT && isOn.set(newV
 
 export const SingleKeys = () =>
   html`<label>
-    <input type="checkbox" name=${KEPT} checked=${useSignal(isOn)} onChange=${({ target }) => isOn.set(target.checked)} /> Use single
-    keys, such as <kbd>l</kbd> to like a post
+    <input type="checkbox" name=${KEPT} checked=${useSignal(isOn)} onChange=${({ target }) => isOn.set(target.checked)} /> Enable
+    single-key shortcuts, such as <kbd>l</kbd> to like a post
   </label>`;
 
 export const showKeys = () =>
   openDialog(
-    "Keys",
+    "Keyboard shortcuts",
     () =>
       html`<dl class="keys">
         ${KEYS.map(

@@ -26,7 +26,7 @@ export function Login({ children }) {
   const [chosen, setNew] = useState(invite || place.value.path === "/signup" ? true : null);
   const [isBusy, setBusy] = useState(false);
   const isOldLink = place.value.query.has("old-link");
-  const [error, setError] = useState(isOldLink ? "This link was used, or is too old. Log in here, or get a new one from where you had it." : "");
+  const [error, setError] = useState(isOldLink ? "This login link has expired or was already used. Log in below, or request a new link." : "");
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
   const rules = instance?.registrations;
@@ -60,41 +60,41 @@ export function Login({ children }) {
     <div class="welcome">
       ${mark()}
       <h1 tabindex="-1">${instance?.title ?? "Gaggle"}</h1>
-      <p>A small place to write and read, on machines that stand in for each other.</p>
+      <p>A microblog that does not go down.</p>
     </div>
     <form class="form" onSubmit=${submit}>
-      ${canRegister && html`<${Choice} options=${{ "Log in": false, Register: true }} chosen=${isNew} onChoose=${choose} />`}
+      ${canRegister && html`<${Choice} options=${{ "Log in": false, "Create account": true }} chosen=${isNew} onChoose=${choose} />`}
       ${isNew && !invite && rules && !rules.enabled && html`<p>${rules.message}</p>`}
       ${
         isNew &&
         needsInvite &&
-        html`<label>Invite <input name="invite" required defaultValue=${invite} autocapitalize="none" spellcheck=${false} /></label>`
+        html`<label>Invite code <input name="invite" required defaultValue=${invite} autocapitalize="none" spellcheck=${false} /></label>`
       }
       <label>
-        ${isNew ? "Name, without spaces or accents" : "Name"}
+        ${isNew ? "Username (no spaces or accents)" : "Username"}
         <input name="username" required autocomplete="username" autocapitalize="none" spellcheck=${false} />
       </label>
       <${PasswordField}
-        label=${isNew && isOwnMachine ? "Password, if you want to log in elsewhere, too" : "Password"}
+        label=${isNew && isOwnMachine ? "Password (optional; needed to log in on other devices)" : "Password"}
         isNew=${isNew}
         required=${isNew && !isOwnMachine}
       />
       ${
         !isNew &&
         html`<details open=${Boolean(error) || undefined}>
-          <summary>Without a password</summary>
+          <summary>Log in without a password</summary>
           <label>
-            <span>Code from <code>gaggle device add</code></span>
+            <span>Login code from <code>gaggle device add</code></span>
             <input name="code" autocomplete="one-time-code" autocapitalize="none" spellcheck=${false} />
           </label>
           <p class="hint">
-            Whoever runs this service can send you a link${instance?.contact.email && `: ${instance.contact.email}`}.
+            You can also ask the server administrator for a login link${instance?.contact.email && `: ${instance.contact.email}`}.
           </p>
         </details>`
       }
       ${(error || reason) && html`<p role="alert">${error || reason}</p>`}
       <button class="button" data-action=${isNew ? "register" : "log-in"} disabled=${isBusy}>
-        ${isNew ? "Register" : "Log in"}
+        ${isNew ? "Create account" : "Log in"}
       </button>
     </form>
   </section>

@@ -44,8 +44,7 @@ function Timeline({ title, path, stream, empty, isMine }) {
 
 function Home() {
   const list = useList(HOME, { isKept: true });
-  const empty = html`<p>Your home fills with your posts, and from now on with those of people you follow. <a href="/everybody">Everybody</a> has
-      what was written before.</p>
+  const empty = html`<p>Your home timeline is empty. Follow people to fill it, or browse the <a href="/everybody">public timeline</a>.</p>
     <${Suggestions} />`;
   return html`
     <${Top} title="Home" />
@@ -56,11 +55,11 @@ function Home() {
 
 const Everybody = () =>
   html`<${Timeline}
-    title="Everybody"
+    title="Public timeline"
     path="/api/v1/timelines/public"
     stream="public"
     isMine=${(status) => !isAnswer(status)}
-    empty="Nobody has written anything yet. Be the first!"
+    empty="No posts yet. Be the first!"
   />`;
 
 const never = () => false;
@@ -70,9 +69,9 @@ const MARKED = {
   "/bookmarks": {
     title: "Bookmarks",
     path: "/api/v1/bookmarks",
-    empty: "Posts that you bookmark are kept here. Only you see them.",
+    empty: "No bookmarks yet. Posts you bookmark appear here, and only you can see them.",
   },
-  "/favourites": { title: "Likes", path: "/api/v1/favourites", empty: "Posts that you like are listed here." },
+  "/favourites": { title: "Likes", path: "/api/v1/favourites", empty: "No likes yet. Posts you like appear here." },
 };
 
 /** What an address shows, and what it is called in the window's title. */
@@ -86,7 +85,7 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   if (tag) return [`#${tag}`, html`<${Tag} key=${tag} name=${tag} />`];
   switch (path) {
     case "/everybody":
-      return ["Everybody", html`<${Everybody} />`];
+      return ["Public timeline", html`<${Everybody} />`];
     case "/search":
       return ["Search", html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
@@ -97,14 +96,14 @@ function open({ path, query, key }, account, mayRead, isKnown) {
     case "/notifications":
       return ["Notifications", html`<${Notifications} />`];
     case "/mesh":
-      return ["Mesh", html`<${Mesh} />`];
+      return ["Cluster status", html`<${Mesh} />`];
     case "/settings":
       return ["Settings", html`<${Settings} />`];
     case "/":
     case "/signup":
       return ["Home", html`<${Home} />`];
     default:
-      return ["Nothing here", html`<${Top} title="Nothing here" /><p class="empty"><a href="/">Go home</a></p>`];
+      return ["Page not found", html`<${Top} title="Page not found" /><p class="empty"><a href="/">Back to Home</a></p>`];
   }
 }
 
@@ -115,7 +114,7 @@ function NavLink({ to, sign, text, badge = 0 }) {
       ${icon(sign)} ${badge > 0 && html`<span class="badge" aria-hidden="true">${shownCount(badge)}</span>`}
     </span>
     <span class="label">${text}</span>
-    ${badge > 0 && html`<span class="spoken">, ${shownCount(badge)} new</span>`}
+    ${badge > 0 && html`<span class="spoken">, ${shownCount(badge)} unread</span>`}
   </a>`;
 }
 
@@ -126,7 +125,7 @@ function Navigation({ account, mayRead }) {
     ${account && html`<${NavLink} to="/" sign="home" text="Home" />`}
     ${
       mayRead &&
-      html`<${NavLink} to="/everybody" sign="globe" text="Everybody" />
+      html`<${NavLink} to="/everybody" sign="globe" text="Public timeline" />
         <${NavLink} to="/search" sign="search" text="Search" />
         ${!account && html`<${NavLink} to="/" sign="user" text="Log in" />`}`
     }
@@ -135,7 +134,7 @@ function Navigation({ account, mayRead }) {
       html`
         <${NavLink} to="/notifications" sign="bell" text="Notifications" badge=${count} />
         <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text="Bookmarks" /></span>
-        <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Mesh" /></span>
+        <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Cluster status" /></span>
         <span class="wide"><${NavLink} to="/settings" sign="settings" text="Settings" /></span>
         <button class="button write" title="New post" data-action="write" onClick=${() => write()}>
           ${icon("edit")} <span class="label">New post</span>
@@ -178,11 +177,11 @@ function Connection() {
   const isOpen = useSignal(isLive);
   const isSaid = useLasting(!isFine || !isOpen);
   const isWaiting = useOutbox().some((item) => !item.refusal);
-  const kept = useSignal(leaving) ? " You will be logged out then." : isWaiting ? " What you did is kept and will be sent." : "";
+  const kept = useSignal(leaving) ? " You will be logged out once the connection is back." : isWaiting ? " Your changes are saved and will be sent automatically." : "";
   // Behind a proxy, a door cannot tell that it was asked at another address. There, nothing is live.
   useEffect(() => void (isSaid && findService()), [isSaid]);
   const home = new URL(useSignal(service)?.configuration.urls.about ?? location).origin;
-  const moved = home !== location.origin && html`<p>This service is at <a href=${home}>${home}</a></p>`;
+  const moved = home !== location.origin && html`<p>The address of this server is <a href=${home}>${home}</a></p>`;
   return html`<div class="connection" role="status">
     ${moved || (isSaid && html`<p><span class="busy" aria-hidden="true"></span> Reconnecting…${kept}</p>`)}
   </div>`;
@@ -195,7 +194,7 @@ function OnTheirWay() {
   return waiting.map(
     ({ key, text }) =>
       html`<section class="refused on-its-way" role="status" key=${key}>
-        <p><span class="busy" aria-hidden="true"></span> <b>On its way</b></p>
+        <p><span class="busy" aria-hidden="true"></span> <b>Sending…</b></p>
         <blockquote dir="auto">${text}</blockquote>
       </section>`,
   );
@@ -207,11 +206,11 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>This was not posted:</b> ${item.refusal}</p>
+        <p><b>Your post could not be sent:</b> ${item.refusal}</p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
           <button class="quiet-button" onClick=${() => dropRefused(item)}>Discard</button>
-          <button class="button" onClick=${() => writeAgain(item)}>Change it</button>
+          <button class="button" onClick=${() => writeAgain(item)}>Edit and retry</button>
         </div>
       </section>`,
   );
@@ -286,9 +285,9 @@ function App() {
     <a class="skip" href="#main" onClick=${toTitle}>Skip to content</a>
     <${Navigation} account=${account} mayRead=${mayRead} />
     <main id="main" key=${account?.id} data-place=${here.path}><${Refused} /><${OnTheirWay} />${body}</main>
-    <aside aria-label="More">
+    <aside aria-label="Sidebar">
       ${mayRead && here.path !== "/search" && html`<${SearchField} />`} ${account && html`<${Suggestions} key=${account.id} isBeside />`}
-      <footer><button class="plain" onClick=${showKeys}>Keys</button>${account && html` · <a href="/mesh">Mesh</a>`}</footer>
+      <footer><button class="plain" onClick=${showKeys}>Keyboard shortcuts</button>${account && html` · <a href="/mesh">Cluster status</a>`}</footer>
     </aside>
     <${SessionCheck} /><${Dialogs}><${Connection} /><${Notice} /><//>
   `;

@@ -46,7 +46,7 @@ export function setMe(account) {
 }
 
 /** Asks who it is. The account of last time is shown meanwhile. If it is nobody, that is the reason. */
-export async function findMe(reason = "You were logged out.") {
+export async function findMe(reason = "You have been logged out.") {
   try {
     const account = await get("/api/v1/accounts/verify_credentials", { "X-Account": "" });
     loggedOut.set("");

@@ -12,9 +12,9 @@ const ROW_HEIGHT = 28;
 const CIRCLE_MAX = 5;
 
 const DUTIES = [
-  { duty: "serve", field: "serving", text: "serves", task: "serving" },
-  { duty: "relay", field: "relaying", text: "relays", task: "relaying" },
-  { duty: "direct", field: "directing", text: "directs", task: "directing" },
+  { duty: "serve", field: "serving", text: "primary", task: "primary" },
+  { duty: "relay", field: "relaying", text: "relay", task: "relay" },
+  { duty: "direct", field: "directing", text: "router", task: "router" },
 ];
 
 const isUp = ({ life }) => life === "up";
@@ -28,22 +28,22 @@ function changes(before, after) {
     if (!was) continue;
     if (was.up !== host.up) {
       // With a host, all that it did has ended or begun.
-      found.push({ isBad: !host.up, text: host.up ? `${host.name} is back.` : `${host.name} is silent.` });
+      found.push({ isBad: !host.up, text: host.up ? `${host.name} is back online.` : `${host.name} is unreachable.` });
       continue;
     }
     const lives = new Map(was.processes.map((process) => [process.id, isUp(process)]));
     for (const process of host.processes) {
       const [id, up] = [process.id, isUp(process)];
       if (lives.get(id) !== up)
-        found.push({ isBad: !up, text: up ? `${id} is back on ${host.name}.` : `${id} on ${host.name} is gone.` });
+        found.push({ isBad: !up, text: up ? `${id} on ${host.name} is back online.` : `${id} on ${host.name} is down.` });
     }
     for (const { field, task } of DUTIES) {
       const [from, to] = [was[field], host[field]];
       if (from === to) continue;
-      if (!to) found.push({ isBad: true, text: `Nobody is ${task} on ${host.name}.` });
+      if (!to) found.push({ isBad: true, text: `${host.name} has no ${task}.` });
       else
         found.push({
-          text: from ? `${to} took over ${task} from ${from} on ${host.name}.` : `${to} is ${task} on ${host.name}.`,
+          text: from ? `${to} took over as ${task} from ${from} on ${host.name}.` : `${to} is now the ${task} on ${host.name}.`,
         });
     }
   }
@@ -142,7 +142,7 @@ function Ways({ hosts, spots, width, height, card }) {
 
 function Process({ process }) {
   const duties = DUTIES.filter(({ duty }) => process.duties.includes(duty));
-  const does = isUp(process) ? duties.map(({ text }) => text).join(", ") || "stands by" : process.life;
+  const does = isUp(process) ? duties.map(({ text }) => text).join(", ") || "standby" : process.life;
   return html`<li class=${isUp(process) ? (duties[0]?.duty ?? "") : "down"} title=${process.role}>
     <b>${process.id}</b> ${does}
   </li>`;
@@ -157,12 +157,12 @@ function Host({ host, rate, spot: [x, y], card }) {
   };
   const isServing = host.up && host.serving;
   const state = !host.up
-    ? "silent"
+    ? "unreachable"
     : host.lag > 0
       ? `${host.lag.toLocaleString()} behind`
       : rate > 0
         ? `${rate.toLocaleString()}/s`
-        : "in step";
+        : "in sync";
   return html`<section class="host ${isServing ? "" : "down"}" style=${style} aria-label=${host.name}>
     <h2>${host.name} <span class=${host.lag > 0 || !host.up ? "late" : ""}>${state}</span></h2>
     <ul>
@@ -179,9 +179,9 @@ const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html`<cod
 function copiesOf(hosts) {
   const [first, ...others] = hosts.filter((host) => host.up);
   if (!first) return "";
-  if ([first, ...others].some((host) => host.lag > 0)) return "Copies are being brought in step.";
-  if (others.some((host) => host.digest !== first.digest)) return "Copies differ at the moment.";
-  return `${others.length > 0 ? `${others.length + 1} identical copies` : "One copy"} of ${first.entries.toLocaleString()} entries.`;
+  if ([first, ...others].some((host) => host.lag > 0)) return "Replicas are catching up.";
+  if (others.some((host) => host.digest !== first.digest)) return "Replicas currently differ.";
+  return `${others.length > 0 ? `${others.length + 1} identical replicas` : "One replica"} with ${first.entries.toLocaleString()} entries.`;
 }
 
 export function Mesh() {
@@ -198,9 +198,9 @@ export function Mesh() {
   const { height, spots } = places(hosts.length, width, card);
   const up = hosts.filter((host) => host.up && host.serving).length;
   return html`
-    <${Top} title="Mesh" />
+    <${Top} title="Cluster status" />
     <div class="mesh">
-      <p class="summary" role="status">${status && html`<b>${up} of ${hosts.length} hosts serve.</b> ${copiesOf(hosts)}`}</p>
+      <p class="summary" role="status">${status && html`<b>${up} of ${hosts.length} hosts online.</b> ${copiesOf(hosts)}`}</p>
       ${status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${withCode(alarm)}</p>`)}
       <div class="board" ref=${board} style=${{ height: `${height}px` }}>
         ${
@@ -213,8 +213,8 @@ export function Mesh() {
         }
       </div>
       <section class="events" aria-labelledby="events">
-        <h2 id="events">While you look</h2>
-        ${events.length === 0 && html`<p>Nothing has changed.</p>`}
+        <h2 id="events">Recent events</h2>
+        ${events.length === 0 && html`<p>No events since you opened this page.</p>`}
         <div role="log" aria-labelledby="events">
           <ol>
             ${events.map(

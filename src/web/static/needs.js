@@ -4,6 +4,6 @@ try {
   localStorage.getItem("");
   sessionStorage.getItem("");
 } catch (error) {
-  document.getElementById("app").textContent = "This page needs cookies and site data. Allow them for this address, and load it again.";
+  document.getElementById("app").textContent = "Gaggle needs cookies and site data. Allow them for this site, then reload the page.";
   throw error;
 }

@@ -77,9 +77,9 @@ function markRead(list) {
 }
 
 const KINDS = {
-  favourite: { sign: "like", text: "likes your post" },
+  favourite: { sign: "like", text: "liked your post" },
   reblog: { sign: "boost", text: "boosted your post" },
-  follow: { sign: "user", text: "follows you" },
+  follow: { sign: "user", text: "followed you" },
 };
 
 /** Likes and boosts of one post stand together, under the newest of them. */
@@ -108,7 +108,7 @@ function Notification({ ids }) {
   if (type === "mention") return html`<${Post} id=${status.id} />`;
   const { sign, text: what } = KINDS[type] ?? { sign: "bell", text: type };
   const people = [...new Map(ids.map((id) => notifications.get(id).account).map((one) => [one.id, one])).values()];
-  const text = people.length > 1 ? html`<${Others} people=${people} what=${what.replace("likes", "like")} />` : what;
+  const text = people.length > 1 ? html`<${Others} people=${people} what=${what} />` : what;
   const label = `notification-${ids[0]}`;
   return html`<article class="notification ${sign}" tabindex="0" data-post=${status?.id} aria-labelledby=${label}>
     ${icon(sign)}
@@ -143,7 +143,7 @@ export function Notifications() {
       label="Notifications"
       noun="notification"
       render=${(id) => groups.has(id) && html`<${Notification} ids=${groups.get(id)} />`}
-      empty="When somebody mentions you, answers, or likes what you write, you read it here."
+      empty="No notifications yet. Mentions, replies, likes, boosts and new followers appear here."
     />
   `;
 }

@@ -96,7 +96,7 @@ async function deliverOne(item, until) {
     // It waits until the person logs in again.
     if (me.value?.id !== by) return;
     const isAlone = error.status === 404 && item.reply;
-    const refusal = isAlone ? "What you answered was deleted." : error instanceof Refusal ? error.message : "This did not work.";
+    const refusal = isAlone ? "The post you replied to is no longer available." : error instanceof Refusal ? error.message : "Something went wrong.";
     if (item.path) {
       notice.set(refusal);
       return finish(key, null);
@@ -104,7 +104,7 @@ async function deliverOne(item, until) {
     // Another tab may have told so already, and the person may have discarded it there.
     if (!localStorage.getItem(KEPT + key)) return;
     keep({ ...item, refusal });
-    notice.set("This was not posted. It is kept at the top of the page.");
+    notice.set("Your post could not be sent. You can edit and retry it at the top of the page.");
   }
 }
 
@@ -176,7 +176,7 @@ export async function deletePost(id) {
   const answer = await deleting;
   if (!answer) return signal.set(before);
   recount(before?.in_reply_to_id);
-  if (answer.wasUnknown) notice.set("This post was gone here already. If it shows up later, delete it again.");
+  if (answer.wasUnknown) notice.set("This post was not found. If it reappears, delete it again.");
 }
 
 /** A tab that was closed, or has no connection, leaves to the others after this time what it has begun. */

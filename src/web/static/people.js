@@ -23,7 +23,7 @@ export const AvatarLink = ({ of, size }) =>
   html`<a class="avatar-link" href="/@${of.acct}" tabindex="-1" aria-hidden="true"><${Avatar} of=${of} size=${size} /></a>`;
 
 export const confirmBlock = ({ acct }, block) =>
-  confirm(`Block @${acct}? You stop following. While the block lasts, @${acct} neither follows nor answers you, but can read you.`, "Block", block);
+  confirm(`Block @${acct}? You will unfollow them. They cannot follow you or reply to you, but can still see your public posts.`, "Block", block);
 
 /** What there is between oneself and a person, as the last change has left it. */
 const changed = new Signal(null);
@@ -147,8 +147,8 @@ function Strangers() {
   const accounts = found.filter(({ id }) => !gone.includes(id));
   if (accounts.length === 0) return null;
   return html`<section class="panel" aria-labelledby="suggestions">
-    <h2 id="suggestions">People here</h2>
+    <h2 id="suggestions">Who to follow</h2>
     <${People} accounts=${accounts} label="People to follow" />
-    <p><a href="/search">All people</a></p>
+    <p><a href="/search">Profile directory</a></p>
   </section>`;
 }

@@ -43,13 +43,13 @@ function shun(account, action) {
   goOn((article) => article.dataset.author === account.acct);
   relate(account, action);
   forgetPostsOf(account);
-  notice.set(`@${account.acct} is ${action === "mute" ? "muted" : "blocked"}. You can take that back in Settings.`);
+  notice.set(`@${account.acct} is ${action === "mute" ? "muted" : "blocked"}. You can undo this in Settings.`);
 }
 
 function menuOf(status) {
   const { id, account } = status;
   const copy = () =>
-    navigator.clipboard?.writeText(location.origin + addressOf(status)).then(() => notice.set("The link is copied."));
+    navigator.clipboard?.writeText(location.origin + addressOf(status)).then(() => notice.set("Link copied."));
   const items = [["link", "Copy link", copy]];
   if (!me.value) return items;
   if (account.id !== me.value.id) {
@@ -93,7 +93,7 @@ function Actions({ status }) {
 /** Shows what a post said before it was changed, the latest first. */
 const showVersions = ({ id }) =>
   openAnswer(
-    "Versions",
+    "Edit history",
     get(`/api/v1/statuses/${id}/history`),
     (versions) =>
       html`<div class="versions">
@@ -111,7 +111,7 @@ const Edited = ({ status }) =>
   html`<button
     class="plain edited"
     data-action="versions"
-    title=${`${fullTime(status.edited_at)}: show earlier versions`}
+    title=${`Edited ${fullTime(status.edited_at)}. View edit history`}
     onClick=${() => showVersions(status)}
   >
     edited
@@ -133,7 +133,7 @@ function Reason({ id, boost, status, isPinned }) {
 function ReplyTo({ id, status, isSpoken }) {
   const to = status.in_reply_to_account_id;
   const name = useSignal(nameWith(to));
-  const text = to === status.account.id ? "Continued" : to === me.value?.id ? "Reply to you" : name ? `Reply to @${name}` : "Reply";
+  const text = to === status.account.id ? "Continued thread" : to === me.value?.id ? "Replying to you" : name ? `Replying to @${name}` : "Reply";
   return html`<p class=${isSpoken ? "spoken" : "reply-to"} id=${id}>${icon("reply")} ${text}</p>`;
 }
 
@@ -161,13 +161,13 @@ function Text({ status, id, mayFold = false }) {
     >
       ${content(status.content)}
     </div>
-    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Show all</button>`}`;
+    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}`;
   if (!warning) return text;
   return html`<div>
     <p class="warning" id=${id} dir="auto">
       ${warning}
       <button class="quiet-button" data-action="unfold" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
-        ${isOpen ? "Hide" : "Show"}
+        ${isOpen ? "Show less" : "Show more"}
       </button>
     </p>
     ${isOpen && text}

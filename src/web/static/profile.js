@@ -40,7 +40,7 @@ function Edit({ account, onChange }) {
     begun = null;
     setRestored(false);
   };
-  const button = html`<button type="reset" class="link" data-action="discard-edit">Discard it</button>`;
+  const button = html`<button type="reset" class="link" data-action="discard-edit">Discard changes</button>`;
   const { onSubmit, isBusy, error } = useForm(async (form, until) => {
     const written = new FormData(form);
     const fields = [0, 1, 2, 3].map((at) => ({ name: written.get(`name ${at}`), value: written.get(`value ${at}`) }));
@@ -57,28 +57,28 @@ function Edit({ account, onChange }) {
     closeDialog();
   });
   return html`<form class="form" ref=${restoreBegun} onInput=${keepBegun} onReset=${discard} onSubmit=${onSubmit}>
-    ${isRestored && html`<p class="hint">This is a change that you have not saved. ${button}</p>`}
+    ${isRestored && html`<p class="hint">You have unsaved changes. ${button}</p>`}
     <label>
-      Name
+      Display name
       <input name="display_name" dir="auto" maxlength=${2 * NAME_MAX} defaultValue=${account.display_name} placeholder=${account.username} />
     </label>
-    <label>About you <textarea name="note" dir="auto" rows="4" maxlength="2000" defaultValue=${source.note}></textarea></label>
+    <label>Bio <textarea name="note" dir="auto" rows="4" maxlength="2000" defaultValue=${source.note}></textarea></label>
     <fieldset>
-      <legend>More to know, such as a homepage</legend>
+      <legend>Extra fields, such as your website</legend>
       ${[0, 1, 2, 3].map((at) => {
         const { name = "", value = "" } = source.fields[at] ?? {};
         return html`<div class="pair">
           <input
             name=${`name ${at}`}
             maxlength=${2 * FIELD_MAX}
-            aria-label=${`Name of field ${at + 1}`}
+            aria-label=${`Field ${at + 1} label`}
             placeholder="Label"
             defaultValue=${name}
           />
           <input
             name=${`value ${at}`}
             maxlength=${2 * FIELD_MAX}
-            aria-label=${`Content of field ${at + 1}`}
+            aria-label=${`Field ${at + 1} content`}
             placeholder="https://"
             defaultValue=${value}
           />
@@ -92,7 +92,7 @@ function Edit({ account, onChange }) {
 
 const editProfile = (onChange) =>
   openAnswer(
-    "Your profile",
+    "Edit profile",
     get("/api/v1/accounts/verify_credentials"),
     (account) => html`<${Edit} account=${account} onChange=${onChange} />`,
   );
@@ -133,8 +133,8 @@ function Head({ account, setAccount, relation, setRelation }) {
     </div>
     <h2>${nameOf(account)}</h2>
     <p class="acct">
-      @${account.acct} ${relation?.followed_by && html`<span class="tag">follows you</span>`}
-      ${relation?.muting && html`<span class="tag">muted</span>`}
+      @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
+      ${relation?.muting && html`<span class="tag">Muted</span>`}
     </p>
     <div class="text" dir="auto">${content(account.note)}</div>
     ${
@@ -154,7 +154,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       <a href="/@${account.acct}/followers"
         ><b>${account.followers_count.toLocaleString()}</b> follower${account.followers_count === 1 ? "" : "s"}</a
       >
-      <span>here since ${monthOf(account.created_at)}</span>
+      <span>Joined ${monthOf(account.created_at)}</span>
     </p>
   </section>`;
 }
@@ -180,18 +180,18 @@ function Posts({ account, withReplies }) {
         ${pinned.map((id) => html`<div key=${id} class="item"><${Post} id=${id} isPinned /></div>`)}
       </div>`
     }
-    <${Feed} key=${list.path} list=${list} label=${`Posts by ${nameOf(account)}`} render=${render} empty="Nothing here yet." />
+    <${Feed} key=${list.path} list=${list} label=${`Posts by ${nameOf(account)}`} render=${render} empty="No posts yet." />
   `;
 }
 
 function Related({ account, kind }) {
   const list = useList(`/api/v1/accounts/${account.id}/${kind}`, { keep: keepPerson });
-  const empty = kind === "followers" ? "Nobody follows this person yet." : "This person follows nobody yet.";
+  const empty = kind === "followers" ? "No followers yet." : "Not following anyone yet.";
   return html`<${Feed}
     key=${list.path}
     list=${list}
     label=${kind}
-    noun="person"
+    noun="account"
     render=${(acct) => html`<${PersonOf} acct=${acct} />`}
     empty=${empty}
   />`;
@@ -204,7 +204,7 @@ export function Profile({ name, part }) {
   useEffect(() => {
     get(`/api/v1/accounts/lookup?${query({ acct: name })}`).then(
       (found) => (keepPerson(found), setAccount(found)),
-      (refusal) => setError(refusal.status === 404 ? `Nobody here is called @${name}.` : refusal.message),
+      (refusal) => setError(refusal.status === 404 ? `Account @${name} was not found.` : refusal.message),
     );
   }, []);
   const top = html`<${Top} title=${account ? nameOf(account) : `@${name}`} hasBack />`;
@@ -220,14 +220,14 @@ export function Profile({ name, part }) {
     ${top}
     <${Head} account=${account} setAccount=${setAccount} relation=${relation} setRelation=${setRelation} />
     <nav class="tabs" aria-label="Profile">
-      ${tab("Posts", "", !part)} ${tab("With replies", "/with_replies", part === "with_replies")}
+      ${tab("Posts", "", !part)} ${tab("Posts and replies", "/with_replies", part === "with_replies")}
       ${isList && tab(part === "followers" ? "Followers" : "Following", `/${part}`, true)}
     </nav>
     ${
       isList
         ? html`<${Related} key=${account.id + part} account=${account} kind=${part} />`
         : relation?.blocking || relation?.muting
-          ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so you see no posts.</p>`
+          ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so their posts are hidden.</p>`
           : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies"} />`
     }
   `;

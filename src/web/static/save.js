@@ -28,10 +28,10 @@ export function Save() {
   const about = `/api/v1/accounts/${id}`;
   const tell = (what) => (count) => setProgress(`${count.toLocaleString()} ${what}…`);
   const save = async () => {
-    setProgress("Reading…");
+    setProgress("Exporting…");
     try {
       const posts = await readAll(`${about}/statuses?exclude_reblogs=true&limit=40`, tell("posts"));
-      const people = await readAll(`${about}/following?limit=80`, tell("people"));
+      const people = await readAll(`${about}/following?limit=80`, tell("accounts"));
       download(`${acct}.json`, { name: acct, follows: people.map((one) => one.acct), posts });
     } catch (refusal) {
       notice.set(refusal.message);
@@ -39,11 +39,11 @@ export function Save() {
     setProgress("");
   };
   return html`<section class="settings">
-    <h2>Save what you wrote</h2>
-    <p>All your posts, and whom you follow, in one file.</p>
+    <h2>Export your data</h2>
+    <p>Download your posts and the list of accounts you follow as a JSON file.</p>
     <p class="choices" role="status">
       <button class="quiet-button" data-action="save-posts" disabled=${progress !== ""} onClick=${save}>
-        ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || "Save it"}
+        ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || "Download"}
       </button>
     </p>
   </section>`;

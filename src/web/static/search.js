@@ -86,11 +86,11 @@ export function Search({ text }) {
     </header>
     ${
       !text &&
-      html`<p class="empty">Find people by name, posts by their words, and hashtags.</p>
+      html`<p class="empty">Search for people, hashtags and posts.</p>
         <${Directory} />`
     }
-    <p class="spoken" role="status">${found && !isEmpty && `${accounts.length + hashtags.length + statuses.length} found`}</p>
-    ${isEmpty && html`<div class="empty" role="status">${found.error ?? `Nothing has “${text}” in it.`}</div>`}
+    <p class="spoken" role="status">${found && !isEmpty && `Results: ${accounts.length + hashtags.length + statuses.length}`}</p>
+    ${isEmpty && html`<div class="empty" role="status">${found.error ?? `No results for “${text}”.`}</div>`}
     ${
       accounts.length > 0 &&
       html`<section>
@@ -109,13 +109,13 @@ export function Search({ text }) {
       statuses.length > 0 &&
       html`<section>
         <h2>Posts</h2>
-        <div class="feed" role="feed" aria-label="Posts found">
+        <div class="feed" role="feed" aria-label="Matching posts">
           ${statuses.map(({ id }) => html`<div key=${id} class="item"><${Post} id=${id} /></div>`)}
         </div>
         ${
           found.hasMore &&
           html`<p class="empty">
-            <button class="quiet-button" data-action="more" onClick=${() => more().catch(({ message }) => notice.set(message))}>More posts</button>
+            <button class="quiet-button" data-action="more" onClick=${() => more().catch(({ message }) => notice.set(message))}>Load more</button>
           </p>`
         }
       </section>`
@@ -139,8 +139,8 @@ function Directory() {
   useEffect(() => void (accounts.length === 0 && read()), []);
   if (accounts.length === 0) return null;
   return html`<section>
-    <h2>All people</h2>
-    <${People} accounts=${accounts} label="All people" />
-    ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>More people</button></p>`}
+    <h2>Profile directory</h2>
+    <${People} accounts=${accounts} label="Profile directory" />
+    ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>Load more</button></p>`}
   </section>`;
 }

@@ -33,7 +33,7 @@ export function Tag({ name }) {
       list=${list}
       label=${`#${name}`}
       render=${(id) => html`<${Post} id=${id} />`}
-      empty=${`Nobody has written about #${name} yet.`}
+      empty=${`No posts with #${name} yet.`}
     />
   `;
 }

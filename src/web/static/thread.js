@@ -14,7 +14,7 @@ import { useSignal } from "./signal.js";
 import { Top } from "./top.js";
 
 const DEPTH_MAX = 4;
-const GONE = "This post is not here, or not any more.";
+const GONE = "This post is not available. It may have been deleted.";
 
 /** How deep each answer stands below the post. */
 function depths(main, below) {

@@ -87,7 +87,7 @@ async fn a_tab_hears_what_another_one_has_done_for_it() {
         ann.ask(CUT);
         ann.click(".profile [aria-haspopup=menu]");
         ann.click("[data-action=mute]");
-        ann.wait_until("document.querySelector('.profile .tag')?.innerText === 'muted'");
+        ann.wait_until("document.querySelector('.profile .tag')?.innerText === 'Muted'");
     })
     .await;
 }

@@ -32,7 +32,7 @@ fn check_post(ann: &Page, bob: &Page, door: &str) {
     let told = "const post = document.querySelector('main .post');
         const parts = post.getAttribute('aria-describedby').split(' ').map((id) => document.getElementById(id));
         return [post.ariaLabel.split(',')[0], ...parts.filter(Boolean).map((part) => part.innerText.trim())]";
-    assert_eq!(ann.ask(told), json!(["ann @ann", "Reply to @bob", "I do"]));
+    assert_eq!(ann.ask(told), json!(["ann @ann", "Replying to @bob", "I do"]));
 }
 
 /// What changes by itself is read out: each post that comes, but not each letter that is left.

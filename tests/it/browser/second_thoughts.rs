@@ -57,7 +57,7 @@ fn check_mute(ann: &Page, bob: &Page, door: &str) {
 /// Enter looks again for the same words.
 fn check_search(ann: &Page, door: &str) {
     ann.open(&format!("{door}/search?q=kettle"));
-    ann.wait_until("document.querySelector('main').innerText.includes('Nothing has')");
+    ann.wait_until("document.querySelector('main').innerText.includes('No results for')");
     answer(ann, "", "kettle");
     ann.write("main [name=q]", "\u{e007}");
     ann.wait_until("document.querySelector('main article')");
