@@ -1,8 +1,7 @@
 //! Golden bytes: one message of every form that crosses.
 //!
-//! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. With the first release
-//! (there is none yet), no line changes any more: a new form gets a new version and a file of its own.
-//! `GAGGLE_FORMATS_WRITE=wire` writes the file.
+//! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
+//! released and never changes: a new message gets a new version and a file of its own.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -424,17 +423,13 @@ fn every_form_has_its_golden_bytes_and_is_read_from_them() {
     let samples = [peers(), heartbeats(), questions(), clients(), servers()].into_iter().flatten().collect::<Vec<_>>();
     let lines: Vec<&str> = samples.iter().map(|sample| sample.line.as_str()).collect();
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/wire-1.txt");
-    if std::env::var("GAGGLE_FORMATS_WRITE").is_ok_and(|format| format == "wire") {
-        std::fs::write(&file, lines.join("\n") + "\n").unwrap();
-    }
     let kept = std::fs::read_to_string(&file).unwrap();
     let (before, now): (BTreeSet<&str>, BTreeSet<&str>) = (kept.lines().collect(), lines.into_iter().collect());
     let changed: BTreeSet<&str> =
         before.symmetric_difference(&now).map(|line| line.rsplit_once(' ').unwrap().0).collect();
     assert!(
         changed.is_empty(),
-        "changed, new or gone: {changed:?}. If that may be (docs/formats.md), write them anew: \
-         GAGGLE_FORMATS_WRITE=wire cargo test --lib wire::golden"
+        "changed, new or gone: {changed:?}. Released messages never change: record new ones in a new file (docs/formats.md)"
     );
     for sample in samples {
         let bytes = unhex(sample.line.rsplit(' ').next().unwrap());

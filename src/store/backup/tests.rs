@@ -1,4 +1,4 @@
-//! The format, byte by byte. Its golden file is in `tests/formats`, as that of the disk. `GAGGLE_FORMATS_WRITE=backup` writes it.
+//! The format, byte by byte. Its recorded bytes are in `tests/formats`, and never change.
 
 use data_encoding::HEXLOWER;
 use proptest::prelude::*;
@@ -84,9 +84,6 @@ fn a_backup_has_these_bytes() {
         let parts =
             [&bytes[frame[0]..body], &bytes[body..sum], &bytes[sum..frame[1]]].map(|part| HEXLOWER.encode(part));
         text += &format!("{}\n", parts.join(" "));
-    }
-    if std::env::var("GAGGLE_FORMATS_WRITE").is_ok_and(|format| format == "backup") {
-        std::fs::write(GOLDEN, &text).unwrap();
     }
     assert_eq!(std::fs::read_to_string(GOLDEN).unwrap(), text, "the format has changed, so it needs a new version");
 }

@@ -4,7 +4,7 @@
 //! its checksum. The tests make a data folder from it, open, read and write it.
 //!
 //! The newest file must also equal, byte for byte, what this version writes. If it does not, the disk format has
-//! changed: raise [`FORMAT`], write a new file (`GAGGLE_FORMATS_WRITE=disk` does that), and keep reading the old format.
+//! changed: raise [`FORMAT`], add a new file, and keep reading the old format. Recorded files never change.
 
 use std::path::{Path, PathBuf};
 
@@ -171,11 +171,12 @@ fn the_newest_format_is_written_byte_for_byte() {
     let store = open(folder.path());
     fill(&store);
     let (shown, dump) = (shown(&store), store.all_raw());
-    if std::env::var("GAGGLE_FORMATS_WRITE").is_ok_and(|format| format == "disk") {
-        std::fs::write(path(FORMAT), to_text(&shown, &dump)).unwrap();
-    }
-    let expected = from_text(&std::fs::read_to_string(path(FORMAT)).unwrap());
-    assert_eq!(expected, (shown, dump), "the disk format has changed: see the top of this file");
+    let written = to_text(&shown, &dump);
+    let recorded = std::fs::read_to_string(path(FORMAT)).unwrap_or_default();
+    assert!(
+        written == recorded,
+        "the disk format has changed (see the top of this file). This build writes:\n{written}"
+    );
 }
 
 #[test]
