@@ -87,7 +87,7 @@ fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
     let mut newest: Vec<KnownPost> = kept.unwrap_or_default();
     newest.reverse();
     newest.retain(|post| seen.insert(post.id.clone()));
-    let last = std::iter::once(("last".to_owned(), Some("your newest post".to_owned())));
+    let last = std::iter::once(("last".to_owned(), Some("your latest post".to_owned())));
     let shown = newest.into_iter().take(POSTS_MAX);
     let value = |post: KnownPost| {
         (short_id(post.id.request.as_str()), Some(format!("{}: {}", post.author, escape(&post.text))))

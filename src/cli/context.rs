@@ -52,12 +52,12 @@ impl TopologyFile {
     /// Reads and checks a file.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text = std::fs::read_to_string(path).map_err(|error| {
-            Failure::usage(format!("{}: {error}", path.display())).hint("name a topology file: --topology FILE")
+            Failure::usage(format!("{}: {error}", path.display())).hint("specify a topology file with --topology FILE")
         })?;
         let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
         let topology = Topology::parse(&text, &name).map_err(|error| {
             Failure::usage(error.to_string()).hint(format!(
-                "correct {}, then try: gaggle config check {}",
+                "fix {}, then run: gaggle config check {}",
                 path.display(),
                 path.display()
             ))
@@ -79,7 +79,7 @@ impl TopologyFile {
     pub(crate) fn check_host(&self, id: HostId) -> Result<(), Failure> {
         self.topology.host(id).map(|_| ()).ok_or_else(|| {
             let known: Vec<String> = self.topology.hosts.iter().map(|host| host.id.to_string()).collect();
-            Failure::usage(format!("the topology has no host {id}")).hint(format!("it has {}", known.join(", ")))
+            Failure::usage(format!("the topology has no host {id}")).hint(format!("its hosts are {}", known.join(", ")))
         })
     }
 
@@ -87,7 +87,8 @@ impl TopologyFile {
     pub(crate) fn check_process(&self, id: ProcessId) -> Result<(), Failure> {
         self.topology.process(id).map(|_| ()).ok_or_else(|| {
             let known: Vec<String> = self.topology.processes().map(|process| process.id.to_string()).collect();
-            Failure::usage(format!("the topology has no process {id}")).hint(format!("it has {}", known.join(", ")))
+            Failure::usage(format!("the topology has no process {id}"))
+                .hint(format!("its processes are {}", known.join(", ")))
         })
     }
 
@@ -130,8 +131,8 @@ impl TopologyFile {
         if !self.is_of_package() || !geteuid().is_root() {
             return Ok(());
         }
-        Err(Failure::usage("the package runs these processes as the user gaggle, who cannot use what root makes").hint(
-            "start them with `systemctl start gaggle.target`, and run all else as `runuser -u gaggle -- gaggle ...`",
+        Err(Failure::usage("the packaged services run as the user gaggle, which cannot use files created by root").hint(
+            "start them with `systemctl start gaggle.target`, and run other commands with `runuser -u gaggle -- gaggle ...`",
         ))
     }
 
@@ -210,8 +211,8 @@ impl Target {
             keys.find(|(own, known)| own.public_key() == *known).map(|(own, _)| own)
         });
         key.ok_or_else(|| {
-            Failure::identity("this needs the private key of a process of the cluster")
-                .hint("run it on a machine of the cluster, as the user who runs its processes, with --topology FILE")
+            Failure::identity("this command needs the private key of a cluster process")
+                .hint("run it on a cluster machine, as the user that runs Gaggle, with --topology FILE")
         })
     }
 
@@ -268,8 +269,8 @@ impl Context {
             return Ok(Some(here.to_owned()));
         }
         // Whoever can write to this folder could have posts and passwords sent to a cluster of his own.
-        Err(Failure::usage(format!("{DEFAULT_TOPOLOGY} belongs to another user of this machine"))
-            .hint(format!("if you trust it, name it: --topology {DEFAULT_TOPOLOGY}")))
+        Err(Failure::usage(format!("{DEFAULT_TOPOLOGY} is owned by another user"))
+            .hint(format!("if you trust it, pass --topology {DEFAULT_TOPOLOGY}")))
     }
 
     /// The topology file, for verbs that need the file itself.
@@ -282,10 +283,8 @@ impl Context {
         if let Some(path) = of_profile.into_iter().chain([of_system]).find(|path| path.exists()) {
             return TopologyFile::read(&path);
         }
-        Err(Failure::usage(format!(
-            "no topology file: neither {DEFAULT_TOPOLOGY} nor {SYSTEM_TOPOLOGY} is there, and none was named"
-        ))
-        .hint(format!("name one (--topology FILE, or GAGGLE_TOPOLOGY), or put it at {SYSTEM_TOPOLOGY}")))
+        Err(Failure::usage(format!("no topology file found at {DEFAULT_TOPOLOGY} or {SYSTEM_TOPOLOGY}"))
+            .hint(format!("pass --topology FILE, set GAGGLE_TOPOLOGY, or create {SYSTEM_TOPOLOGY}")))
     }
 
     /// The cluster that a verb without a profile talks to.
@@ -340,13 +339,13 @@ impl Context {
         };
         if !is_of(&file) {
             return Err(Failure::usage(format!(
-                "the profile in use, of {}, belongs to the cluster {}, and {} names {}",
+                "the profile of {} belongs to the cluster {}, but {} describes the cluster {}",
                 profile.file.name,
                 profile.file.cluster,
                 file.path.display(),
                 file.topology.cluster
             ))
-            .hint("use another profile (--as NAME), or another folder of profiles (GAGGLE_HOME)"));
+            .hint("use another profile (--as NAME) or another profile directory (GAGGLE_HOME)"));
         }
         Self::target_with(file, Some(profile))
     }
@@ -355,7 +354,7 @@ impl Context {
     fn file_if_usable(&self, path: &Path) -> Option<TopologyFile> {
         match TopologyFile::read(path) {
             Err(failure) if path.exists() => {
-                self.output.notice("topology-broken", &format!("{} is of no use: {}", path.display(), failure.message));
+                self.output.notice("topology-broken", &format!("ignoring {}: {}", path.display(), failure.message));
                 None
             }
             found => found.ok(),
@@ -381,9 +380,13 @@ impl Context {
         if processes.is_empty() {
             let certs = file.certs();
             let certs = certs.canonicalize().unwrap_or(certs);
-            let message = format!("{} has never run here: {} has no keys of it", file.cluster(), shown(&certs));
+            let message = format!(
+                "{} has never run on this machine: {} contains none of its keys",
+                file.cluster(),
+                shown(&certs)
+            );
             let hint = format!(
-                "start it ({}), or copy the *.pub files of its machines there",
+                "start it ({}), or copy the *.pub files from its machines into that directory",
                 file.start_command(&file.hosts_here())
             );
             return Err(Failure::new(Kind::Unreachable, message).hint(hint));
@@ -397,8 +400,8 @@ impl Context {
         let cluster = TopologyFile::read(&path)?.topology.cluster;
         match self.profiles.find(name) {
             Ok(Some(profile)) if profile.file.cluster != cluster => format!("{name}-{cluster}").parse().map_err(|_| {
-                Failure::usage(format!("{name} has a profile at {} already", profile.file.cluster))
-                    .hint("keep profiles in another folder (GAGGLE_HOME)")
+                Failure::usage(format!("{name} already has a profile for the cluster {}", profile.file.cluster))
+                    .hint("set GAGGLE_HOME to another profile directory")
             }),
             Ok(_) | Err(_) => Ok(name.clone()),
         }
@@ -418,7 +421,7 @@ impl Context {
     fn profile_named(&self, name: &UserName) -> Result<Profile, Failure> {
         self.profiles.find(name)?.ok_or_else(|| {
             Failure::usage(format!("there is no profile {name} on this machine"))
-                .hint(format!("make it: gaggle login {name}"))
+                .hint(format!("create it: gaggle login {name}"))
         })
     }
 
@@ -428,9 +431,9 @@ impl Context {
             return Ok(profile);
         }
         Err(match self.profiles.current()? {
-            Some(name) => Failure::usage(format!("the profile {name}, which was in use, is gone"))
-                .hint(format!("make it anew (gaggle login {name}), or use another (gaggle profiles)")),
-            None => Failure::usage("nobody is logged in on this machine").hint("log in first: gaggle login NAME"),
+            Some(name) => Failure::usage(format!("the current profile, {name}, no longer exists"))
+                .hint(format!("create it again (gaggle login {name}) or choose another (gaggle profiles)")),
+            None => Failure::usage("you are not logged in").hint("log in first: gaggle login NAME"),
         })
     }
 
@@ -438,7 +441,7 @@ impl Context {
     pub(crate) fn tell_if_overruled(&self, current: Option<&UserName>) {
         let name = std::env::var("GAGGLE_AS").unwrap_or_default();
         if !name.is_empty() && current.is_none_or(|current| !current.as_str().eq_ignore_ascii_case(&name)) {
-            self.output.notice("profile", &format!("commands here still act as {name}, until you unset GAGGLE_AS"));
+            self.output.notice("profile", &format!("commands still run as {name} until you unset GAGGLE_AS"));
         }
     }
 
@@ -446,9 +449,8 @@ impl Context {
     pub(crate) fn identity(profile: &Profile) -> Result<Identity, Failure> {
         Identity::load(&profile.key_path()).map_err(|error| {
             let (is_missing, name) = (matches!(error, IdentityError::Missing { .. }), &profile.file.name);
-            let hint = format!(
-                "`gaggle login {name} --password` (or --code) makes a new one; else ask those who run the cluster"
-            );
+            let hint =
+                format!("`gaggle login {name} --password` (or --code) creates a new key; otherwise ask an operator");
             if is_missing { Failure::from(error).hint(hint) } else { error.into() }
         })
     }
@@ -460,8 +462,8 @@ impl Context {
         if in_file || target.processes.iter().any(|process| process.host == via) {
             return Ok(Some(via));
         }
-        Err(Failure::usage(format!("this machine knows no host {via} of the cluster {}", target.cluster))
-            .hint("`gaggle status` shows the hosts; for a new one, copy the topology file and its public keys here"))
+        Err(Failure::usage(format!("unknown host {via} in the cluster {}", target.cluster))
+            .hint("`gaggle status` lists the hosts; if the host is new, copy the topology file and its public keys to this machine"))
     }
 }
 

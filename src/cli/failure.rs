@@ -186,7 +186,7 @@ impl From<IdentityError> for Failure {
         // Some of these errors end with what to do next.
         match words.rsplit_once("; ") {
             Some((message, hint)) => Self::new(kind, message).hint(hint),
-            None => Self::new(kind, words).hint("restore it from a copy, or log in under another name"),
+            None => Self::new(kind, words).hint("restore the key from a backup, or log in under another name"),
         }
     }
 }
@@ -210,15 +210,15 @@ impl From<ClientError> for Failure {
         match error {
             ClientError::Refused(refusal) => refusal.into(),
             ClientError::Unreachable { .. } => Self::new(Kind::Unreachable, message)
-                .hint("is the cluster up, and is this its topology file (--topology FILE)?"),
+                .hint("check that the cluster is running and that the topology file is correct (--topology FILE)"),
             ClientError::OutcomeUnknown { id, .. } => Self {
                 id: Some(id.as_str().to_owned()),
                 ..Self::new(Kind::OutcomeUnknown, message).hint(Retry::ById.hint(&id))
             },
             ClientError::Identity { process, .. } => Self::identity(message)
-                .hint(format!("check that the certs folder holds {process}'s present public key")),
+                .hint(format!("check that the certs directory has the current public key of {process}")),
             ClientError::Protocol(_) => {
-                Self::failed(message).hint("compare the versions of this program and of the cluster")
+                Self::failed(message).hint("check that the client and the cluster run compatible versions")
             }
             ClientError::Invalid(_) => Self::usage(message),
             ClientError::Socket(_) | ClientError::Closed => Self::failed(message),
@@ -238,7 +238,7 @@ pub(crate) enum Retry {
 impl Retry {
     pub(crate) fn hint(self, id: &RequestId) -> String {
         match self {
-            Self::ById => format!("ask again with --id {id}: it has its effect once, however often"),
+            Self::ById => format!("retry with --id {id}; the request takes effect only once"),
             Self::Anew => "run the command again".to_owned(),
         }
     }
@@ -247,12 +247,12 @@ impl Retry {
 /// For failures without a hint of their own: programs always get one.
 const fn hint_by_kind(kind: Kind) -> &'static str {
     match kind {
-        Kind::Usage => "gaggle --help shows the verbs",
-        Kind::Identity => "`gaggle profiles` shows the keys of this machine",
-        Kind::Unreachable | Kind::Degraded => "`gaggle status` shows what runs",
-        Kind::OutcomeUnknown => "ask again with the same --id",
-        Kind::Interrupted => "run the command again to go on",
-        Kind::Failed | Kind::OutputClosed => "remove the cause, then ask again",
+        Kind::Usage => "`gaggle --help` lists the commands",
+        Kind::Identity => "`gaggle profiles` lists the profiles on this machine",
+        Kind::Unreachable | Kind::Degraded => "`gaggle status` shows which processes are running",
+        Kind::OutcomeUnknown => "retry with the same --id",
+        Kind::Interrupted => "run the command again to continue",
+        Kind::Failed | Kind::OutputClosed => "fix the cause, then retry",
         Kind::Refused(code) => hint_for(code),
     }
 }
@@ -260,28 +260,28 @@ const fn hint_by_kind(kind: Kind) -> &'static str {
 /// What a person can do about a refusal.
 const fn hint_for(code: ErrorCode) -> &'static str {
     match code {
-        ErrorCode::NotServing | ErrorCode::Behind => "ask again; `gaggle status` shows which hosts serve",
-        ErrorCode::Busy => "the cluster is at a limit: ask again in a moment",
-        ErrorCode::OverBudget => "the table [people] of the topology file says how much is allowed",
-        ErrorCode::DiskFull => "make room on the host's disk; `gaggle status` shows its size",
-        ErrorCode::UnknownUser => "`gaggle list` shows all names",
-        ErrorCode::UnknownPost => "`gaggle timeline` shows the posts",
-        ErrorCode::NotAuthor => "ask its author",
+        ErrorCode::NotServing | ErrorCode::Behind => "retry; `gaggle status` shows which hosts are available",
+        ErrorCode::Busy => "the cluster is busy: retry in a moment",
+        ErrorCode::OverBudget => "rate limits and quotas are set under [people] in the topology file",
+        ErrorCode::DiskFull => "free some disk space on the host; `gaggle status` shows disk usage",
+        ErrorCode::UnknownUser => "`gaggle list` lists all users",
+        ErrorCode::UnknownPost => "`gaggle timeline` shows post ids",
+        ErrorCode::NotAuthor => "only the author of the post can do this",
         ErrorCode::WrongCode => "a code is valid for ten minutes and for one device",
-        ErrorCode::Blocked => "`gaggle timeline --user NAME` shows what somebody posts",
-        ErrorCode::AlreadyJoined | ErrorCode::NotJoined => "it is as you want it",
-        ErrorCode::Oneself => "name somebody else",
+        ErrorCode::Blocked => "a block between the two accounts prevents this",
+        ErrorCode::AlreadyJoined | ErrorCode::NotJoined => "nothing needs to change",
+        ErrorCode::Oneself => "specify another user",
         ErrorCode::NameTaken => "choose another name, or log in on the machine that has its key",
-        ErrorCode::OtherName => "`gaggle profiles` shows the names of this machine's keys",
-        ErrorCode::NotOperator => "ask on a machine of the cluster, as the user who runs its processes",
+        ErrorCode::OtherName => "`gaggle profiles` lists the profiles on this machine",
+        ErrorCode::NotOperator => "run the command on a cluster machine, as the user that runs Gaggle",
         ErrorCode::NotRegistered | ErrorCode::NotLoggedIn => "log in first: gaggle login NAME",
         ErrorCode::IdReused => "use each --id for one request only",
-        ErrorCode::TooOld => "ids are remembered for 7 days: use a new one",
+        ErrorCode::TooOld => "request ids expire after 7 days: use a new one",
         ErrorCode::NeedsUpgrade => "`gaggle status` shows the version of each host",
         ErrorCode::BadRequest => "the server may run another version: compare `gaggle --version` on both sides",
-        ErrorCode::NotInvited => "with an invite: gaggle login NAME --invite TEXT",
-        ErrorCode::Suspended => "ask those who run this cluster",
-        ErrorCode::UnknownProcess => "`gaggle status` shows the processes",
+        ErrorCode::NotInvited => "register with an invite: gaggle login NAME --invite TEXT",
+        ErrorCode::Suspended => "contact the operators of this cluster",
+        ErrorCode::UnknownProcess => "`gaggle status` lists the processes",
     }
 }
 
@@ -330,7 +330,7 @@ mod tests {
         assert_eq!(
             failure.to_json(),
             json!({"error": "unknown-user", "message": "nobody is called bo\u{1b}b: LIST",
-                   "hint": "`gaggle list` shows all names", "id": "x/3"})
+                   "hint": "`gaggle list` lists all users", "id": "x/3"})
         );
         let message = "you have not liked 06h8ar4s0do8pbm86pj7ibvou4: nothing to undo";
         let failure = Failure::from(Refusal::new(ErrorCode::NotJoined, message));

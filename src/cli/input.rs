@@ -15,7 +15,7 @@ const LINES_WAITING_MAX: usize = 256;
 const LINE_BYTES_MAX: usize = 64 * crate::limits::POST_CHARS_MAX;
 
 /// What to do about a text that is too long.
-const SHORTEN: &str = "shorten it: 1,000 characters fit";
+const SHORTEN: &str = "the limit is 1,000 characters";
 
 /// A line of standard input.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub(crate) fn lines_of(input: impl Read + Send + 'static) -> mpsc::Receiver<Line
             let (text, broken) = match next_line(&mut input) {
                 Ok(None) => return,
                 Ok(Some(text)) => (text, false),
-                Err(error) => (Err(Failure::failed(format!("the input cannot be read: {error}"))), true),
+                Err(error) => (Err(Failure::failed(format!("cannot read the input: {error}"))), true),
             };
             if sender.blocking_send(Line { number, text }).is_err() || broken {
                 return;
@@ -74,17 +74,17 @@ fn next_line(input: &mut impl BufRead) -> std::io::Result<Option<Result<String, 
                 break;
             }
         }
-        let message = format!("the line has over {LINE_BYTES_MAX} bytes");
+        let message = format!("the line is longer than {LINE_BYTES_MAX} bytes");
         return Ok(Some(Err(Failure::usage(message).hint(SHORTEN))));
     }
     let text = String::from_utf8(bytes);
-    Ok(Some(text.map_err(|_| Failure::usage("the line is not UTF-8").hint("convert it, as with iconv"))))
+    Ok(Some(text.map_err(|_| Failure::usage("the line is not valid UTF-8").hint("convert it, for example with iconv"))))
 }
 
 /// Checks the text of a post. Tabs become spaces, and line ends those of Unix.
 pub(crate) fn post_text(text: &str) -> Result<PostText, Failure> {
     if text.trim().is_empty() {
-        return Err(Failure::usage("the post is empty").hint("write something"));
+        return Err(Failure::usage("the post is empty").hint("add some text"));
     }
     let text = text.replace('\t', "    ").replace("\r\n", "\n");
     text.parse().map_err(|_| {
@@ -92,7 +92,7 @@ pub(crate) fn post_text(text: &str) -> Result<PostText, Failure> {
         if count > crate::limits::POST_CHARS_MAX {
             return Failure::usage(format!("the text has {count} characters")).hint(SHORTEN);
         }
-        Failure::usage("the text has a control character").hint("take it out; only line breaks are allowed")
+        Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
     })
 }
 
@@ -130,10 +130,10 @@ mod tests {
     fn a_refused_text_says_why() {
         assert!(post_text("hello").is_ok());
         let refused = |text: &str| post_text(text).unwrap_err().to_text();
-        assert_eq!(refused(""), "gaggle: the post is empty; write something");
+        assert_eq!(refused(""), "gaggle: the post is empty; add some text");
         assert_eq!(refused(&"x".repeat(1001)), format!("gaggle: the text has 1001 characters; {SHORTEN}"));
         assert_eq!(refused(" \n"), refused(""));
-        assert!(refused("a\u{7}b").starts_with("gaggle: the text has a control character; "));
+        assert!(refused("a\u{7}b").starts_with("gaggle: the text contains a control character; "));
         assert_eq!(post_text("a\tb").unwrap().as_str(), "a    b");
     }
 }

@@ -35,6 +35,7 @@ mod wrap;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+use clap::builder::Styles;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 
@@ -49,9 +50,8 @@ use profile::Profiles;
 #[command(
     name = "gaggle",
     version,
-    about = "A highly available microblog: a mesh of QUIC processes with no broker and no coordinator",
-    long_about = "A highly available microblog: a mesh of QUIC processes with no broker and no coordinator.\n\nWithout a verb, on a terminal, it opens the prompt: LIST, JOIN name, LEAVE name, CHAT, HELP, QUIT.",
-    after_help = "Start here:\n  gaggle up                 # every process of topology/lenss.toml\n  gaggle login ann          # in another terminal\n  gaggle post 'hello'\n  gaggle timeline --follow\n\nExit status: 0 done, 1 failed, 2 usage, 3 unknown user or post, 4 already or not joined, 5 identity refused or not allowed, 6 no process reachable, 7 outcome unknown, 8 degraded, 130 interrupted."
+    about = "A highly available microblog. With no command, opens an interactive prompt.",
+    after_help = "Example: run `gaggle up`, then `gaggle login ann` and `gaggle post 'hello'` in another terminal.\n\nThe topology file defaults to topology/lenss.toml, then the profile's, then /etc/gaggle/topology.toml. Commands that act as a user go to the cluster of that user's profile.\n\nExit status: 0 success, 1 failure, 2 usage error, 3 unknown user or post, 4 nothing to change, 5 not authenticated or not allowed, 6 cluster unreachable, 7 outcome unknown, 8 degraded, 130 interrupted."
 )]
 struct Program {
     #[command(flatten)]
@@ -60,7 +60,18 @@ struct Program {
 
 /// The whole command line, with every verb.
 fn command_line() -> clap::Command {
-    complete::attach(Program::command().subcommands(verbs::ALL.iter().map(verbs::Entry::command)))
+    let program = Program::command().subcommands(verbs::all().map(verbs::Entry::command));
+    complete::attach(program.help_template(help_template()))
+}
+
+/// The layout of `gaggle --help`. It groups the commands and leaves the rest to `gaggle man`, to fit one screen.
+fn help_template() -> String {
+    let (commands, heading) = (verbs::overview(), *Styles::default().get_header());
+    format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{commands}\n{heading}Options:{heading:#}\n{{options}}\n\n\
+         To start, run `gaggle up`; then, in another terminal, `gaggle login ann`.\n\
+         `gaggle COMMAND --help` has examples; `gaggle man` has the exit statuses.\n"
+    )
 }
 
 /// Runs the command line; the exit status is the contract's.
@@ -104,11 +115,13 @@ fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failur
         && text.is_some_and(|text| text == "-")
         && !is_literal
     {
-        return Err(Failure::usage("only `post` reads standard input").hint("give the text itself: \"$(cat FILE)\""));
+        return Err(
+            Failure::usage("only `post` reads standard input").hint("pass the text as an argument: \"$(cat FILE)\"")
+        );
     }
     match text.filter(|text| input::is_option(text)) {
         Some(text) if !is_literal => {
-            Err(Failure::usage(format!("there is no option {text}")).hint("if it is the text, write -- before it"))
+            Err(Failure::usage(format!("unknown option {text}")).hint("to use it as the text, put -- before it"))
         }
         Some(_) | None => Ok(()),
     }
@@ -132,13 +145,13 @@ fn usage_failure(error: &clap::Error, arguments: &[OsString]) -> Failure {
     let known = command_line();
     let verb = arguments.iter().find_map(|argument| known.find_subcommand(argument.to_str()?));
     let Some(verb) = verb else {
-        return Failure::arguments(error).hint(tip.unwrap_or("gaggle --help tells more"));
+        return Failure::arguments(error).hint(tip.unwrap_or("see `gaggle --help`"));
     };
     let name = verb.get_name();
     if matches!(error.kind(), ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand) {
         let actions = verb.get_subcommands().map(|action| format!("gaggle {name} {}", action.get_name()));
-        let hint = format!("write: {}", actions.collect::<Vec<_>>().join(" or "));
-        return Failure::usage(format!("{name} alone does nothing")).hint(hint);
+        let hint = format!("use {}", actions.collect::<Vec<_>>().join(" or "));
+        return Failure::usage(format!("{name} needs a subcommand")).hint(hint);
     }
     let is_unknown = error.kind() == ErrorKind::UnknownArgument;
     let written = |argument: &clap::Arg| {
@@ -150,11 +163,11 @@ fn usage_failure(error: &clap::Error, arguments: &[OsString]) -> Failure {
     let hint = if let Some(tip) = tip {
         tip.to_owned()
     } else if is_unknown && verb.get_positionals().any(clap::Arg::is_allow_hyphen_values_set) {
-        format!("write a text of several words in quotes; gaggle {name} --help lists the options")
+        format!("put quotes around text with spaces; `gaggle {name} --help` lists the options")
     } else if is_unknown && !arguments.is_empty() {
         format!("gaggle {name} takes {}", arguments.join(", "))
     } else {
-        format!("gaggle {name} --help tells more")
+        format!("see `gaggle {name} --help`")
     };
     Failure::arguments(error).hint(hint)
 }
@@ -174,6 +187,17 @@ mod tests {
             assert!(verb.get_about().is_some(), "{} has no help", verb.get_name());
             let help = verb.get_after_help().map(ToString::to_string).unwrap_or_default();
             assert!(help.contains("Example"), "{} has no example", verb.get_name());
+        }
+    }
+
+    #[test]
+    fn the_overview_names_every_command_and_fits_a_screen() {
+        let help = command_line().term_width(80).try_get_matches_from(["gaggle", "--help"]).unwrap_err().to_string();
+        assert!(help.lines().count() <= 40 && help.lines().all(|line| line.len() <= 80), "{help}");
+        assert!(help.contains("Everyday:\n  post, "), "{help}");
+        let words: Vec<&str> = help.split([' ', ',', '\n']).collect();
+        for command in command_line().get_subcommands() {
+            assert!(words.contains(&command.get_name()), "{} is missing:\n{help}", command.get_name());
         }
     }
 
@@ -219,11 +243,11 @@ mod tests {
         assert!(unknown.hint.unwrap().contains("list"));
         let missing = failure("gaggle node --json");
         assert_eq!(missing.message, "missing: <ID>");
-        assert_eq!(missing.hint.unwrap(), "gaggle node --help tells more");
+        assert_eq!(missing.hint.unwrap(), "see `gaggle node --help`");
         let alone = failure("gaggle device").to_text();
         let actions = "gaggle device add or gaggle device list or gaggle device revoke";
-        assert_eq!(alone, format!("gaggle: device alone does nothing; write: {actions}"));
-        assert_eq!(failure("gaggle config --json").hint.unwrap(), "write: gaggle config check");
+        assert_eq!(alone, format!("gaggle: device needs a subcommand; use {actions}"));
+        assert_eq!(failure("gaggle config --json").hint.unwrap(), "use gaggle config check");
         let flag = failure("gaggle profile --name Ann");
         assert_eq!(flag.message, "unexpected argument '--name' found");
         assert!(flag.hint.unwrap().starts_with("gaggle profile takes NAME, --display-name, "));

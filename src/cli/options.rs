@@ -16,21 +16,21 @@ use crate::topology::AckLevel;
 
 /// The flags of all verbs.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Options of all commands")]
+#[command(next_help_heading = "Global options")]
 pub(crate) struct GlobalOptions {
-    /// The topology file [env: GAGGLE_TOPOLOGY]; default: topology/lenss.toml, else that of the profile, else /etc/gaggle/topology.toml. What people do goes to the cluster of their profile
+    /// The cluster's topology file [env: GAGGLE_TOPOLOGY]
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) topology: Option<PathBuf>,
-    /// Use this profile instead of the current one [env: GAGGLE_AS]
+    /// Use this profile [env: GAGGLE_AS]
     #[arg(long = "as", global = true, value_name = "NAME")]
     pub(crate) profile: Option<UserName>,
     /// Connect to this host instead of the assigned one
     #[arg(long, global = true, value_name = "HOST")]
     pub(crate) via: Option<HostId>,
-    /// Give up after this many seconds without an answer
+    /// How long to wait for a response
     #[arg(long, global = true, value_name = "SECONDS", default_value = "30", value_parser = seconds)]
     pub(crate) timeout: Duration,
-    /// Print one JSON object per line, for programs
+    /// Print one JSON object per line
     #[arg(long, global = true)]
     pub(crate) json: bool,
 }
@@ -53,7 +53,7 @@ impl GlobalOptions {
         {
             let parsed = name.to_string_lossy().parse();
             let refused =
-                |error| Failure::usage(format!("GAGGLE_AS: {error}")).hint("`gaggle profiles` shows the names");
+                |error| Failure::usage(format!("GAGGLE_AS: {error}")).hint("`gaggle profiles` lists the profiles");
             self.profile = Some(parsed.map_err(refused)?);
         }
         Ok(())
@@ -63,7 +63,7 @@ impl GlobalOptions {
 /// `--id`, for verbs that write once.
 #[derive(Debug, Args)]
 pub(crate) struct RequestOptions {
-    /// The id of the request; a retry with the same id has no second effect
+    /// Request id; retrying with the same id takes effect only once
     #[arg(long, value_name = "ID")]
     id: Option<RequestId>,
 }
@@ -78,7 +78,7 @@ impl RequestOptions {
 /// `--log`, for verbs that start processes.
 #[derive(Debug, Args)]
 pub(crate) struct LogOptions {
-    /// What processes log: error, warn, info, debug, or a filter such as info,quinn=debug [env: GAGGLE_LOG]
+    /// Log level: error, warn, info, debug, or a filter such as info,quinn=debug [env: GAGGLE_LOG]
     #[arg(long = "log", value_name = "FILTER")]
     filter: Option<String>,
 }
@@ -89,7 +89,7 @@ impl LogOptions {
         let variable = || std::env::var("GAGGLE_LOG").ok().filter(|text| !text.is_empty());
         let filter = self.filter.or_else(variable).unwrap_or_else(|| "info".to_owned());
         EnvFilter::try_new(&filter).map_err(|error| {
-            Failure::usage(format!("{filter:?} does not say what to log: {error}")).hint("try `--log debug`")
+            Failure::usage(format!("invalid log filter {filter:?}: {error}")).hint("try `--log debug`")
         })?;
         Ok(filter)
     }

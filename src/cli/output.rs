@@ -186,7 +186,8 @@ impl Output {
             if error.kind() == ErrorKind::BrokenPipe {
                 return Failure::status(Kind::OutputClosed);
             }
-            Failure::failed(format!("standard output: {error}")).hint("make room, or send it elsewhere")
+            Failure::failed(format!("cannot write to standard output: {error}"))
+                .hint("free some disk space, or redirect the output")
         })
     }
 
@@ -301,11 +302,11 @@ impl Output {
             text.match_indices('\n').nth(LINES_MAX - 1).map(|(end, _)| end).filter(|_| self.times == Times::Short);
         text.truncate(end.unwrap_or(text.len()));
         let what = match post.warning() {
-            Some(_) => "warning",
-            None if end.is_some() => "long",
+            Some(_) => "content warning",
+            None if end.is_some() => "long post",
             None => return text,
         };
-        let more = format!("[{what}: read on with '{}thread {}']", prefix(), short_id(post.id.as_str()));
+        let more = format!("[{what}: open with '{}thread {}']", prefix(), short_id(post.id.as_str()));
         format!("{text}  {}", self.paint(Paint::Dim, &more))
     }
 
@@ -313,8 +314,8 @@ impl Output {
     pub(crate) fn notification_at(self, time: &str, notification: &Notification) -> String {
         let words = match notification.kind {
             NotificationKind::Mention => "mentioned you",
-            NotificationKind::Reply => "answered you",
-            NotificationKind::Join => "joined you",
+            NotificationKind::Reply => "replied to you",
+            NotificationKind::Join => "followed you",
             NotificationKind::Like => "liked your post",
             NotificationKind::Boost => "boosted your post",
         };
@@ -503,13 +504,13 @@ mod tests {
         let post = ShownPost { details: PostDetails { made, presentation, ..Default::default() }, ..post };
         assert_eq!(
             plain.post(&post),
-            format!("{time}  etukp4  ann: the end  [warning: read on with 'gaggle thread etukp4']")
+            format!("{time}  etukp4  ann: the end  [content warning: open with 'gaggle thread etukp4']")
         );
         assert_eq!(post_json(&post)["warning"], "the end");
         assert_eq!(plain.opened().post(&post), format!("{time}  etukp4  ann: the end\n    one\n    two"));
         let terminal = Output::new(Reader::Plain, Times::Short);
         let long = ShownPost { text: "a\n".repeat(99), details: PostDetails::default(), ..post };
-        assert!(terminal.post(&long).ends_with("a\n    a  [long: read on with 'gaggle thread etukp4']"));
+        assert!(terminal.post(&long).ends_with("a\n    a  [long post: open with 'gaggle thread etukp4']"));
         assert_eq!(terminal.post(&long).lines().count(), LINES_MAX);
         assert_eq!(terminal.opened().post(&long).lines().count(), 99);
         assert_eq!((count_text(9_999), count_text(limits::COUNT_MAX)), ("9999".into(), "10000+".into()));

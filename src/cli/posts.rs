@@ -132,8 +132,8 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Resul
     let mut found = if shown.is_empty() { ending } else { shown };
     if found.len() > 1 {
         let names: Vec<String> = found.values().map(KnownPost::full_name).collect();
-        return Err(Failure::usage(format!("{text} may be any of these posts: {}", names.join(", ")))
-            .hint("name one of them, or give its link"));
+        return Err(Failure::usage(format!("{text} matches several posts: {}", names.join(", ")))
+            .hint("use one of these ids, or the post's URL"));
     }
     Ok(found.pop_first().map(|(id, _)| id))
 }

@@ -78,7 +78,8 @@ pub(crate) struct ProcessRow {
 }
 
 fn trouble(path: &Path, error: &dyn std::fmt::Display) -> Failure {
-    Failure::failed(format!("{}: {error}", path.display())).hint("check the folder's owner, mode and free space")
+    Failure::failed(format!("{}: {error}", path.display()))
+        .hint("check the directory's owner, permissions and free space")
 }
 
 /// Replaces a file as a whole, readable by its owner only.
@@ -112,8 +113,7 @@ impl Profiles {
         }
         let named = std::env::var_os("XDG_DATA_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
         let data = named.or_else(|| Some(std::env::home_dir()?.join(".local/share"))).ok_or_else(|| {
-            Failure::failed("no home folder is known, so there is no place for profiles")
-                .hint("name one: set GAGGLE_HOME")
+            Failure::failed("cannot find a home directory to store profiles in").hint("set GAGGLE_HOME")
         })?;
         Ok(Self::at(data.join("gaggle")))
     }
@@ -190,7 +190,7 @@ impl Profile {
         let Some(text) = read(&path)? else { return Ok(None) };
         let file = toml::from_str(&text).map_err(|error| {
             Failure::usage(format!("{}: {}", path.display(), error.message()))
-                .hint(format!("log in again, which keeps the key: gaggle login {name} --topology FILE"))
+                .hint(format!("log in again (your key is kept): gaggle login {name} --topology FILE"))
         })?;
         Ok(Some(Self { folder, file }))
     }
@@ -272,7 +272,7 @@ impl Profile {
         };
         convert::from_text(&text).ok_or_else(|| {
             Failure::failed(format!("{} is damaged", path.display()))
-                .hint("remove it; the next command may then show less than the last one did")
+                .hint("delete the file; the next command may briefly miss your most recent changes")
         })
     }
 

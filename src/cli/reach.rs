@@ -29,18 +29,18 @@ pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     let cluster = target.shown();
     match common_refusal(&addresses).await {
         Some(ErrorKind::ConnectionRefused) => {
-            let message = format!("{cluster} is not running: no program listens on any of its addresses");
+            let message = format!("{cluster} is not running: nothing is listening on any of its addresses");
             return Failure::new(Kind::Unreachable, message).hint(format!("start it: {}", target.start_command()));
         }
         Some(_) => {
-            let message = format!("this machine has no way to any address of {cluster}");
-            return Failure::new(Kind::Unreachable, message).hint("look at its network: `ip route`, `ip -6 route`");
+            let message = format!("no network route to any address of {cluster}");
+            return Failure::new(Kind::Unreachable, message)
+                .hint("check this machine's routes: `ip route`, `ip -6 route`");
         }
         None => {}
     }
     sleep(NOTICE_WAIT).await;
-    let message =
-        format!("no process of {cluster} has answered yet; if none runs, start it: {}", target.start_command());
+    let message = format!("no response from {cluster} yet; if it is not running, start it: {}", target.start_command());
     output.notice("waiting", &message);
     std::future::pending().await
 }

@@ -119,8 +119,8 @@ pub(crate) fn as_person_quietly(
 fn interrupted_writes(session: &Session) -> Failure {
     let Some((first, retry, count)) = session.unanswered() else { return Failure::interrupted() };
     let message = match count {
-        1 => format!("interrupted: the outcome of the request {first} is unknown"),
-        _ => format!("interrupted: the outcome of {count} requests is unknown, {first} first"),
+        1 => format!("interrupted: the outcome of request {first} is unknown"),
+        _ => format!("interrupted: the outcome of {count} requests is unknown, starting with {first}"),
     };
     let mut failure = Failure::new(Kind::Interrupted, message).hint(retry.hint(&first));
     failure.id = Some(first.as_str().to_owned());

@@ -133,7 +133,7 @@ impl Acknowledged {
         if self.lacks_copies() {
             let (copies, wanted) = (self.written.copies, self.written.ack.copies(self.hosts));
             let message = format!(
-                "only {copies} of {wanted} copies so far; the other hosts get it as soon as they can be reached"
+                "only {copies} of {wanted} copies so far; the other hosts will receive it when they are reachable"
             );
             output.notice("few-copies", &message);
         }
@@ -168,7 +168,7 @@ impl Account {
             "process": process.map(|process| process.to_string()),
         });
         let name = output.paint(Paint::Name, &escape(&self.name));
-        let server = self.served_by.map(|(host, process)| format!(", served by {process} of {host}"));
+        let server = self.served_by.map(|(host, process)| format!(", served by {process} on {host}"));
         output.print(value, &format!("{words} {name}{}", server.unwrap_or_default()))
     }
 }
@@ -176,16 +176,16 @@ impl Account {
 /// The name of a notice in `--json`, and its text.
 pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
     match notice {
-        Notice::Reconnecting => ("reconnecting", "the server is silent: looking for another way".into()),
-        Notice::Moved { host, process } => ("moved", format!("served by {process} of {host} now")),
-        Notice::FeedWaits { why } => ("waiting", format!("nothing new is shown for now: {why}")),
+        Notice::Reconnecting => ("reconnecting", "the server is not responding; reconnecting".into()),
+        Notice::Moved { host, process } => ("moved", format!("now served by {process} on {host}")),
+        Notice::FeedWaits { why } => ("waiting", format!("live updates are paused: {why}")),
         Notice::Missing { gaps } => {
             let length = |(first, last): &(EntryId, EntryId)| last.seq.0.saturating_sub(first.seq.0).saturating_add(1);
             let count = gaps.iter().map(length).fold(0, u64::saturating_add);
             let hosts: BTreeSet<String> = gaps.iter().map(|(first, _)| first.origin.host.to_string()).collect();
             let (hosts, changes) = (Vec::from_iter(hosts).join(", "), if count == 1 { "change" } else { "changes" });
             let message = format!(
-                "no host in reach has {count} {changes} that you have seen or made at {hosts}; going on with what there is"
+                "no reachable host has {count} {changes} that you saw or made on {hosts}; continuing with the available data"
             );
             ("missing", message)
         }
@@ -271,7 +271,8 @@ impl Session {
         let invite = invite.map(read_code).transpose()?;
         let answer = self.write_anew(WriteOp::register_with(name.clone(), invite), None).await?;
         if answer.lacks_copies() {
-            let message = "not all hosts can be reached: if somebody took this name there before, yours gets a suffix";
+            let message =
+                "some hosts are unreachable: if this name was registered there first, yours will get a suffix";
             self.0.output.notice("few-copies", message);
         }
         let accepted = answer.written.accepted;
@@ -284,7 +285,7 @@ impl Session {
         if let Ok(account) = self.who_am_i().await
             && account.name.eq_ignore_ascii_case(name)
         {
-            let message = "you are logged in here already: the password or code was not checked";
+            let message = "you are already logged in on this machine: the password or code was not checked";
             self.0.output.notice("logged-in", message);
             return Ok(account);
         }
@@ -474,7 +475,7 @@ impl Session {
             let tell_silence = async {
                 tokio::time::sleep(SILENCE_MAX).await;
                 if weak.upgrade().is_some_and(|inner| inner.client.served_by().is_none()) {
-                    output.notice("waiting", "no host serves you yet: waiting; `gaggle status` shows which are up");
+                    output.notice("waiting", "waiting for an available host; `gaggle status` shows which hosts are up");
                 }
             };
             tokio::join!(tell, tell_silence);
@@ -528,8 +529,10 @@ impl Inner {
     fn warn_if_unsaved(&self, result: Result<(), Failure>) {
         let Err(failure) = result else { return };
         if !self.warned.swap(true, Ordering::Relaxed) {
-            let message =
-                format!("what you have seen is not kept, so that the next command may show less: {}", failure.message);
+            let message = format!(
+                "cannot save the session token, so the next command may miss recent changes: {}",
+                failure.message
+            );
             self.output.notice("not-kept", &message);
         }
     }

@@ -13,7 +13,9 @@ pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 's
 
 /// Prints on another thread. This one must go on while a reader is slow: posts under way would run out of time, and no signal be heard.
 pub(crate) async fn print_aside(print: impl FnOnce() -> Result<(), Failure> + Send + 'static) -> Result<(), Failure> {
-    tokio::task::spawn_blocking(print).await.map_err(|error| Failure::failed(format!("not printed: {error}")))?
+    tokio::task::spawn_blocking(print)
+        .await
+        .map_err(|error| Failure::failed(format!("cannot print the output: {error}")))?
 }
 
 /// Whether this process was started to outlive its terminal, as by `nohup`. A listener would undo that.

@@ -196,6 +196,21 @@ async fn people_have_profiles_devices_and_their_peace() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_un_command_undoes_its_counterpart() {
+    let cluster = ann_and_bob().await;
+    let post = id_of(&cluster, "bob", &["post", "hello"]).await;
+    let of_post = ["like", "boost", "bookmark", "pin"].map(|command| (command, post.as_str()));
+    for (command, subject) in of_post.into_iter().chain([("mute", "ann"), ("block", "ann")]) {
+        let undo = format!("un{command}");
+        lines(&cluster, "bob", &[command, subject]).await;
+        lines(&cluster, "bob", &[&undo, subject]).await;
+        for again in [&[undo.as_str(), subject][..], &[command, subject, "--undo"]] {
+            assert_eq!(run(&cluster, "bob", again).await.status, Some(4), "{again:?}: nothing is left to undo");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_block_leaves_somebody_only_if_it_blocks() {
     let cluster = ann_and_bob().await;
     let joined = async || lines(&cluster, "bob", &["list"]).await[0]["joined"].clone();

@@ -94,7 +94,7 @@ async fn a_stolen_account_goes_back_to_its_owner() {
     cluster.gaggle(&["login", "jonas", "--invite", &text, "--json"]).await.json();
     cluster.gaggle(&["suspend", "jonas", "--json"]).await.json();
     let unknown = cluster.gaggle(&["invite", "--back", "jonah", "--json"]).await;
-    assert!(unknown.err.contains("nobody is called jonah"), "{unknown:?}");
+    assert!(unknown.err.contains("unknown user jonah"), "{unknown:?}");
     let back = cluster.invite_back("jonas").await;
     cluster.gaggle(&["suspend", "jonas", "--undo", "--json"]).await.json();
     refused(&cluster, &["post", "mine now", "--as", "jonas"], "not-registered").await;
@@ -129,7 +129,7 @@ async fn a_closed_cluster_gives_no_invite() {
     std::fs::write(cluster.topology(), text).unwrap();
     cluster.start_again().await;
     let refused = cluster.gaggle(&["invite"]).await;
-    assert!(refused.status == Some(2) && refused.err.contains("takes nobody new"), "{refused:?}");
+    assert!(refused.status == Some(2) && refused.err.contains("registration is closed"), "{refused:?}");
 }
 
 /// Whoever is logged in there may add a device meanwhile.
@@ -142,11 +142,11 @@ async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
     let invite = invite(&cluster).await;
     cluster.kill_host("lenss4").await;
     let undone = cluster.gaggle(&["invite", "--undo", &invite]).await;
-    assert!(undone.out.contains("except at hosts") && undone.err.contains(" of 3 copies"), "{undone:?}");
+    assert!(undone.out.contains("except on hosts") && undone.err.contains(" of 3 copies"), "{undone:?}");
     let password = cli::run(&mut cluster.command(&["password", "--as", "ann"]), "correct horse\n").await;
     assert!(password.out.contains("old one still works") && password.err.contains(" of 3 copies"), "{password:?}");
     let unknown = cluster.gaggle(&["invite", "--undo", "aaaa-bbbb-cccc-dddd"]).await;
-    assert!(unknown.err.contains("nothing was ended") && unknown.err.contains("--back NAME"), "{unknown:?}");
+    assert!(unknown.err.contains("nothing was revoked") && unknown.err.contains("--back NAME"), "{unknown:?}");
     let early = cluster.gaggle(&["invite", "--back", "jonas"]).await;
     assert!(early.out.contains("this again once all hosts are up") && early.err.contains(" of 3 copies"), "{early:?}");
     cluster.start_host("lenss4");
@@ -159,7 +159,7 @@ async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
             break late;
         }
     };
-    assert!(late.out.contains("No password, device or app from before"), "{late:?}");
+    assert!(late.out.contains("password, devices and apps of jonas are revoked"), "{late:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -209,13 +209,13 @@ async fn authors_delete_what_was_removed_and_nothing_else() {
     let deleted = block_in_place(|| ann.call("DELETE", &path(&third), "", &Value::Null));
     assert_eq!(deleted["text"], "third");
     let last = cluster.gaggle(&["delete", "last", "--as", "ann", "--json"]).await;
-    assert!(last.err.contains("was removed by those who run this cluster"), "{last:?}");
+    assert!(last.err.contains("was removed by an operator"), "{last:?}");
     cluster.gaggle(&["delete", second["url"].as_str().unwrap(), "--as", "ann", "--json"]).await.json();
     assert_eq!(cluster.gaggle(&["remove", "--json"]).await.out, "", "nothing is left of what was removed");
 
     let boost = block_in_place(|| ann.call("POST", &format!("{}/reblog", path(&first)), "", &Value::Null));
     let refused = cluster.gaggle(&["delete", boost["url"].as_str().unwrap(), "--as", "ann", "--json"]).await;
-    assert_eq!((refused.status, refused.err.contains("--undo` takes your boost back")), (Some(2), true), "{refused:?}");
+    assert_eq!((refused.status, refused.err.contains("`gaggle unboost ")), (Some(2), true), "{refused:?}");
     wait_for_posts(&cluster, &["first"]).await;
 }
 

@@ -178,7 +178,7 @@ async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
     // Nothing has ever run here.
     refused(&cluster, &["status"], 6, "unreachable", "").await;
     refused(&cluster, &["login", "ann"], 6, "unreachable", "").await;
-    refused(&cluster, &["list"], 2, "usage", "nobody is logged in").await;
+    refused(&cluster, &["list"], 2, "usage", "you are not logged in").await;
     cluster.start_again().await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.stop();

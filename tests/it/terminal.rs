@@ -154,15 +154,15 @@ async fn a_terminal_that_knows_only_lines_gets_lines_and_takes_commands() {
     ann.shows("ann: /quit is a command").await;
     ann.types(&format!("hi{}bob: forged\n", " ".repeat(60)));
     ann.shows("\n    bob: forged").await;
-    ann.types("password secret\nblock party\nblock party\n");
+    ann.types("password secret\nexit\nblock party\nblock party\n");
     ann.shows("ann: block party").await;
     let timeline = cluster.gaggle(&["timeline"]).await.out;
-    assert_eq!((timeline.matches("secret").count(), timeline.matches("party").count()), (0, 1), "{timeline}");
+    assert_eq!(["secret", "exit", "party"].map(|word| timeline.matches(word).count()), [0, 0, 1], "{timeline}");
     let mut program = Terminal::start(&cluster, &["chat", "--json"]);
     program.types("/quit\n");
     assert_eq!(program.status().await, Some(0));
     ann.types("/Help\n");
-    ann.shows("Leave").await;
+    ann.shows("Exit").await;
     ann.types("/Quit for today\n");
     assert_eq!(ann.status().await, Some(0));
     while let Ok(bytes) = ann.shown.try_recv() {
@@ -220,7 +220,7 @@ async fn a_line_that_was_never_stored_is_given_back() {
     }
     stays.types("one\r");
     leaves.types("two\r\x04");
-    leaves.shows("Ctrl-C gives up").await;
+    leaves.shows("Ctrl-C to give up").await;
     // The cluster begins anew, and knows nobody.
     std::fs::rename(cluster.path("data"), cluster.path("lost")).unwrap();
     HOSTS.into_iter().for_each(|host| cluster.start_host(host));

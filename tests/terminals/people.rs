@@ -98,7 +98,7 @@ impl<'a> People<'a> {
         self.number += 1;
         let typed = format!("/lkie {}", self.number);
         self.tmux.say(PEOPLE[me].0, &typed).await;
-        let reason = "there is no command /lkie; /help lists them; // begins a post with a slash";
+        let reason = "unknown command /lkie; type /help for a list, or // to start a post with a slash";
         self.seen[me].push(format!("{typed}: {reason}"));
     }
 

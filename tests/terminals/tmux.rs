@@ -81,7 +81,7 @@ impl<'a> Tmux<'a> {
         // Its last row ends at the border.
         let is_drawn = |rows: String| {
             let last = rows.trim_end().lines().last().unwrap_or_default();
-            last.starts_with("lately: ") && last.chars().count() == usize::from(columns)
+            last.starts_with("active: ") && last.chars().count() == usize::from(columns)
         };
         let deadline = Instant::now() + PATIENCE;
         while !is_drawn(self.tmux(&["capture-pane", "-p", "-t", name]).await) {

@@ -128,7 +128,7 @@ impl Known {
         match command.map(|command| command.names) {
             Some(Names::Person) => self.people(beginning, ""),
             Some(Names::Post) => {
-                let last = Candidate { text: "last".into(), about: "your newest post".into() };
+                let last = Candidate { text: "last".into(), about: "your latest post".into() };
                 let posts = self.posts.iter().chain([&last]).filter(|post| post.text.starts_with(beginning));
                 posts.cloned().collect()
             }

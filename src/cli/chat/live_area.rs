@@ -200,7 +200,7 @@ fn has_keys(keys: &OwnedFd) -> io::Result<bool> {
     // A signal may come meanwhile, such as that of another size.
     retry_on_intr(|| rustix::event::poll(&mut state, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })))?;
     if state[0].revents().intersects(PollFlags::HUP | PollFlags::ERR) {
-        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it was closed"));
+        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "closed"));
     }
     Ok(state[0].revents().contains(PollFlags::IN))
 }

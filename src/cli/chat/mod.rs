@@ -33,7 +33,7 @@ use completion::{Completion, Known};
 use editor::{Editor, Way};
 
 /// What the help of CHAT ends with.
-const ELSE_IN_CHAT: &str = "All else is a post. Alt-Enter begins a new line in it, // a post with a slash; Tab completes @names, commands and the ids of posts.";
+const ELSE_IN_CHAT: &str = "Any other line is posted. Alt-Enter inserts a line break, // starts a post with a slash, and Tab completes @names, commands and post ids.";
 
 /// Where the person is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,16 +64,26 @@ impl<'a> Said<'a> {
     }
 }
 
-/// What is asked before a post that [`is_private`].
-const MEANT_AS_POST: &str = "this reads like a command; Enter again posts it";
+/// The question before a post that [`needs_confirmation`].
+const MEANT_AS_POST: &str = "commands start with /; press Enter again to post this";
+
+/// Whether a line typed in chat is more likely a command without its slash than a post.
+pub(crate) fn needs_confirmation(line: &str) -> bool {
+    is_private(line) || ["quit", "exit", "help"].contains(&line.trim().to_ascii_lowercase().as_str())
+}
 
 /// Whether a line reads like a command that others must not see, not even until it is deleted.
-pub(crate) fn is_private(line: &str) -> bool {
+fn is_private(line: &str) -> bool {
     let line = line.trim().trim_start_matches(['.', '/']).to_lowercase();
     let words: Vec<&str> = line.split_whitespace().collect();
+    let hides_user = |command: &str| ["block", "mute", "unblock", "unmute"].contains(&command);
     match words[..] {
-        ["password", ..] | ["gaggle", "password" | "block" | "mute" | "login", ..] => true,
-        ["block" | "mute", _] | ["block" | "mute", _, "--undo"] | ["block" | "mute", "--undo", _] => true,
+        ["password", ..] | ["gaggle", "password" | "login", ..] => true,
+        ["gaggle", command, ..] | [command, _] | [command, _, "--undo"] | [command, "--undo", _]
+            if hides_user(command) =>
+        {
+            true
+        }
         ["login", ref rest @ ..] => rest.iter().any(|word| word.starts_with("--")),
         _ => option_in(&line).is_some(),
     }
@@ -218,10 +228,10 @@ impl Chat {
     /// The commands that there are besides those of the place itself.
     pub(crate) fn set_commands(&mut self, commands: Vec<CommandHelp>) {
         let own = [
-            ("chat", "Read along live"),
-            ("bell", "Ring for mentions and replies"),
-            ("help", "Show the commands"),
-            ("quit", "Leave"),
+            ("chat", "Read and post live"),
+            ("bell", "Ring the bell on mentions and replies"),
+            ("help", "List the commands"),
+            ("quit", "Exit"),
         ];
         let own = own.map(|(name, about)| CommandHelp::plain(name, about));
         self.known.commands = commands.into_iter().chain(own).collect();
@@ -315,7 +325,7 @@ impl Chat {
     }
 
     fn would_publish(&self, typed: &str) -> bool {
-        self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if is_private(text))
+        self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if needs_confirmation(text))
     }
 
     /// Takes what was pasted. Several lines may belong together, or each be a post or a command: unless they go on with what was typed,
@@ -394,7 +404,7 @@ impl Chat {
         let verb = typed.split_whitespace().next().unwrap_or_default().trim_start_matches('/');
         let is_command = self.place == Place::Prompt || matches!(Said::of(typed), Said::Command(_));
         if is_command && verb.eq_ignore_ascii_case("password") {
-            return vec![Effect::Print("to set a password, run `gaggle password` in a shell: it asks for it".into())];
+            return vec![Effect::Print("to set a password, run `gaggle password` in a shell".into())];
         }
         let mut effects = self.remember(typed);
         if self.place == Place::Prompt {
@@ -415,7 +425,7 @@ impl Chat {
         effects
     }
 
-    /// What to tell somebody whose post reads like a command, such as `quit`, `join ann` or `delete last`.
+    /// What to tell somebody whose post reads like a command, such as `join ann` or `delete last`.
     fn missed_slash(&self, typed: &str) -> Option<Effect> {
         let typed = typed.trim();
         let (verb, rest) = typed.split_once(' ').unwrap_or((typed, ""));
@@ -424,9 +434,9 @@ impl Chat {
             Some((Names::Person, _)) => self.known.people.iter().any(|known| known.eq_ignore_ascii_case(rest)),
             Some((Names::Post, "POST")) => self.known.has_post(rest),
             Some((Names::Post, _)) => self.known.has_post(rest.split(' ').next().unwrap_or_default()),
-            Some((Names::Other, _)) | None => ["quit", "exit", "help"].contains(&typed.to_ascii_lowercase().as_str()),
+            Some((Names::Other, _)) | None => false,
         };
-        let hint = format!("this was posted. If you meant the command: first /delete last, then /{typed}");
+        let hint = format!("this line was posted. If you meant the command, type /delete last, then /{typed}");
         is_meant.then_some(Effect::Print(hint))
     }
 
@@ -446,7 +456,7 @@ impl Chat {
                     (Some(_), _) | (None, Bell::Off) => Bell::On,
                 };
                 let told = match self.bell {
-                    Bell::On => "the bell rings for mentions and replies",
+                    Bell::On => "the bell is on for mentions and replies",
                     Bell::Off => "the bell is off",
                 };
                 vec![Effect::Print(told.into())]
@@ -511,10 +521,13 @@ impl Chat {
             let options = command.options.iter().map(|option| format!("\n  {}", self.output.paint(Paint::Dim, option)));
             return std::iter::once(line(command)).chain(options).collect();
         }
-        let mut lines: Vec<String> = self.known.commands.iter().map(line).collect();
-        lines.push("--undo behind what you like, boost, bookmark, pin, mute or block takes it back.".into());
+        let (undo, others): (Vec<_>, Vec<_>) =
+            self.known.commands.iter().partition(|command| command.name.starts_with("un"));
+        let mut lines: Vec<String> = others.into_iter().map(line).collect();
+        let undo: Vec<String> = undo.iter().map(|command| format!("{}{}", self.prefix(), command.name)).collect();
+        lines.push(format!("To undo: {}.", undo.join(", ")));
         lines.push(match self.place {
-            Place::Prompt => "POST is an id as `timeline` shows it, or 'last' for your newest post.".into(),
+            Place::Prompt => "POST is an id from `timeline`, or 'last' for your latest post.".into(),
             Place::Chat => ELSE_IN_CHAT.into(),
         });
         lines.join("\n")

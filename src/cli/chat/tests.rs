@@ -73,11 +73,23 @@ fn refusal(message: &str) -> Failure {
 fn a_line_is_a_post_and_a_slash_begins_a_command() {
     let mut chat = chat(Place::Chat);
     let said = |text: &str| Effect::Remember(text.into());
-    assert_eq!(say(&mut chat, "QUIT")[..2], [said("QUIT"), Effect::Post(id("id-1"), "QUIT".parse().unwrap())]);
+    assert_eq!(say(&mut chat, "LIST"), [said("LIST"), Effect::Post(id("id-1"), "LIST".parse().unwrap())]);
     assert_eq!(say(&mut chat, "//x"), [said("//x"), Effect::Post(id("id-2"), "/x".parse().unwrap())]);
     assert_eq!(say(&mut chat, "/Like last"), [said("/Like last"), Effect::Run(id("id-3"), "Like last".into())]);
     assert_eq!(say(&mut chat, "  "), []);
     assert_eq!(say(&mut chat, "/quit"), [said("/quit"), Effect::Leave(Left::ByCommand)]);
+}
+
+#[test]
+fn quit_exit_and_help_are_posted_only_after_confirmation() {
+    for word in ["quit", "QUIT", " exit", "Help"] {
+        let mut chat = chat(Place::Chat);
+        assert_eq!(say(&mut chat, word), [], "{word}");
+        assert_eq!(drawn(&mut chat, 60, NOON).0[1], MEANT_AS_POST);
+        assert_eq!(press(&mut chat, KeyCode::Enter).pop(), Some(Effect::Post(id("id-1"), word.parse().unwrap())));
+    }
+    let posted = Effect::Post(id("id-1"), "help wanted".parse().unwrap());
+    assert_eq!(say(&mut chat(Place::Chat), "help wanted").pop(), Some(posted));
 }
 
 #[test]
@@ -88,6 +100,7 @@ fn a_secret_is_neither_posted_nor_kept_by_mistake() {
         "gaggle login ann --code secret",
         "block bob",
         "mute bob --undo",
+        "unblock bob",
         "he dies --warning film",
     ] {
         assert_eq!(say(&mut chat, text), [], "{text}");
@@ -113,10 +126,10 @@ fn a_post_that_reads_like_a_command_has_a_hint() {
         command("reply", "POST TEXT", Names::Post),
     ]);
     chat.set_people(vec!["bob".into()]);
-    let hint = "this was posted. If you meant the command: first /delete last, then /Join bob";
+    let hint = "this line was posted. If you meant the command, type /delete last, then /Join bob";
     assert_eq!(say(&mut chat, "Join bob").last(), Some(&Effect::Print(hint.into())));
     chat.add_posts(&[KnownPost::from(&post("hello", "bob", "hi"))]);
-    for text in ["quit", "QUIT", "like last", "reply hello please"] {
+    for text in ["like last", "reply hello please"] {
         assert!(matches!(say(&mut chat, text).last(), Some(Effect::Print(_))), "{text}");
     }
     let refused = say(&mut chat, &format!("reply last {}", "x".repeat(1_000)));
@@ -147,7 +160,7 @@ fn words_behind_a_command_of_the_place_do_no_harm() {
     for _ in 0..2 {
         assert_eq!(
             say(&mut chat, "/bell ON").last(),
-            Some(&Effect::Print("the bell rings for mentions and replies".into()))
+            Some(&Effect::Print("the bell is on for mentions and replies".into()))
         );
     }
     assert_eq!(say(&mut chat, "/quit now").last(), Some(&Effect::Unfollow));
@@ -207,7 +220,7 @@ fn a_post_is_always_in_one_place() {
     assert_eq!(drawn(&mut chat, 60, NOON).0[0], ">", "usually the feed is faster");
     assert!(chat.poll_timeout(NOON).is_some());
     assert_eq!(chat.handle_answer(&id("id-1"), Ok(String::new())), []);
-    assert_eq!(drawn(&mut chat, 60, LATER).0[..2], ["on its way: hello", ">"]);
+    assert_eq!(drawn(&mut chat, 60, LATER).0[..2], ["sending: hello", ">"]);
     chat.handle_post(&post("id-1", "ann", "hello"));
     assert_eq!(drawn(&mut chat, 60, LATER).0[0], ">");
 }
@@ -228,7 +241,7 @@ fn pasted_lines_are_one_post_or_one_each() {
     chat.handle_paste("one\n");
     assert_eq!(chat.input.take(), "one");
     chat.handle_paste("one\r\n\ttwo\n");
-    assert!(drawn(&mut chat, 80, NOON).0[1].starts_with("2 lines were pasted"));
+    assert!(drawn(&mut chat, 80, NOON).0[1].starts_with("2 lines pasted"));
     press(&mut chat, KeyCode::Enter);
     assert_eq!(chat.input.take(), "one\n    two");
     chat.handle_paste("one\n\n/two\n");
@@ -322,7 +335,7 @@ fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
     let notification =
         Notification { kind: NotificationKind::Join, by: "carl".into(), timestamp: bobs.timestamp, post: None };
     let joined = FeedItem::Notification { notification, cursor };
-    assert_eq!(chat.handle_item(&joined), [Effect::Print(format!("{at}  carl joined you"))]);
+    assert_eq!(chat.handle_item(&joined), [Effect::Print(format!("{at}  carl followed you"))]);
 }
 
 #[test]
@@ -355,7 +368,7 @@ fn a_warning_names_the_command_as_people_type_it_in_chat() {
     let warning = Some("the end".parse().unwrap());
     post.details.presentation = Some(Box::new(crate::client::Presentation { warning, ..Default::default() }));
     let Some(Effect::Print(line)) = chat(Place::Chat).handle_post(&post).pop() else { panic!("nothing is shown") };
-    assert!(line.ends_with("bob: the end  [warning: read on with '/thread id-a']"), "{line}");
+    assert!(line.ends_with("bob: the end  [content warning: open with '/thread id-a']"), "{line}");
 }
 
 #[test]
@@ -364,9 +377,9 @@ fn tab_goes_through_what_fits() {
     chat.set_people(vec!["bob".into(), "bo".into()]);
     "hi @b".chars().for_each(|character| drop(press(&mut chat, KeyCode::Char(character))));
     press(&mut chat, KeyCode::Tab);
-    assert_eq!(drawn(&mut chat, 30, NOON).0, ["> hi @bo", "@bo  @bob         W5 of lenss3"]);
+    assert_eq!(drawn(&mut chat, 30, NOON).0, ["> hi @bo", "@bo  @bob         W5 on lenss3"]);
     press(&mut chat, KeyCode::Tab);
-    assert_eq!(drawn(&mut chat, 30, NOON).0, ["> hi @bob", "@bob  @bo         W5 of lenss3"]);
+    assert_eq!(drawn(&mut chat, 30, NOON).0, ["> hi @bob", "@bob  @bo         W5 on lenss3"]);
 }
 
 #[test]
@@ -381,18 +394,18 @@ fn the_live_area_fits_into_60_and_80_columns() {
     assert_eq!(
         rows,
         [
-            "on its way: 日本語 is wide",
+            "sending: 日本語 is wide",
             "> A text that is longer than the sixty columns of a small",
             "  terminal.",
-            &format!("lately: bob {at}; /help lists the commands     W5 of lenss3"),
+            &format!("active: bob {at}; /help lists the commands     W5 on lenss3"),
         ]
     );
     assert_eq!(cursor, (2, 11));
-    assert_eq!(drawn(&mut chat, 45, LATER).0.last(), Some(&format!("lately: bob {at}                W5 of lenss3")));
+    assert_eq!(drawn(&mut chat, 45, LATER).0.last(), Some(&format!("active: bob {at}                W5 on lenss3")));
     assert_eq!(chat.handle_notice(&Notice::Reconnecting), []);
     let (rows, cursor) = drawn(&mut chat, 80, LATER);
     assert_eq!(rows[1], format!("> {text}"));
-    assert_eq!(rows[2], format!("lately: bob {at}; /help lists the commands{}reconnecting", " ".repeat(80 - 43 - 12)));
+    assert_eq!(rows[2], format!("active: bob {at}; /help lists the commands{}reconnecting", " ".repeat(80 - 43 - 12)));
     assert_eq!(cursor, (1, 67));
 }
 
@@ -425,7 +438,7 @@ fn characters_are_counted_when_the_limit_comes_near() {
     assert!(!drawn(&mut chat, 80, NOON).0.last().unwrap().contains("characters"));
     chat.handle_paste("x");
     let (rows, cursor) = drawn(&mut chat, 80, NOON);
-    assert!(rows.last().unwrap().ends_with("900 of 1000 characters  W5 of lenss3"));
+    assert!(rows.last().unwrap().ends_with("900 of 1000 characters  W5 on lenss3"));
     assert_eq!((rows.len(), cursor.0), (9, 7), "the end of a long text is shown");
     chat.handle_paste(&"x".repeat(101));
     assert_eq!(press(&mut chat, KeyCode::Enter).len(), 1, "it is not sent");

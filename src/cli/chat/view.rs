@@ -89,7 +89,7 @@ impl Chat {
         let late = self.pending.iter().filter(|pending| now.0 >= pending.since.0 + PENDING_AFTER_MICROS);
         let late: Vec<&str> = late.map(|pending| pending.typed.as_str()).collect();
         let mut rows: Vec<String> =
-            late.iter().take(PENDING_ROWS).map(|typed| format!("on its way: {}", escape(typed))).collect();
+            late.iter().take(PENDING_ROWS).map(|typed| format!("sending: {}", escape(typed))).collect();
         if late.len() > PENDING_ROWS {
             rows.push(format!("and {} more", late.len() - PENDING_ROWS));
         }
@@ -101,10 +101,10 @@ impl Chat {
         if let Some(pasted) = &self.pasted {
             let count = pasted.lines().filter(|line| !line.trim().is_empty()).count();
             let choice = match self.place {
-                Place::Chat => "Enter puts them into one post, Tab posts each",
-                Place::Prompt => "Enter puts them into one command, Tab runs each",
+                Place::Chat => "Enter keeps them as one post, Tab posts each",
+                Place::Prompt => "Enter keeps them as one command, Tab runs each",
             };
-            let text = format!("{count} lines were pasted: {choice}, Esc drops them");
+            let text = format!("{count} lines pasted: {choice}, Esc discards them");
             return Some(self.output.paint(Paint::Attention, &text));
         }
         self.refusal.as_ref().map(|reason| self.output.paint(Paint::Bad, reason))
@@ -113,7 +113,7 @@ impl Chat {
     /// The last row: on the left what Tab offers, or who is there; on the right who serves.
     fn status(&self) -> String {
         let mut right = match self.served_by {
-            Some((host, process)) => format!("{process} of {host}"),
+            Some((host, process)) => format!("{process} on {host}"),
             None => "reconnecting".to_owned(),
         };
         let count = self.input.text().chars().count();
@@ -148,7 +148,7 @@ impl Chat {
         let mut text = String::new();
         for (name, at) in &self.lately {
             let more = format!("{} {}", escape(name), minutes_text(*at));
-            let longer = if text.is_empty() { format!("lately: {more}") } else { format!("{text}, {more}") };
+            let longer = if text.is_empty() { format!("active: {more}") } else { format!("{text}, {more}") };
             if longer.width() > room {
                 break;
             }

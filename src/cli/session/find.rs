@@ -47,7 +47,7 @@ impl Session {
         }
         // In chat, the command may have been typed before the answer came.
         if text == "last" && self.0.has_post_failed.load(Ordering::Relaxed) {
-            return Err(unknown("your last post failed: name the post that you mean by its id".to_owned()));
+            return Err(unknown("your last post failed: specify the post by its id".to_owned()));
         }
         let (shown, me) = (self.shown_posts(), self.0.profile.as_ref().map(|profile| profile.file.name.as_str()));
         if text != "last"
@@ -70,16 +70,16 @@ impl Session {
             let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.made);
             if let Some(newer) = removed.iter().find(|removed| removed.details.made > made) {
                 let id = short_id(newer.id.as_str());
-                let message = format!("your last post, {id}, was removed by those who run this cluster");
-                return Err(unknown(message).hint("name the post that you mean by its id"));
+                let message = format!("your last post, {id}, was removed by an operator");
+                return Err(unknown(message).hint("specify the post by its id"));
             }
             let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
             if let Some((at, newest)) = noted
                 && post.as_ref().is_none_or(|post| post.details.made < at && post.post_id() != newest)
             {
                 let id = short_id(newest.request.as_str());
-                return Err(unknown(format!("your last post, {id}, is not there: {WHY_MISSING}"))
-                    .hint("name the post that you mean by its id"));
+                return Err(unknown(format!("your last post, {id}, was not found: {WHY_MISSING}"))
+                    .hint("specify the post by its id"));
             }
             let done = if self.0.profile.is_some() { "posted" } else { "removed" };
             return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
@@ -97,8 +97,8 @@ impl Session {
             return Ok(PostId { author: author.user, request });
         }
         Err(unknown(format!(
-            "no recent post has the id {text}: `{}timeline` shows the ids; name an older post by its link on the page, or by NAME/ID with \
-             the whole id that --json shows",
+            "no recent post has the id {text}: `{}timeline` shows the ids; for an older post, use its URL, or NAME/ID with \
+             the full id from --json",
             prefix()
         )))
     }

@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 
-use crate::cli::chat::{Bell, CommandHelp, Place, Said, is_private};
+use crate::cli::chat::{Bell, CommandHelp, Place, Said, needs_confirmation};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
@@ -26,11 +26,11 @@ use crate::limits;
 /// After the end of the input, how long the feed may take to show the last own posts.
 const LAST_POSTS_WAIT: Duration = Duration::from_secs(3);
 
-/// Show your timeline live, and post each line that you type
+/// Show your timeline live and post each line that you type
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle chat --bell")]
 pub(crate) struct Chat {
-    /// Ring the terminal's bell for mentions and replies (not in a pipe, or with TERM=dumb)
+    /// Ring the terminal's bell on mentions and replies (ignored in a pipe or with TERM=dumb)
     #[arg(long)]
     bell: bool,
 }
@@ -72,7 +72,7 @@ impl Lines {
         let page = session.timeline(None, limits::TIMELINE_POSTS, None).await?;
         self.unless_input_waits(session.show(&page.posts))?;
         if !stdin().is_terminal() && !self.output.is_json() {
-            let told = "without a terminal, every line is posted, also one like /quit (ssh has one with -t)";
+            let told = "input is not a terminal, so every line is posted, even /quit (with ssh, use -t)";
             self.output.notice("no-terminal", told);
         }
         let mut feed = session.client().follow(LiveList::Home, page.cursor).await;
@@ -107,8 +107,11 @@ impl Lines {
         {
             match Said::of(text) {
                 Said::Command(command) => return self.command(session, command).await,
-                Said::Post(post) if is_private(post) && asked.as_deref() != Some(post) => {
-                    self.output.notice("not-posted", "this reads like a command; the same line again posts it");
+                Said::Post(post) if needs_confirmation(post) && asked.as_deref() != Some(post) => {
+                    self.output.notice(
+                        "not-posted",
+                        "not posted: commands start with /; enter the same line again to post it",
+                    );
                     self.asked = Some(post.to_owned());
                     return Ok(true);
                 }
@@ -124,7 +127,7 @@ impl Lines {
         match verb.as_str() {
             "quit" | "exit" => return Ok(false),
             "help" | "?" => {
-                let mut all = commands::help().into_iter().chain([CommandHelp::plain("quit", "Leave")]);
+                let mut all = commands::help().into_iter().chain([CommandHelp::plain("quit", "Exit")]);
                 all.try_for_each(|help| {
                     self.output.print(json!({"command": help.name}), &help.line("/", self.output))
                 })?;
@@ -167,7 +170,7 @@ impl Lines {
                             Ok(())
                         }
                         Ok(Err(failure)) => Err((id, failure.at_line(number))),
-                        Err(error) => Err((id, Failure::failed(format!("a post was not followed: {error}")))),
+                        Err(error) => Err((id, Failure::failed(format!("the posting task failed: {error}")))),
                     }
                 });
             }

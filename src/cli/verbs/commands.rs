@@ -11,6 +11,7 @@ use crate::cli::failure::Failure;
 use crate::cli::input::{is_option, option_in};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
+use crate::cli::verbs::switches::Un;
 use crate::cli::verbs::{
     delete, edit, join, leave, list, notifications, post, profile, reply, search, switches, thread, timeline, whoami,
 };
@@ -36,6 +37,12 @@ const ALL: &[Entry] = &[
     entry::<profile::ShowProfile>("profile"),
     entry::<switches::Mute>("mute"),
     entry::<switches::Block>("block"),
+    entry::<Un<switches::Like>>("unlike"),
+    entry::<Un<switches::Boost>>("unboost"),
+    entry::<Un<switches::Bookmark>>("unbookmark"),
+    entry::<Un<switches::Pin>>("unpin"),
+    entry::<Un<switches::Mute>>("unmute"),
+    entry::<Un<switches::Block>>("unblock"),
     entry::<whoami::Whoami>("whoami"),
 ];
 
@@ -83,14 +90,12 @@ impl Parsed {
 }
 
 /// Says what to write instead of a verb that is no command.
-fn no_command(prefix: &str, verb: &str, rest: &str) -> Failure {
-    let has_undo = |entry: &Entry| entry.command().get_arguments().any(|one| one.get_long() == Some("undo"));
-    let hint = match ALL.iter().find(|entry| verb.strip_prefix("un") == Some(entry.name) && has_undo(entry)) {
-        Some(entry) => format!("write: {prefix}{} {rest} --undo", entry.name),
-        None if prefix.is_empty() => "help lists them, and the shell has more: gaggle --help".to_owned(),
-        None => format!("{prefix}help lists them; // begins a post with a slash"),
+fn no_command(prefix: &str, verb: &str) -> Failure {
+    let hint = match prefix {
+        "" => "type help for a list, or run `gaggle --help` in a shell for all commands".to_owned(),
+        _ => format!("type {prefix}help for a list, or // to start a post with a slash"),
     };
-    Failure::usage(format!("there is no command {prefix}{}", escape(verb))).hint(hint)
+    Failure::usage(format!("unknown command {prefix}{}", escape(verb))).hint(hint)
 }
 
 /// Reads a line such as `reply 7hd4mc I agree`; the prefix is what people write before it. A text reaches to the end of the
@@ -98,14 +103,14 @@ fn no_command(prefix: &str, verb: &str, rest: &str) -> Failure {
 pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, Failure> {
     let (verb, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     let named = |entry: &&Entry| entry.command().get_name_and_visible_aliases().contains(&verb.to_lowercase().as_str());
-    let entry = ALL.iter().find(named).ok_or_else(|| no_command(prefix, verb, rest))?;
+    let entry = ALL.iter().find(named).ok_or_else(|| no_command(prefix, verb))?;
     let command = entry.command();
     let options = format!("{prefix}help {} lists its options", entry.name);
     let arguments = split(rest);
     if arguments.len() <= command.get_positionals().count().max(1)
         && arguments.last().is_some_and(|last| ["--help", "-h"].contains(&last.as_str()))
     {
-        return Err(Failure::usage("there is no --help here").hint(options));
+        return Err(Failure::usage("--help is not available here").hint(options));
     }
     let mut words = vec![entry.name];
     // A write that is repeated needs the same id.
@@ -118,18 +123,17 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
         words.push("--");
         words.extend(texts.map(str::trim).filter(|word| !word.is_empty()));
         if let Some(text) = words.last().filter(|text| is_option(text)) {
-            return Err(
-                Failure::usage(format!("there is no option {text} here")).hint("if it is the text, put it in quotes")
-            );
+            return Err(Failure::usage(format!("option {text} is not available here"))
+                .hint("to use it as the text, put it in quotes"));
         }
         let is_open = |text: &&&str| quoted(text).is_none_or(|(_, after)| !after.is_empty());
         if let Some(option) = words.last().filter(is_open).and_then(|text| option_in(text)) {
-            let hint = "a shell has it; if it is part of the text, put all of that in quotes";
-            return Err(Failure::usage(format!("there is no option {option} here")).hint(hint));
+            let hint = "use it from a shell, or put the whole text in quotes if it is part of the text";
+            return Err(Failure::usage(format!("option {option} is not available here")).hint(hint));
         }
         if let Some((text, after)) = words.last().copied().and_then(quoted) {
             if after.trim_start().starts_with("--") {
-                return Err(Failure::usage("options have no place here: the text reaches to the end of the line"));
+                return Err(Failure::usage("options cannot follow the text, which runs to the end of the line"));
             }
             // As in a shell, from which people copy it.
             if after.is_empty() {
@@ -140,15 +144,15 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     } else {
         words.extend(arguments.iter().map(String::as_str));
     }
-    let write = format!("write: {prefix}{} {}", entry.name, usage(&command));
+    let write = format!("usage: {prefix}{} {}", entry.name, usage(&command));
     let has_options = arguments.iter().any(|word| word.starts_with("--"));
     let refused = |error: clap::Error| match has_options && error.kind() != ErrorKind::MissingRequiredArgument {
-        true => Failure::arguments(&error).hint(format!("put several words in quotes; {options}")),
+        true => Failure::arguments(&error).hint(format!("put quotes around text with spaces; {options}")),
         false => Failure::arguments(&error).hint(write.trim_end()),
     };
     let matches = command.try_get_matches_from(words).map_err(refused)?;
     if matches.try_get_one::<bool>("follow").ok().flatten() == Some(&true) {
-        return Err(Failure::usage("--follow never ends").hint("CHAT follows your timeline"));
+        return Err(Failure::usage("--follow is not available here").hint("chat shows your timeline live"));
     }
     Ok(Parsed { entry, matches })
 }
@@ -272,7 +276,9 @@ mod tests {
         assert_eq!(parsed("LIST").unwrap().name(), "list");
         assert_eq!(parsed("Follow ann~3f2a").unwrap().name(), "join");
         assert_eq!(parsed("unfollow ann").unwrap().name(), "leave");
-        assert!(parsed("like 7hd4mc --undo").is_ok());
+        for (line, undoes) in [("like 7hd4mc", false), ("like 7hd4mc --undo", true), ("Unlike 7hd4mc", true)] {
+            assert_eq!(parsed(line).unwrap().matches.get_flag("undo"), undoes, "{line}");
+        }
     }
 
     #[test]
@@ -280,22 +286,22 @@ mod tests {
         let text = |line: &str| parsed(line).map(|_| ()).unwrap_err().to_text();
         assert_eq!(
             text("dance"),
-            "gaggle: there is no command dance; help lists them, and the shell has more: gaggle --help"
+            "gaggle: unknown command dance; type help for a list, or run `gaggle --help` in a shell for all commands"
         );
-        assert_eq!(text("unmute bob"), "gaggle: there is no command unmute; write: mute bob --undo");
+        assert_eq!(text("unmute"), "gaggle: missing: <NAME>; usage: unmute NAME");
         assert!(text("post --help").ends_with("; help post lists its options"), "and nothing is posted");
         assert!(text("edit last --help").ends_with("; help edit lists its options"));
-        assert_eq!(text("like --undo"), "gaggle: missing: <POST>; write: like POST");
-        assert!(text("profile --about I like geese").ends_with("in quotes; help profile lists its options"));
-        assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; write: reply POST TEXT");
-        assert!(text("list all").ends_with("; write: list"), "{}", text("list all"));
+        assert_eq!(text("like --undo"), "gaggle: missing: <POST>; usage: like POST");
+        assert!(text("profile --about I like geese").ends_with("with spaces; help profile lists its options"));
+        assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; usage: reply POST TEXT");
+        assert!(text("list all").ends_with("; usage: list"), "{}", text("list all"));
         for line in ["post", "reply last", "edit last"].map(|verb| format!("{verb} --warning film he dies")) {
-            assert!(text(&line).contains("no option --warning"), "and nobody reads the end");
+            assert!(text(&line).contains("option --warning is not available"), "and nobody reads the end");
         }
-        assert!(text("reply last he dies --warning=film").contains("no option --warning"));
-        assert!(text("post 'Dune' is great --as bob").contains("no option --as"));
+        assert!(text("reply last he dies --warning=film").contains("option --warning is not available"));
+        assert!(text("post 'Dune' is great --as bob").contains("option --as is not available"));
         assert!(parsed("post 'try --as bob'").is_ok());
-        assert!(text("timeline --follow").contains("CHAT"));
+        assert!(text("timeline --follow").contains("chat shows your timeline live"));
     }
 
     #[test]

@@ -9,10 +9,10 @@ use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::runner::Verb;
 
-/// Print a completion script for a shell
+/// Print a shell completion script
 #[derive(Debug, Args)]
 #[command(
-    after_help = "It completes commands and flags, names of people and profiles, and ids of posts.\n\nExamples:\n  gaggle completion bash > ~/.local/share/bash-completion/completions/gaggle\n  source <(gaggle completion zsh)                             # in ~/.zshrc, after compinit\n  gaggle completion fish > ~/.config/fish/completions/gaggle.fish"
+    after_help = "The script completes commands, options, user names, profiles and post ids.\n\nExamples:\n  gaggle completion bash > ~/.local/share/bash-completion/completions/gaggle\n  source <(gaggle completion zsh)                             # in ~/.zshrc, after compinit\n  gaggle completion fish > ~/.config/fish/completions/gaggle.fish"
 )]
 pub(crate) struct Completion {
     /// The shell
@@ -24,9 +24,9 @@ impl Verb for Completion {
         let mut script = Vec::new();
         let shells = Shells::builtins();
         let shell = shells.completer(&self.shell.to_string());
-        let shell = shell.ok_or_else(|| Failure::failed(format!("{} has no completion", self.shell)))?;
+        let shell = shell.ok_or_else(|| Failure::failed(format!("completion is not supported for {}", self.shell)))?;
         let written = shell.write_registration(VARIABLE, "gaggle", "gaggle", "gaggle", &mut script);
-        written.map_err(|error| Failure::failed(format!("the completion script: {error}")))?;
+        written.map_err(|error| Failure::failed(format!("cannot generate the completion script: {error}")))?;
         context.output.raw(&String::from_utf8_lossy(&script))
     }
 }

@@ -15,11 +15,11 @@ use crate::cli::short_id::short_id;
 use crate::client::{PostDetails, PostId, PostList, ShownPost, WriteOp};
 use crate::limits;
 
-/// Delete your post, for good
+/// Delete one of your posts permanently
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle delete last")]
 pub(crate) struct Delete {
-    /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
     #[command(flatten)]
     request: RequestOptions,
@@ -53,8 +53,8 @@ async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
     let found = session.timeline(PostList::At(made), 1, None).await?.posts.pop();
     let Some(ShownPost { id, details: PostDetails { boosted_by: Some(name), .. }, .. }) = found else { return Ok(()) };
     let (id, prefix) = (short_id(id.as_str()), prefix());
-    let message = format!("this is the link of a boost by {}, not of the post {id}", escape(&name));
-    let hint = format!("`{prefix}boost {id} --undo` takes your boost back; `{prefix}delete {id}` deletes the post");
+    let message = format!("this URL points to a boost by {}, not to the post {id}", escape(&name));
+    let hint = format!("`{prefix}unboost {id}` removes your boost; `{prefix}delete {id}` deletes the post");
     Err(Failure::usage(message).hint(hint))
 }
 

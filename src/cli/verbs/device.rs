@@ -25,7 +25,7 @@ const CODE: Duration = Duration::from_secs(600);
 /// Characters of a device's id that `device list` shows to people.
 const SHORT_CHARS: usize = 8;
 
-/// Use your name on several machines
+/// Add, list or revoke the devices that are logged in to your account
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example:\n  gaggle device add                       # prints a code\n  gaggle login ann --code abcd-efgh-ijkl  # on the other machine"
@@ -37,16 +37,16 @@ pub(crate) struct Device {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Print a code with which one other machine can log in under your name, for ten minutes
+    /// Print a single-use login code for another machine, valid for ten minutes
     #[command(after_help = "Example:\n  gaggle device add")]
     Add,
     /// List your devices
     #[command(after_help = "Example:\n  gaggle device list")]
     List,
-    /// Shut a device out, at once at all hosts that can be reached. If it was stolen, change the password, too
+    /// Log a device out immediately on all reachable hosts. If it was stolen, change your password too
     #[command(after_help = "Example:\n  gaggle device revoke 3f2a9c41")]
     Revoke {
-        /// The device's id as `gaggle device list` shows it, or its beginning
+        /// A device id from `gaggle device list`, or a prefix of it
         #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
         id: String,
     },
@@ -66,16 +66,16 @@ async fn add(context: &Context, session: &Session) -> Result<(), Failure> {
     let Offer { code, until, stored } = offer_code(session).await?;
     stored.warn_of_copies(context.output);
     let name = session.who_am_i().await?.name;
-    let mut text = format!("on the other machine, within ten minutes:\n  gaggle login {name} --code {code}");
+    let mut text = format!("on the other machine, run this within ten minutes:\n  gaggle login {name} --code {code}");
     let file = context.target_of_profile(&context.profile()?)?.file;
     if let Some(page) = file.and_then(|file| file.page_url(|_| true)) {
         let link = login_link(&page, &name, &code);
         // What other machines can reach is encrypted, or the topology is refused.
         if page.starts_with("https:") {
             let picture = columns().and_then(|columns| picture(&link, columns)).unwrap_or_default();
-            text = format!("{picture}{text}\nor in a browser, as on a phone:\n  {link}");
+            text = format!("{picture}{text}\nor open this link in a browser, for example on a phone:\n  {link}");
         } else {
-            text = format!("{text}\nor in a browser on the machine that serves the page:\n  {link}");
+            text = format!("{text}\nor open this link on the machine that serves the web UI:\n  {link}");
         }
     }
     context.output.print(json!({"code": code, "until": rfc3339(until)}), &text)
@@ -129,7 +129,7 @@ async fn list(context: &Context, session: &Session) -> Result<(), Failure> {
     for device in session.client().devices().await? {
         let (id, added, is_this) = (device.key.to_string(), device.added.wall(), device.key == this);
         let name = if device.name.is_empty() { String::new() } else { format!("  {}", escape(&device.name)) };
-        let mark = if is_this { "  (this one)" } else { "" };
+        let mark = if is_this { "  (this device)" } else { "" };
         let text = format!("{}  added {}{name}{mark}", &id[..SHORT_CHARS], seconds_text(added));
         let value = json!({"id": id, "added": rfc3339(added), "this": is_this, "name": device.name});
         context.output.print(value, &text)?;
@@ -141,9 +141,10 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
     let mut devices = session.client().devices().await?;
     devices.retain(|device| device.key.to_string().starts_with(&id.to_lowercase()));
     let [device] = devices.as_slice() else {
-        let count = if devices.is_empty() { "none" } else { "several" };
-        return Err(Failure::usage(format!("{count} of your devices has an id that begins with {id}"))
-            .hint("`gaggle device list` shows the ids"));
+        let count = if devices.is_empty() { "no" } else { "more than one" };
+        return Err(
+            Failure::usage(format!("{count} device id starts with {id}")).hint("`gaggle device list` shows the ids")
+        );
     };
     let is_this = device.key == this_key(context)?;
     let id = device.key.to_string();
@@ -154,8 +155,8 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
             context.output.print(value, &text)
         }
         Ok(answer) if answer.lacks_copies() => {
-            let warning = "it still works at the hosts that cannot be reached. If it was stolen: once all are up, look at \
-                           your devices again, and change the password";
+            let warning = "it still works on unreachable hosts. If it was stolen, check your devices again and change \
+                           your password when all hosts are up";
             answer.print(context.output, value, &format!("{text}; {warning}"))
         }
         answer => answer?.print(context.output, value, &text),

@@ -9,11 +9,11 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::client::WriteOp;
 
-/// Change the text of your post; readers can still see earlier versions, unless you delete it
+/// Edit one of your posts; earlier versions stay visible until you delete it
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle edit last 'Hello, world!'")]
 pub(crate) struct Edit {
-    /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
     /// The new text
     #[arg(allow_hyphen_values = true)]

@@ -17,20 +17,19 @@ use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
 use crate::topology::Registration;
 
-/// For operators: print an invite, with which one person may register, or log in again
+/// Create a single-use invite, or recover a user's account (operators only)
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  gaggle invite\n  gaggle invite --days 30\n  gaggle invite --back bob\n  gaggle invite --undo k3v7-x2mq-6hda-b4ce"
 )]
 pub(crate) struct Invite {
-    /// Let this person log in again, who has lost every device and the password, or from whom somebody has stolen them: they let nobody
-    /// in any more
+    /// Recover a lost or stolen account: revoke its password, devices and apps, and print a new login code
     #[arg(long, value_name = "NAME")]
     back: Option<String>,
-    /// How long it is valid
+    /// Days until the invite or code expires
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=crate::limits::INVITE_DAYS_MAX))]
     days: u64,
-    /// End this invite, which went to the wrong person; with --back, a code of that person
+    /// Revoke this invite; with --back, revoke this login code
     #[arg(long, value_name = "TEXT", conflicts_with = "days")]
     undo: Option<String>,
 }
@@ -65,18 +64,17 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         if failure.kind != Kind::Refused(ErrorCode::NotJoined) {
             return failure;
         }
-        let hint =
-            "compare it with what `gaggle invite` printed; a code of `invite --back NAME` needs the same --back NAME";
-        Failure::new(failure.kind, format!("nothing was ended: no open invite is {text}; {hint}")).hint(hint)
+        let hint = "check it against the output of `gaggle invite`; a recovery code also needs --back NAME";
+        Failure::new(failure.kind, format!("nothing was revoked: {text} is not an open invite; {hint}")).hint(hint)
     })?;
-    let except = if ended.lacks_copies() { ", except at hosts that cannot be reached now" } else { "" };
-    ended.print(session.output(), json!({"ended": text}), &format!("{text} lets nobody in any more{except}"))
+    let except = if ended.lacks_copies() { ", except on hosts that are currently unreachable" } else { "" };
+    ended.print(session.output(), json!({"ended": text}), &format!("revoked {text}{except}"))
 }
 
 /// Who has this name. People who are suspended have no profile.
 async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
     let found = session.client().relations(vec![name.to_owned()]).await?;
-    let unknown = || Failure::new(Kind::Refused(ErrorCode::UnknownUser), format!("nobody is called {name}"));
+    let unknown = || Failure::new(Kind::Refused(ErrorCode::UnknownUser), format!("unknown user {name}"));
     found.first().map(|relation| relation.user).ok_or_else(unknown)
 }
 
@@ -97,28 +95,28 @@ async fn invite_back(
     invited.written.copies = invited.written.copies.min(shut_out.written.copies);
     let before = if invited.lacks_copies() {
         format!(
-            "A host cannot be reached, and still lets in whoever was logged in as {name}. Devices that they add there stay: run \
-             this again once all hosts are up, and use the new code"
+            "An unreachable host still accepts the old credentials of {name}, and devices added there stay valid. Run \
+             this again once all hosts are up, and use the new code."
         )
     } else {
-        format!("No password, device or app from before lets anybody in as {name} any more")
+        format!("The previous password, devices and apps of {name} are revoked.")
     };
     let url = context.topology()?.page_url(|_| true).map(|page| login_link(&page, name, &code));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
     let suspended = match profile {
         Ok(_) => String::new(),
-        Err(_) => format!("\n{name} is suspended, and gets in after: gaggle suspend {name} --undo"),
+        Err(_) => format!("\n{name} is suspended and cannot log in until you run: gaggle suspend {name} --undo"),
     };
     let words = format!(
-        "{name} may log in on one device, within {span}:\n{link}  gaggle login {name} --code {code}\n{before}{suspended}"
+        "{name} can log in on one device within {span}:\n{link}  gaggle login {name} --code {code}\n{before}{suspended}"
     );
     invited.print(context.output, json!({"code": code, "url": url, "until": rfc3339(until)}), &words)
 }
 
 async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str)) -> Result<(), Failure> {
     if context.topology()?.topology.registration == Registration::Closed {
-        return Err(Failure::usage("this cluster takes nobody new, with an invite or without")
-            .hint("set registration = \"invite\" in [people] of the topology file, and run `gaggle restart`"));
+        return Err(Failure::usage("registration is closed on this cluster, even with an invite")
+            .hint("set registration = \"invite\" under [people] in the topology file, then run `gaggle restart`"));
     }
     let text = new_code(4)?;
     let op = WriteOp::invite(&text, until).map_err(invalid)?;
@@ -126,6 +124,6 @@ async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str
     session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
-    let words = format!("one person may register, within {span}:\n{link}  gaggle login NAME --invite {text}");
+    let words = format!("one user can register within {span}:\n{link}  gaggle login NAME --invite {text}");
     context.output.print(json!({"invite": text, "url": url, "until": rfc3339(until)}), &words)
 }

@@ -9,11 +9,11 @@ use crate::cli::session::Session;
 use crate::client::{Set, Setting, Subject, Value, WriteOp};
 use crate::id::Hashtag;
 
-/// Join (follow) somebody, or a hashtag: what is posted from now on is in your timeline
+/// Follow a user or hashtag; your timeline shows their posts from now on
 #[derive(Debug, Args)]
 #[command(visible_alias = "follow", after_help = "Examples:\n  gaggle join bob\n  gaggle join '#gaggle'")]
 pub(crate) struct Join {
-    /// The name as `gaggle list` shows it, or a hashtag
+    /// A user name or a '#hashtag'
     name: String,
     #[command(flatten)]
     request: RequestOptions,
@@ -22,7 +22,7 @@ pub(crate) struct Join {
 impl PersonVerb for Join {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let answer = session.write(self.request.id(session.client()), join(self.name, Value::On)?, None).await?;
-        answer.print_person(session.output(), "joined")
+        answer.print_person(session.output(), "following")
     }
 }
 
@@ -31,6 +31,7 @@ pub(super) fn join(name: String, value: Value) -> Result<WriteOp, Failure> {
     if !name.starts_with('#') {
         return Ok(WriteOp::set_person(Setting::Join, name, value));
     }
-    let tag = Hashtag::fold(&name).parse().map_err(|error| Failure::usage(format!("{name} is no hashtag: {error}")))?;
+    let tag =
+        Hashtag::fold(&name).parse().map_err(|error| Failure::usage(format!("invalid hashtag {name}: {error}")))?;
     Ok(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(tag), value }))
 }

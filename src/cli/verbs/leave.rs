@@ -9,11 +9,11 @@ use crate::cli::session::Session;
 use crate::cli::verbs::join::join;
 use crate::client::Value;
 
-/// Leave (unfollow) somebody, or a hashtag
+/// Unfollow a user or hashtag
 #[derive(Debug, Args)]
 #[command(visible_alias = "unfollow", after_help = "Example:\n  gaggle leave bob")]
 pub(crate) struct Leave {
-    /// The name as `gaggle list` shows it, or a hashtag
+    /// A user name or a '#hashtag'
     name: String,
     #[command(flatten)]
     request: RequestOptions,
@@ -22,6 +22,6 @@ pub(crate) struct Leave {
 impl PersonVerb for Leave {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let answer = session.write(self.request.id(session.client()), join(self.name, Value::Off)?, None).await?;
-        answer.print_person(session.output(), "left")
+        answer.print_person(session.output(), "unfollowed")
     }
 }

@@ -10,7 +10,7 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::client::{Client, ListPart, Question, Related, Setting};
 
-/// List all users, whom you joined, who joined you, and whom you muted or blocked
+/// List all users, the users you follow, your followers, and your mutes and blocks
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle list")]
 pub(crate) struct List {}
@@ -36,7 +36,12 @@ impl PersonVerb for List {
         }
         let line = |(part, names): &(&str, Vec<String>)| {
             let shown = names.iter().map(|name| escape(name)).collect::<Vec<_>>().join(", ");
-            let title = output.paint(Paint::Name, &part.replace('_', " "));
+            let title = match *part {
+                "joined" => "following",
+                "joined_by" => "followers",
+                key => key,
+            };
+            let title = output.paint(Paint::Name, title);
             format!("{title} ({}): {shown}", names.len()).trim_end().to_owned()
         };
         let text = parts.iter().map(line).collect::<Vec<_>>().join("\n");

@@ -14,21 +14,21 @@ use crate::client::{Identity, WriteOp, read_code, stretch_password};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId, UserName};
 
-/// Create a profile with a key, register its name, and make it the current profile
+/// Register an account or log in to one, and make it the current profile
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  gaggle login ann\n  gaggle login ann --code abcd-efgh-ijkl\n  gaggle login ann --password\n  gaggle login ann --invite abcd-efgh-ijkl-mnop"
 )]
 pub(crate) struct Login {
-    /// Your name: 1 to 32 letters a to z, digits, '_' or '-'
+    /// User name: 1 to 32 ASCII letters, digits, '_' or '-'
     name: ShownName,
-    /// Log in as somebody who has this name on another machine, with a code that `gaggle device add` printed there
+    /// Log in to an existing account with a code from `gaggle device add`
     #[arg(long, value_name = "CODE")]
     code: Option<String>,
-    /// The same with your password, which is asked for
+    /// Log in to an existing account with its password (prompts for it)
     #[arg(long, conflicts_with = "code")]
     password: bool,
-    /// Register with an invite, where new names need one: `gaggle invite` prints it for those who run the cluster
+    /// Register with an invite from an operator, if the cluster requires one
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["code", "password"])]
     invite: Option<String>,
 }
@@ -51,11 +51,11 @@ impl FromStr for ShownName {
 impl Verb for Login {
     fn run(self, context: &Context) -> Result<(), Failure> {
         if self.name.shown == "NAME" {
-            return Err(Failure::usage("NAME stands for your name").hint("write that in its place"));
+            return Err(Failure::usage("NAME is a placeholder").hint("replace it with your user name"));
         }
         if self.name.shown.contains('~') && self.code.is_none() && !self.password {
-            let message = format!("{} is somebody who is registered: names have no `~`", self.name.shown);
-            return Err(Failure::usage(message).hint("if that is you, log in with --code or --password"));
+            let message = format!("cannot register {}: only existing accounts have a `~` suffix", self.name.shown);
+            return Err(Failure::usage(message).hint("if it is your account, log in with --code or --password"));
         }
         // GAGGLE_AS may name the profile that is about to be made.
         let mut context = context.clone();
@@ -83,7 +83,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     let existing = match context.profiles.find(profile_name) {
         // Its key is what counts; the rest is written anew.
         Err(failure) if failure.kind == Kind::Usage => {
-            context.output.notice("profile-broken", &format!("{}: written anew", failure.message));
+            context.output.notice("profile-broken", &format!("{}; recreating the file", failure.message));
             None
         }
         found => found?,
@@ -121,14 +121,12 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
                 None => profile.discard()?,
                 Some(_) => profile.discard_key()?,
             }
-            let hint =
-                "log in with --password, or with --code and what `gaggle device add` prints on another device of yours";
+            let hint = "log in with --password, or with --code and a code from `gaggle device add` on another device";
             return Err(if is_revoked { failure.hint(hint) } else { failure });
         }
     };
     if target.file.is_none() && profile.file.topology.is_some() {
-        let message =
-            "this profile's topology file cannot be used: name another one with `gaggle login NAME --topology FILE`";
+        let message = "this profile's topology file is missing or invalid: specify another with `gaggle login NAME --topology FILE`";
         context.output.notice("topology-gone", message);
     }
     profile.file = describe(&target, existing.as_ref().map_or(name, |existing| &existing.file.name));
@@ -137,7 +135,9 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     context.profiles.set_current(profile_name)?;
     account.print(context.output, "logged in as")?;
     if profile_name != name {
-        context.output.notice("profile", &format!("this profile is called {profile_name}: --as {profile_name}"));
+        context
+            .output
+            .notice("profile", &format!("this profile is named {profile_name}; select it with --as {profile_name}"));
     }
     context.tell_if_overruled(Some(profile_name));
     if !key_existed || is_revoked {

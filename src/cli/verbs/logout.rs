@@ -31,7 +31,7 @@ impl Verb for Logout {
                 let cluster = file.map(|file| format!(" --topology {}", file.display())).unwrap_or_default();
                 format!("{name} is logged out; the key stays on this machine (gaggle login {person}{cluster})")
             }
-            None => "nobody was logged in".to_owned(),
+            None => "you were not logged in".to_owned(),
         };
         context.tell_if_overruled(None);
         context.output.print(json!({"name": left.as_ref().map(UserName::as_str)}), &text)

@@ -9,7 +9,7 @@ use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::runner::Verb;
 
-/// Show the manual page of gaggle, or of one of its commands
+/// Show the man page for gaggle or one of its commands
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle man timeline\n  gaggle man device add\n  gaggle man > gaggle.1")]
 pub(crate) struct Man {
@@ -26,13 +26,13 @@ impl Verb for Man {
         let mut command = &all;
         for name in &self.command {
             command = command.find_subcommand(name).ok_or_else(|| {
-                Failure::usage(format!("there is no command {}", self.command.join(" ")))
-                    .hint("`gaggle --help` shows the commands")
+                Failure::usage(format!("unknown command {}", self.command.join(" ")))
+                    .hint("`gaggle --help` lists the commands")
             })?;
         }
         let mut page = Vec::new();
         let rendered = clap_mangen::Man::new(command.clone()).render(&mut page);
-        rendered.map_err(|error| Failure::failed(format!("the manual page: {error}")))?;
+        rendered.map_err(|error| Failure::failed(format!("cannot render the man page: {error}")))?;
         if std::io::stdout().is_terminal() && show(&page).is_ok_and(|is_shown| is_shown) {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! The verbs, a file each: arguments, help, an example, and `run`, which names the way in which the verb runs
 //! ([`runner`](crate::cli::runner)).
 //!
-//! A new verb is a file here, and its line in [`ALL`]. If people use it in a session, too, it has a line in [`commands`]. [`join`] is a
+//! A new verb is a file here, and its line in [`GROUPS`]. If people use it in a session, too, it has a line in [`commands`]. [`join`] is a
 //! short one to begin with. [`switches`] has several that differ only in what they switch. One that writes takes
 //! [`RequestOptions`](crate::cli::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
 
@@ -44,58 +44,180 @@ mod timeline;
 mod up;
 mod whoami;
 
+use clap::builder::Styles;
 use clap::{ArgMatches, Command};
 
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::runner::Verb;
+use switches::Un;
 
-/// All verbs, in the order of `gaggle --help`.
-pub(crate) const ALL: &[Entry] = &[
-    entry::<up::Up>("up"),
-    entry::<node::Node>("node"),
-    entry::<status::Status>("status"),
-    entry::<doctor::Doctor>("doctor"),
-    entry::<drain::Drain>("drain"),
-    entry::<restart::Restart>("restart"),
-    entry::<invite::Invite>("invite"),
-    entry::<switches::Suspend>("suspend"),
-    entry::<switches::Remove>("remove"),
-    entry::<export::Export>("export"),
-    entry::<import::Import>("import"),
-    entry::<mirror::Mirror>("mirror"),
-    entry::<login::Login>("login"),
-    entry::<whoami::Whoami>("whoami"),
-    entry::<logout::Logout>("logout"),
-    entry::<profiles::ListProfiles>("profiles"),
-    entry::<list::List>("list"),
-    entry::<join::Join>("join"),
-    entry::<leave::Leave>("leave"),
-    entry::<post::Post>("post"),
-    entry::<timeline::Timeline>("timeline"),
-    entry::<thread::Thread>("thread"),
-    entry::<reply::Reply>("reply"),
-    entry::<edit::Edit>("edit"),
-    entry::<delete::Delete>("delete"),
-    entry::<switches::Like>("like"),
-    entry::<switches::Boost>("boost"),
-    entry::<switches::Bookmark>("bookmark"),
-    entry::<switches::Pin>("pin"),
-    entry::<search::Search>("search"),
-    entry::<notifications::Notifications>("notifications"),
-    entry::<profile::ShowProfile>("profile"),
-    entry::<switches::Mute>("mute"),
-    entry::<switches::Block>("block"),
-    entry::<device::Device>("device"),
-    entry::<password::Password>("password"),
-    entry::<chat::Chat>("chat"),
-    entry::<bench::Bench>("bench"),
-    entry::<drill::Drill>("drill"),
-    entry::<backup::Backup>("backup"),
-    entry::<config::Config>("config"),
-    entry::<completion::Completion>("completion"),
-    entry::<man::Man>("man"),
+/// All commands, grouped and ordered as in `gaggle --help`.
+const GROUPS: &[Group] = &[
+    Group {
+        title: "Everyday",
+        rows: &[
+            Row {
+                summary: "Write, change and delete posts",
+                entries: &[
+                    entry::<post::Post>("post"),
+                    entry::<reply::Reply>("reply"),
+                    entry::<edit::Edit>("edit"),
+                    entry::<delete::Delete>("delete"),
+                ],
+            },
+            Row {
+                summary: "Read and find posts",
+                entries: &[
+                    entry::<timeline::Timeline>("timeline"),
+                    entry::<thread::Thread>("thread"),
+                    entry::<search::Search>("search"),
+                ],
+            },
+            Row {
+                summary: "Read and post live; see notifications",
+                entries: &[entry::<chat::Chat>("chat"), entry::<notifications::Notifications>("notifications")],
+            },
+            Row {
+                summary: "Follow, unfollow and list users",
+                entries: &[entry::<join::Join>("join"), entry::<leave::Leave>("leave"), entry::<list::List>("list")],
+            },
+            Row {
+                summary: "React to a post",
+                entries: &[
+                    entry::<switches::Like>("like"),
+                    entry::<switches::Boost>("boost"),
+                    entry::<switches::Bookmark>("bookmark"),
+                    entry::<switches::Pin>("pin"),
+                ],
+            },
+            Row {
+                summary: "Undo a reaction",
+                entries: &[
+                    entry::<Un<switches::Like>>("unlike"),
+                    entry::<Un<switches::Boost>>("unboost"),
+                    entry::<Un<switches::Bookmark>>("unbookmark"),
+                    entry::<Un<switches::Pin>>("unpin"),
+                ],
+            },
+        ],
+    },
+    Group {
+        title: "Account",
+        rows: &[
+            Row {
+                summary: "Register, log in, and switch accounts",
+                entries: &[
+                    entry::<login::Login>("login"),
+                    entry::<logout::Logout>("logout"),
+                    entry::<whoami::Whoami>("whoami"),
+                    entry::<profiles::ListProfiles>("profiles"),
+                ],
+            },
+            Row { summary: "Show or edit a profile", entries: &[entry::<profile::ShowProfile>("profile")] },
+            Row {
+                summary: "Log in from apps and other machines",
+                entries: &[entry::<password::Password>("password"), entry::<device::Device>("device")],
+            },
+        ],
+    },
+    Group {
+        title: "Moderation",
+        rows: &[
+            Row {
+                summary: "Hide or block a user",
+                entries: &[
+                    entry::<switches::Mute>("mute"),
+                    entry::<switches::Block>("block"),
+                    entry::<Un<switches::Mute>>("unmute"),
+                    entry::<Un<switches::Block>>("unblock"),
+                ],
+            },
+            Row {
+                summary: "Manage users and posts (operators only)",
+                entries: &[
+                    entry::<invite::Invite>("invite"),
+                    entry::<switches::Suspend>("suspend"),
+                    entry::<switches::Remove>("remove"),
+                ],
+            },
+        ],
+    },
+    Group {
+        title: "Cluster",
+        rows: &[
+            Row {
+                summary: "Start and stop processes",
+                entries: &[
+                    entry::<up::Up>("up"),
+                    entry::<node::Node>("node"),
+                    entry::<drain::Drain>("drain"),
+                    entry::<restart::Restart>("restart"),
+                ],
+            },
+            Row {
+                summary: "Check health and configuration",
+                entries: &[
+                    entry::<status::Status>("status"),
+                    entry::<doctor::Doctor>("doctor"),
+                    entry::<config::Config>("config"),
+                ],
+            },
+            Row {
+                summary: "Copy data out of and into the cluster",
+                entries: &[
+                    entry::<backup::Backup>("backup"),
+                    entry::<export::Export>("export"),
+                    entry::<import::Import>("import"),
+                    entry::<mirror::Mirror>("mirror"),
+                ],
+            },
+        ],
+    },
+    Group {
+        title: "Tools",
+        rows: &[
+            Row {
+                summary: "Measure performance and failover",
+                entries: &[entry::<bench::Bench>("bench"), entry::<drill::Drill>("drill")],
+            },
+            Row {
+                summary: "Shell completion and man pages",
+                entries: &[entry::<completion::Completion>("completion"), entry::<man::Man>("man")],
+            },
+        ],
+    },
 ];
+
+/// A section of `gaggle --help`.
+struct Group {
+    title: &'static str,
+    rows: &'static [Row],
+}
+
+/// Related commands that share one line of `gaggle --help`.
+struct Row {
+    summary: &'static str,
+    entries: &'static [Entry],
+}
+
+/// All commands.
+pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {
+    GROUPS.iter().flat_map(|group| group.rows).flat_map(|row| row.entries)
+}
+
+/// The grouped list of commands in `gaggle --help`, in clap's styles.
+pub(crate) fn overview() -> String {
+    let styles = Styles::default();
+    let (heading, literal) = (styles.get_header(), styles.get_literal());
+    let names = |row: &Row| row.entries.iter().map(|entry| entry.name).collect::<Vec<_>>().join(", ");
+    let width = GROUPS.iter().flat_map(|group| group.rows).map(|row| names(row).len()).max().unwrap_or_default();
+    let line = |row: &Row| format!("  {literal}{:width$}{literal:#}  {}\n", names(row), row.summary);
+    let section = |group: &Group| {
+        format!("{heading}{}:{heading:#}\n{}", group.title, group.rows.iter().map(line).collect::<String>())
+    };
+    GROUPS.iter().map(section).collect()
+}
 
 /// A verb by its name.
 pub(crate) struct Entry {
@@ -124,15 +246,15 @@ impl Entry {
         if !names_id || commands::is_write(&self.command()) {
             return failure;
         }
-        failure.hint("see whether it was done before you ask again")
+        failure.hint("check whether it took effect before you retry")
     }
 }
 
 /// Runs the verb of this name.
 pub(crate) fn run(name: &str, matches: &ArgMatches, context: &Context) -> Result<(), Failure> {
-    match ALL.iter().find(|entry| entry.name == name) {
+    match all().find(|entry| entry.name == name) {
         Some(entry) => (entry.run)(matches, context).map_err(|failure| entry.advise(failure)),
-        None => Err(Failure::usage(format!("there is no verb {name}"))),
+        None => Err(Failure::usage(format!("unknown command {name}"))),
     }
 }
 
@@ -144,7 +266,7 @@ mod tests {
     #[test]
     fn nobody_is_told_to_use_a_flag_that_the_verb_does_not_have() {
         for (name, takes_id) in [("like", true), ("post", true), ("profile", false), ("device", false)] {
-            let entry = ALL.iter().find(|entry| entry.name == name).unwrap();
+            let entry = all().find(|entry| entry.name == name).unwrap();
             let unknown = ClientError::OutcomeUnknown { id: "a".parse().unwrap(), why: "no answer".into() };
             let hint = entry.advise(unknown.into()).hint.unwrap();
             assert_eq!(hint.contains("--id a"), takes_id, "{name}: {hint}");

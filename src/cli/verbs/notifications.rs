@@ -19,15 +19,15 @@ use crate::limits;
 /// How long after it was shown a notification counts as read: those that come meanwhile are marked together.
 pub(super) const READ_AFTER: Duration = Duration::from_secs(1);
 
-/// Show what is new for you: mentions, replies, joins, likes and boosts, oldest first
+/// Show unread notifications, oldest first, and mark them as read
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle notifications\n  gaggle notifications --all")]
 #[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct Notifications {
-    /// Show those that you have read, too
+    /// Include notifications that you have already read
     #[arg(long)]
     all: bool,
-    /// Keep printing new ones until interrupted
+    /// Keep printing new notifications until interrupted
     #[arg(long)]
     follow: bool,
 }
@@ -54,8 +54,8 @@ impl PersonVerb for Notifications {
         }
         if found.is_empty() && !output.is_json() {
             let text = match self.all {
-                true => "nobody has mentioned, answered or joined you yet".to_owned(),
-                false => format!("nothing new; `{}notifications --all` shows what you have read", prefix()),
+                true => "you have no notifications".to_owned(),
+                false => format!("nothing new; `{}notifications --all` includes read notifications", prefix()),
             };
             output.notice("nothing-found", &text);
         }
@@ -128,7 +128,7 @@ async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> 
         return Ok(());
     }
     let marker = newest.hlc.0.to_string().parse();
-    let marker = marker.map_err(|error| Failure::failed(format!("the time of a notification: {error}")))?;
+    let marker = marker.map_err(|error| Failure::failed(format!("invalid notification timestamp: {error}")))?;
     let op = WriteOp::set_own(Setting::NotificationsRead, Value::Text(marker));
     session.write_anew(op, None).await.map(drop)
 }

@@ -12,10 +12,10 @@ use crate::cli::runner::{Verb, as_person};
 use crate::client::{AckLevel, PASSWORD_CHARS_MIN, WriteOp, stretch_password};
 use crate::id::{InvalidName, UserName};
 
-/// Set the password with which apps and browsers log in
+/// Set your password for apps and the web UI
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle password             # asks for it\n  gaggle password < file      # its first line"
+    after_help = "Examples:\n  gaggle password             # prompts for it\n  gaggle password < file      # reads the first line"
 )]
 pub(crate) struct Password {}
 
@@ -32,13 +32,8 @@ impl Verb for Password {
             let proof = stretch_password(&context.profile()?.file.cluster, &registered, &password)?;
             let op = WriteOp::set_password(proof.as_str()).map_err(invalid)?;
             let answer = session.write_anew(op, Some(AckLevel::All)).await?;
-            let except =
-                if answer.lacks_copies() { "; an old one still works at hosts that cannot be reached" } else { "" };
-            answer.print(
-                context.output,
-                json!({"name": name}),
-                &format!("apps can log in as {name} with this password{except}"),
-            )
+            let except = if answer.lacks_copies() { "; the old one still works on unreachable hosts" } else { "" };
+            answer.print(context.output, json!({"name": name}), &format!("password set for {name}{except}"))
         })
     }
 }
@@ -49,7 +44,7 @@ fn invalid(error: InvalidName) -> Failure {
 
 fn long_enough(password: String) -> Result<String, Failure> {
     if password.chars().count() < PASSWORD_CHARS_MIN {
-        return Err(Failure::usage(format!("a password has at least {PASSWORD_CHARS_MIN} characters")));
+        return Err(Failure::usage(format!("the password must have at least {PASSWORD_CHARS_MIN} characters")));
     }
     Ok(password)
 }
@@ -57,8 +52,8 @@ fn long_enough(password: String) -> Result<String, Failure> {
 /// Asks for a new one, on a terminal twice.
 fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failure> {
     let password = long_enough(read(&format!("New password for {name} at {cluster}: "))?)?;
-    match stdin().is_terminal() && read("Again: ")? != password {
-        true => Err(Failure::usage("the two are not the same: nothing was changed")),
+    match stdin().is_terminal() && read("Repeat password: ")? != password {
+        true => Err(Failure::usage("the passwords do not match: nothing was changed")),
         false => Ok(password),
     }
 }

@@ -27,26 +27,26 @@ use crate::topology::AckLevel;
 pub(super) const WAITING_MAX: usize = 256;
 const _: () = assert!(WAITING_MAX < crate::limits::CLIENT_REQUESTS_MAX);
 
-/// Post a line, or each line of standard input
+/// Publish a post, or one post per line of standard input
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle post 'hello, world'\n  seq 10 | gaggle post - --id batch-1")]
 pub(crate) struct Post {
-    /// The text; '-' reads standard input, one post per line that is not blank. A whole file as one post: "$(cat FILE)"
+    /// The text; '-' posts each non-blank line of standard input. To post a whole file, use "$(cat FILE)"
     #[arg(default_value = "-", allow_hyphen_values = true)]
     text: String,
-    /// The id of the request; a retry with the same id has no second effect. Line n of standard input gets ID/n
+    /// Request id; retrying with the same id takes effect only once. Line n of standard input gets ID/n
     #[arg(long, value_name = "ID")]
     id: Option<RequestId>,
     #[command(flatten)]
     warning: Warning,
-    /// The copies to wait for: on one host, on two, or on all; default: as the topology says
+    /// Wait until the post is stored on one host, two hosts or all hosts; default: the topology's `ack` setting
     #[arg(long, value_name = "LEVEL", value_parser = ack_level())]
     ack: Option<AckLevel>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Warning {
-    /// Hide the text behind this, which says what it is about: readers open it if they want to
+    /// Content warning; readers see it instead of the text until they open the post
     #[arg(long, value_name = "TEXT")]
     warning: Option<String>,
 }
@@ -61,7 +61,7 @@ impl Warning {
     }
 }
 
-/// Post a text
+/// Publish a post
 #[derive(Debug, Args)]
 pub(crate) struct PostText {
     /// The text
@@ -125,7 +125,7 @@ impl Post {
     async fn post_lines(&self, output: Output, session: &Session) -> Result<(), Failure> {
         let is_typed = stdin().is_terminal();
         if is_typed {
-            output.aside("each line is a post; Ctrl-D ends");
+            output.aside("each line is posted; press Ctrl-D to finish");
         }
         let mut lines = input::lines();
         let mut waiting: VecDeque<Result<Sent, Failure>> = VecDeque::new();
@@ -182,8 +182,8 @@ fn of_batch(mut failure: Failure) -> Failure {
         return failure;
     };
     failure.hint = Some(match id.rsplit_once('/') {
-        Some((base, _)) => format!("run the same again with --id {base}: what has arrived stays as it is"),
-        None => "see what has arrived (`gaggle timeline --user NAME`) before you post the rest. With --id TEXT, the same can be run again"
+        Some((base, _)) => format!("rerun the command with --id {base}: lines that were already posted are not posted again"),
+        None => "check what was posted (`gaggle timeline --user NAME`) before you post the rest; with --id, a batch is safe to rerun"
             .to_owned(),
     });
     failure
@@ -197,7 +197,7 @@ async fn first_answer(waiting: &mut VecDeque<Result<Sent, Failure>>) -> Result<(
         Some(Ok(Sent { number, id, write })) => {
             let result = match write.await {
                 Ok(result) => result,
-                Err(error) => Err(Failure::failed(format!("a post was not followed: {error}"))),
+                Err(error) => Err(Failure::failed(format!("the posting task failed: {error}"))),
             };
             result.map(|answer| (id.clone(), answer)).map_err(|failure| failure.at_line(*number))
         }
@@ -207,7 +207,7 @@ async fn first_answer(waiting: &mut VecDeque<Result<Sent, Failure>>) -> Result<(
 /// The id of line `number`.
 fn line_id(base: &RequestId, number: u64) -> Result<RequestId, Failure> {
     format!("{base}/{number}").parse().map_err(|error| {
-        Failure::usage(format!("{error}")).hint("choose a shorter --id: line n of standard input has ID/n")
+        Failure::usage(format!("{error}")).hint("choose a shorter --id: line n of standard input gets ID/n")
     })
 }
 

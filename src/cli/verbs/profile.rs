@@ -14,21 +14,21 @@ use crate::client::{PostList, Profile, Setting, Value, WriteOp};
 use crate::error::ErrorCode;
 use crate::limits;
 
-/// Show somebody's profile, or show, change or delete your own
+/// Show or edit a profile, or delete your account
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  gaggle profile bob\n  gaggle profile --display-name 'Ann B.' --about 'I like geese'"
 )]
 pub(crate) struct ShowProfile {
-    /// The name as `gaggle list` shows it; default: your own
+    /// A user name; default: your own
     name: Option<String>,
-    /// Set the name that is shown beside yours: up to 50 characters, '' for none
+    /// Set your display name (up to 50 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     display_name: Option<String>,
-    /// Say something about yourself: up to 1,000 characters, '' for nothing
+    /// Set your bio (up to 1,000 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     about: Option<String>,
-    /// Delete your account with all your posts, for good; to be sure, name it
+    /// Permanently delete your account and all your posts; pass your user name to confirm
     #[arg(long, value_name = "YOUR_NAME", conflicts_with_all = ["name", "display_name", "about"])]
     delete: Option<String>,
 }
@@ -75,14 +75,16 @@ impl PersonVerb for ShowProfile {
 
 async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure> {
     if !own.eq_ignore_ascii_case(named) {
-        return Err(Failure::usage(format!("you are {own}, not {named}: nothing was deleted")));
+        return Err(Failure::usage(format!("you are logged in as {own}, not {named}: nothing was deleted")));
     }
     let posts = session.client().delete_account().await.map_err(|error| {
         let mut failure = Failure::from(error);
-        failure.message += " (some posts may be deleted already)";
+        failure.message += " (some posts may already be deleted)";
         if failure.kind == Kind::OutcomeUnknown { failure.hint("run the command again") } else { failure }
     })?;
-    session.output().print(json!({"name": own, "posts": posts}), &format!("deleted {own}, with {posts} posts"))
+    session
+        .output()
+        .print(json!({"name": own, "posts": posts}), &format!("deleted the account {own} and {posts} posts"))
 }
 
 /// Prints a profile.
@@ -101,7 +103,9 @@ pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     let about = if about.is_empty() { String::new() } else { format!("\n    {}", escape_lines(about)) };
     let name = output.paint(Paint::Name, &escape(name));
     let [posts, joined, joined_by] = [*posts, *joined, *joined_by].map(count_text);
-    let counts =
-        format!("posts: {posts}, joined: {joined}, joined by: {joined_by}, since {}", seconds_text(since.wall()));
+    let counts = format!(
+        "posts: {posts}, following: {joined}, followers: {joined_by}, registered {}",
+        seconds_text(since.wall())
+    );
     if output.is_json() { output.print(value, "") } else { output.text_line(&format!("{name}{also}: {counts}{about}")) }
 }

@@ -9,7 +9,7 @@ use crate::cli::failure::Failure;
 use crate::cli::runner::Verb;
 use crate::id::UserId;
 
-/// List the profiles of this machine
+/// List the login profiles on this machine
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle profiles --json")]
 pub(crate) struct ListProfiles {}
@@ -40,7 +40,7 @@ impl Verb for ListProfiles {
             )?;
         }
         if all.is_empty() && !context.output.is_json() {
-            context.output.notice("no-profiles", "there is no profile on this machine yet: gaggle login NAME");
+            context.output.notice("no-profiles", "no profiles on this machine; create one: gaggle login NAME");
         }
         Ok(())
     }

@@ -48,7 +48,7 @@ pub(crate) fn run_without_verb(context: &Context) -> Result<(), Failure> {
         eprint_help(context);
     }
     Err(Failure::usage("the prompt needs a terminal")
-        .hint("gaggle --help lists the commands, and `gaggle chat` works without"))
+        .hint("`gaggle --help` lists the commands, and `gaggle chat` also works in a pipe"))
 }
 
 fn eprint_help(context: &Context) {
@@ -71,8 +71,9 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
         chat.set_commands(commands::help());
         let mut prompt = Prompt {
             session,
-            area: LiveArea::open()
-                .map_err(|error| terminal_failure(&error).hint("use the commands instead: gaggle --help lists them"))?,
+            area: LiveArea::open().map_err(|error| {
+                terminal_failure(&error).hint("run single commands instead; `gaggle --help` lists them")
+            })?,
             chat,
             history_path,
             notices,
@@ -93,7 +94,7 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
         drop(area);
         let left = left.inspect_err(|_| {
             for typed in chat.unanswered().values().map(String::as_str).chain(chat.typed()) {
-                context.output.notice("unanswered", &format!("perhaps not stored: {typed}"));
+                context.output.notice("unanswered", &format!("possibly not stored: {typed}"));
             }
         })?;
         last_answers(session, answers, chat.unanswered()).await;
@@ -105,7 +106,7 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
 }
 
 fn terminal_failure(error: &std::io::Error) -> Failure {
-    Failure::failed(format!("the terminal: {error}"))
+    Failure::failed(format!("terminal error: {error}"))
 }
 
 /// Waits for what is still on its way, and tells what was refused. `left` is what was typed there.
@@ -122,7 +123,7 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
                 Ok(printed) => drop(output.raw(&notices(&printed))),
                 Err(failure) => {
                     output.failure(&failure);
-                    let perhaps = if failure.kind == Kind::OutcomeUnknown { "perhaps " } else { "" };
+                    let perhaps = if failure.kind == Kind::OutcomeUnknown { "possibly " } else { "" };
                     output.notice("refused", &format!("{perhaps}not stored: {typed}"));
                     is_stored = false;
                 }
@@ -131,10 +132,10 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
         is_stored
     };
     if timeout(SILENT_WAIT, wait(&mut left)).await.is_err() {
-        left.values().for_each(|typed| output.notice("waiting", &format!("no answer yet: {typed}")));
-        output.notice("waiting", "waiting for it; Ctrl-C gives up");
+        left.values().for_each(|typed| output.notice("waiting", &format!("no response yet: {typed}")));
+        output.notice("waiting", "still waiting; press Ctrl-C to give up");
         if wait(&mut left).await {
-            output.notice("stored", "it is stored now");
+            output.notice("stored", "stored successfully");
         }
     }
 }
@@ -282,10 +283,9 @@ impl Prompt<'_> {
         if failure.kind != Kind::Refused(ErrorCode::NotRegistered) {
             return failure;
         }
-        let message =
-            "this device is not logged in any more: another one has revoked it, or the cluster has begun anew".into();
+        let message = "this device is no longer logged in: it was revoked, or the cluster was reset".into();
         Failure { message, ..failure }.hint(format!(
-            "log in again: gaggle login {0}; if the name is still there, with --password, or with --code CODE from another device",
+            "log in again: gaggle login {0}; if the account still exists, add --password, or --code CODE from another device",
             self.chat.name()
         ))
     }
@@ -325,7 +325,7 @@ impl Prompt<'_> {
             Effect::Ring => self.area.ring().map_err(|error| terminal_failure(&error))?,
             Effect::Suspend => {
                 let left = self.chat.unanswered().into_values();
-                self.printed.extend(left.map(|typed| format!("waits until you are back: {}", escape_lines(&typed))));
+                self.printed.extend(left.map(|typed| format!("paused until you resume: {}", escape_lines(&typed))));
                 self.draw()?;
                 self.area.suspend().map_err(|error| terminal_failure(&error))?;
             }
@@ -395,7 +395,7 @@ async fn until_answered<T, F: Future<Output = Result<T, Failure>>>(ask: impl Fn(
             }) if may_be_stored => {
                 return Err(Failure::new(
                     Kind::OutcomeUnknown,
-                    format!("perhaps stored at the first try; now {message}"),
+                    format!("the first attempt may have been stored; the retry failed: {message}"),
                 ));
             }
             result => return result,
@@ -413,7 +413,7 @@ async fn open_chat(session: &Session) -> Result<Read, Failure> {
     let seen = session.shown_posts();
     let is_seen = |post: &ShownPost| seen.iter().any(|seen| seen.id == post.post_id());
     if !seen.is_empty() && page.posts.len() >= to_usize(limits::TIMELINE_POSTS) && !page.posts.iter().any(is_seen) {
-        advice.push("there may be more that you have not seen: /timeline -n 100".to_owned());
+        advice.push("there may be more unread posts: /timeline -n 100".to_owned());
     }
     match session.client().notifications(ReadOnes::LeftOut, None).await?.0.len() {
         0 => {}

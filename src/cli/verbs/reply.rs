@@ -9,13 +9,13 @@ use crate::cli::session::Session;
 use crate::cli::verbs::post::{self, Warning};
 use crate::client::{Post, WriteOp};
 
-/// Answer a post
+/// Reply to a post
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle reply 7hd4mc 'I agree'")]
 pub(crate) struct Reply {
-    /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
-    /// Your answer
+    /// The text of the reply
     #[arg(allow_hyphen_values = true)]
     text: String,
     #[command(flatten)]

@@ -11,15 +11,15 @@ use crate::client::PostList;
 use crate::convert::to_usize;
 use crate::limits;
 
-/// Find posts that have all these words, newest first
+/// Search for posts or users, newest posts first
 ///
-/// A word is also found inside a longer one.
+/// A post matches if it contains all the words, including as parts of longer words.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # one behind the other\n  gaggle search '#geese'   # posts with this hashtag\n  gaggle search @an        # people"
+    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users"
 )]
 pub(crate) struct Search {
-    /// Words; or one '#tag', or the beginning or any part of a name as '@name'
+    /// Words to find, one '#hashtag', or '@' followed by part of a user name
     #[arg(required = true, value_name = "WORD")]
     words: Vec<String>,
     /// Maximum number of results
@@ -36,7 +36,7 @@ impl PersonVerb for Search {
         };
         let words = self.words.iter().map(phrase).collect::<Vec<_>>().join(" ");
         if words.trim().is_empty() {
-            return Err(Failure::usage("there is nothing to look for").hint("write a word, a '#tag' or an '@name'"));
+            return Err(Failure::usage("the search is empty").hint("enter a word, a '#hashtag' or an '@name'"));
         }
         let one_word = !words.contains(char::is_whitespace);
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
@@ -45,7 +45,7 @@ impl PersonVerb for Search {
         let mut posts = session.timeline(PostList::searched(&words), self.count, None).await?.posts;
         posts.reverse();
         if posts.is_empty() && !session.output().is_json() {
-            session.output().notice("nothing-found", "no post has all of this");
+            session.output().notice("nothing-found", "no matching posts");
         }
         session.show_list(&posts, Reading::Now)
     }
@@ -56,7 +56,7 @@ async fn people(session: &Session, name: &str, mut count: usize) -> Result<(), F
     while let Some(last) = after.filter(|_| count > 0) {
         let (people, next) = session.client().people(name.to_owned(), last.clone()).await?;
         if people.is_empty() && last.is_empty() && !session.output().is_json() {
-            session.output().notice("nothing-found", "nobody is called so");
+            session.output().notice("nothing-found", "no matching users");
         }
         people.iter().take(count).try_for_each(|person| profile::print(session.output(), person))?;
         count = count.saturating_sub(people.len());

@@ -1,7 +1,7 @@
 //! What is switched on and off about a post or a person. People `like`, `boost`, `bookmark`, `pin`, `mute` and `block`; operators
 //! `suspend` and `remove`.
 
-use clap::Args;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::json;
 
 use crate::cli::context::Context;
@@ -17,22 +17,64 @@ use crate::limits;
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]
 struct Undo {
-    /// Take it back
+    /// Undo the action
     #[arg(long)]
     undo: bool,
 }
 
 impl Undo {
     /// The value, and what was done.
-    fn value(&self, done: &str) -> (Value, String) {
-        if self.undo { (Value::Off, format!("no longer {done}:")) } else { (Value::On, done.to_owned()) }
+    fn value(&self, setting: Setting, done: &str) -> (Value, String) {
+        match self.undo {
+            true if setting == Setting::Remove => (Value::Off, "restored".to_owned()),
+            true => (Value::Off, format!("un{done}")),
+            false => (Value::On, done.to_owned()),
+        }
+    }
+}
+
+/// A command with `--undo` that also has a command of its own for undoing.
+pub(crate) trait Reversible: PersonVerb {
+    /// The summary and the example of the undoing command.
+    const UNDO_HELP: [&'static str; 2];
+}
+
+/// The command `V` with `--undo` implied: `Un<Like>` is `unlike`.
+#[derive(Debug)]
+pub(crate) struct Un<V>(V);
+
+impl<V: Reversible> FromArgMatches for Un<V> {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        V::from_arg_matches(matches).map(Self)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0.update_from_arg_matches(matches)
+    }
+}
+
+impl<V: Reversible> Args for Un<V> {
+    fn augment_args(command: Command) -> Command {
+        let [about, example] = V::UNDO_HELP;
+        let command = V::augment_args(command).mut_arg("undo", |undo| undo.default_value("true").hide(true));
+        command.about(about).after_help(format!("Example:\n  {example}"))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl<V: Reversible> PersonVerb for Un<V> {
+    async fn run_in(self, session: &Session) -> Result<(), Failure> {
+        self.0.run_in(session).await
     }
 }
 
 /// The arguments of a switch about a post.
 #[derive(Debug, Args)]
 struct OfPost {
-    /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
     #[command(flatten)]
     undo: Undo,
@@ -44,7 +86,7 @@ impl OfPost {
     async fn set(self, session: &Session, setting: Setting, done: &str) -> Result<(), Failure> {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
-        let (value, words) = self.undo.value(done);
+        let (value, words) = self.undo.value(setting, done);
         let op = WriteOp::set_post(setting, post, value);
         session.write(id, op, ack(setting)).await?.print_post(session.output(), &words)
     }
@@ -53,7 +95,7 @@ impl OfPost {
 /// The arguments of a switch about a person.
 #[derive(Debug, Args)]
 struct OfPerson {
-    /// The name as `gaggle list` shows it
+    /// A user name
     name: String,
     #[command(flatten)]
     undo: Undo,
@@ -63,7 +105,7 @@ struct OfPerson {
 
 impl OfPerson {
     async fn set(self, session: &Session, setting: Setting, done: &str) -> Result<(), Failure> {
-        let (value, words) = self.undo.value(done);
+        let (value, words) = self.undo.value(setting, done);
         let op = WriteOp::set_person(setting, self.name, value);
         session.write(self.request.id(session.client()), op, ack(setting)).await?.print_person(session.output(), &words)
     }
@@ -74,12 +116,16 @@ fn ack(setting: Setting) -> Option<AckLevel> {
     matches!(setting, Setting::Suspend | Setting::Remove).then_some(AckLevel::All)
 }
 
-/// Like a post; its author is told
+/// Like a post; the author is notified
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle like 7hd4mc\n  gaggle like 7hd4mc --undo")]
 pub(crate) struct Like {
     #[command(flatten)]
     arguments: OfPost,
+}
+
+impl Reversible for Like {
+    const UNDO_HELP: [&'static str; 2] = ["Remove your like from a post", "gaggle unlike 7hd4mc"];
 }
 
 impl PersonVerb for Like {
@@ -88,12 +134,16 @@ impl PersonVerb for Like {
     }
 }
 
-/// Show a post to everybody who joined you
+/// Share a post with your followers
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle boost 7hd4mc\n  gaggle boost 7hd4mc --undo")]
 pub(crate) struct Boost {
     #[command(flatten)]
     arguments: OfPost,
+}
+
+impl Reversible for Boost {
+    const UNDO_HELP: [&'static str; 2] = ["Remove your boost of a post", "gaggle unboost 7hd4mc"];
 }
 
 impl PersonVerb for Boost {
@@ -102,12 +152,16 @@ impl PersonVerb for Boost {
     }
 }
 
-/// Keep a post for yourself; `gaggle timeline --bookmarks` lists them
+/// Bookmark a post; `gaggle timeline --bookmarks` lists your bookmarks
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle bookmark 7hd4mc\n  gaggle bookmark 7hd4mc --undo")]
 pub(crate) struct Bookmark {
     #[command(flatten)]
     arguments: OfPost,
+}
+
+impl Reversible for Bookmark {
+    const UNDO_HELP: [&'static str; 2] = ["Remove a bookmark", "gaggle unbookmark 7hd4mc"];
 }
 
 impl PersonVerb for Bookmark {
@@ -116,12 +170,16 @@ impl PersonVerb for Bookmark {
     }
 }
 
-/// Pin your post to your profile
+/// Pin one of your posts to your profile
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle pin last\n  gaggle pin 7hd4mc --undo")]
 pub(crate) struct Pin {
     #[command(flatten)]
     arguments: OfPost,
+}
+
+impl Reversible for Pin {
+    const UNDO_HELP: [&'static str; 2] = ["Unpin a post from your profile", "gaggle unpin 7hd4mc"];
 }
 
 impl PersonVerb for Pin {
@@ -130,12 +188,16 @@ impl PersonVerb for Pin {
     }
 }
 
-/// Hide what somebody says and does; nobody is told
+/// Mute a user: hide their posts and notifications, without notifying them
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle mute bob\n  gaggle mute bob --undo")]
 pub(crate) struct Mute {
     #[command(flatten)]
     arguments: OfPerson,
+}
+
+impl Reversible for Mute {
+    const UNDO_HELP: [&'static str; 2] = ["Unmute a user", "gaggle unmute bob"];
 }
 
 impl PersonVerb for Mute {
@@ -144,12 +206,16 @@ impl PersonVerb for Mute {
     }
 }
 
-/// Shut somebody out: leave them, hide what they do, and keep them from joining and answering you; they can still read you
+/// Block a user: unfollow them, hide their activity, and stop them from following or replying to you
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle block bob\n  gaggle block bob --undo")]
 pub(crate) struct Block {
     #[command(flatten)]
     arguments: OfPerson,
+}
+
+impl Reversible for Block {
+    const UNDO_HELP: [&'static str; 2] = ["Unblock a user", "gaggle unblock bob"];
 }
 
 impl PersonVerb for Block {
@@ -183,12 +249,12 @@ async fn leave_if_blocked(session: &Session, name: String, leave: WriteOp) -> Re
     Ok(())
 }
 
-/// For operators: take nothing from somebody, and show nothing of theirs, on every host
+/// Suspend an account and hide its posts (operators only)
 #[derive(Debug, Args)]
 #[command(mut_arg("undo", |undo| undo.requires("name")))]
 #[command(after_help = "Examples:\n  gaggle suspend bob\n  gaggle suspend bob --undo\n  gaggle suspend")]
 pub(crate) struct Suspend {
-    /// The name as `gaggle list` shows it; without one, all who are suspended are listed
+    /// A user name; omit it to list the suspended accounts
     name: Option<String>,
     #[command(flatten)]
     undo: Undo,
@@ -214,17 +280,17 @@ async fn list_suspended(session: &Session) -> Result<(), Failure> {
     let take = |answer| if let Answer::Names { names, .. } = answer { Some(names) } else { None };
     let (output, names) = (session.output(), session.client().ask(question, take).await?);
     if names.is_empty() {
-        output.aside("nobody is suspended");
+        output.aside("no accounts are suspended");
     }
     names.iter().try_for_each(|name| output.print(json!({"name": name}), name))
 }
 
-/// For operators: hide a post from everybody, on every host
+/// Hide a post from all users (operators only)
 #[derive(Debug, Args)]
 #[command(mut_arg("undo", |undo| undo.requires("post")))]
 #[command(after_help = "Examples:\n  gaggle remove 7hd4mc\n  gaggle remove 7hd4mc --undo\n  gaggle remove")]
 pub(crate) struct Remove {
-    /// The post's id as `gaggle timeline` shows it, or its link; without one, all that were removed are listed
+    /// A post id from `gaggle timeline`, or a post URL; omit it to list the removed posts
     post: Option<String>,
     #[command(flatten)]
     undo: Undo,

@@ -9,13 +9,11 @@ use crate::cli::when::Reading;
 use crate::client::PostList;
 use crate::limits;
 
-/// Show a post with all that it answers and all that answers it, oldest first
+/// Show a post's thread: its parents and replies, oldest first
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Of a long thread, up to 500 posts are shown, and up to 250 of one author.\n\nExample:\n  gaggle thread 7hd4mc"
-)]
+#[command(after_help = "Shows at most 500 posts, and at most 250 by one author.\n\nExample:\n  gaggle thread 7hd4mc")]
 pub(crate) struct Thread {
-    /// The post's id as `gaggle timeline` shows it, its link, or 'last' for your newest post
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
 }
 

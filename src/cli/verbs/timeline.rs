@@ -19,11 +19,11 @@ use crate::time::Wall;
 /// Names that an empty timeline suggests.
 const SUGGESTED_MAX: usize = 5;
 
-const HELP: &str = "For scripts: with --follow, a post that was shown comes again when it is edited. `-n 0 --since CURSOR --follow` also tells the edits since then, and the deletes among the last 1,000 posts that this profile was shown. Authors choose their ids, even 'last' or a link: name a post to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
+const HELP: &str = "For scripts: with --follow, a post is printed again when it is edited. `-n 0 --since CURSOR --follow` also reports edits since the cursor, and deletions among the last 1,000 posts shown to this profile. Authors can choose any id, even 'last' or a URL, so pass posts to other commands as AUTHOR/ID.\n\nExamples:\n  gaggle timeline -n 50\n  gaggle timeline --user bob --follow\n  gaggle timeline --all --since yesterday";
 
-/// Show your timeline, or other posts, oldest first
+/// Show your timeline or other posts, oldest first
 ///
-/// Your timeline has the posts of those whom you have joined, from then on, without their answers to others whom you have not.
+/// Your timeline has what the users you follow have posted since you followed them, except their replies to users you do not follow.
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Timeline {
@@ -33,10 +33,10 @@ pub(crate) struct Timeline {
     #[arg(short = 'n', value_name = "N",
           value_parser = clap::value_parser!(u32).range(0..=i64::from(limits::TIMELINE_POSTS_MAX)))]
     count: Option<u32>,
-    /// Show only posts since then: a date, a time, 'yesterday', a span such as 2h, or the cursor of a post from --json
+    /// Start at a date, a time, 'yesterday', a duration ago such as 2h, or a cursor from --json
     #[arg(long, value_name = "WHEN")]
     since: Option<String>,
-    /// Show only posts before then; with a cursor, up to its post
+    /// Stop before this time; a cursor includes its own post
     #[arg(long, value_name = "WHEN")]
     until: Option<String>,
     /// Keep printing new posts until interrupted
@@ -49,13 +49,13 @@ pub(crate) struct Timeline {
 #[group(multiple = false)]
 #[expect(clippy::struct_excessive_bools, reason = "flags of the command line, of which only one may be there")]
 struct List {
-    /// Show the posts of this person, whether you joined them or not
+    /// Show this user's posts, even if you do not follow them
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// Show everybody's posts
+    /// Show the public timeline
     #[arg(long)]
     all: bool,
-    /// Show the posts that you have bookmarked
+    /// Show your bookmarks
     #[arg(long)]
     bookmarks: bool,
 }
@@ -113,8 +113,8 @@ impl PersonVerb for Timeline {
 
 fn period(since: Option<&str>, until: Option<&str>, now: &Zoned) -> Result<Period, Failure> {
     let unknown = |text: &str| {
-        Failure::usage(format!("{text:?} is no time that is understood"))
-            .hint("write a date (2026-12-01), a time (09:30), both, 'yesterday', or a span such as 2h")
+        Failure::usage(format!("invalid time {text:?}"))
+            .hint("use a date (2026-12-01), a time (09:30), both, 'yesterday', or a duration such as 2h")
     };
     // A time, or else a cursor.
     let read = |text: Option<&str>, parse: fn(&str, &Zoned) -> Option<Wall>| {
@@ -143,9 +143,9 @@ pub(super) async fn about_empty(session: &Session, prefix: &str) -> Result<Strin
     let others = session.client().list(ListPart::Users).await?.into_iter().filter(|name| !known.contains(name));
     let others: Vec<String> = others.take(SUGGESTED_MAX).collect();
     Ok(match others.as_slice() {
-        [] => "your timeline is empty: say something".to_owned(),
+        [] => "your timeline is empty: write your first post".to_owned(),
         [first, ..] => {
-            format!("your timeline is empty: you could join {} ({prefix}join {first})", others.join(", "))
+            format!("your timeline is empty: you could follow {} ({prefix}join {first})", others.join(", "))
         }
     })
 }

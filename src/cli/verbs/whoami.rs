@@ -6,7 +6,7 @@ use crate::cli::failure::Failure;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 
-/// Show your name and the process that serves you
+/// Show your user name, and the process that serves you
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle whoami --as bob")]
 pub(crate) struct Whoami {}
