@@ -12,6 +12,7 @@ pub mod error;
 pub mod id;
 pub mod limits;
 pub mod net;
+mod ops;
 pub mod runtime;
 pub mod service;
 pub mod store;

@@ -33,7 +33,8 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("runtime", &["service", "wire", "core", "store", "net"]),
     ("client", &["service", "wire", "net"]),
     ("web", &["client"]),
-    ("cli", &["client", "runtime", "web"]),
+    ("ops", &["client", "runtime", "web"]),
+    ("cli", &["client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
 

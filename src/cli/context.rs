@@ -1,9 +1,7 @@
 //! Which cluster a command talks to, by which processes, and for whom.
 
-use std::io::ErrorKind;
-use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
@@ -13,18 +11,9 @@ use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, IdentityError, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
-use crate::runtime::{HostPlace, Occupied, occupied};
-use crate::topology::{HostSpec, ProcessSpec, Topology};
-
-/// Used if nobody names another one.
-const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
-
-/// Where the package expects it. Used if neither a flag, nor this folder, nor the profile names a file.
-const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
-/// A unit of the package, whose units run the processes of that file as a user of their own.
-const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
-/// The package's folder for keys and data, which belongs to the user of its processes.
-pub(crate) const SYSTEM_HOME: &str = "/var/lib/gaggle";
+pub(crate) use crate::ops::topology_file::TopologyFile;
+use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_TOPOLOGY, shown};
+use crate::topology::ProcessSpec;
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -39,37 +28,7 @@ pub(crate) struct Context {
     pub(crate) command_line: fn() -> clap::Command,
 }
 
-/// A topology file, and what it says.
-#[derive(Debug, Clone)]
-pub(crate) struct TopologyFile {
-    /// Where it is.
-    pub(crate) path: PathBuf,
-    /// What it says.
-    pub(crate) topology: Topology,
-}
-
 impl TopologyFile {
-    /// Reads and checks a file.
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
-        let text = std::fs::read_to_string(path).map_err(|error| {
-            Failure::usage(format!("{}: {error}", path.display())).hint("specify a topology file with --topology FILE")
-        })?;
-        let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
-        let topology = Topology::parse(&text, &name).map_err(|error| {
-            Failure::usage(error.to_string()).hint(format!(
-                "fix {}, then run: gaggle config check {}",
-                path.display(),
-                path.display()
-            ))
-        })?;
-        Ok(Self { path: path.to_owned(), topology })
-    }
-
-    /// Its path as people would write it.
-    pub(crate) fn shown(&self) -> String {
-        shown(&self.path)
-    }
-
     /// The cluster, and this file.
     pub(crate) fn cluster(&self) -> String {
         format!("{} ({})", self.topology.cluster, self.shown())
@@ -92,40 +51,6 @@ impl TopologyFile {
         })
     }
 
-    /// The folder that the file's own folders are relative to.
-    pub(crate) fn base(&self) -> PathBuf {
-        match self.path.parent() {
-            Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
-            Some(_) | None => PathBuf::from("."),
-        }
-    }
-
-    /// Where the public identities are.
-    pub(crate) fn certs(&self) -> PathBuf {
-        self.base().join(&self.topology.certs)
-    }
-
-    /// Where a host keeps its data.
-    pub(crate) fn place(&self, host: HostId) -> HostPlace {
-        HostPlace { topology: self.topology.clone(), base: self.base(), host }
-    }
-
-    /// The hosts that run on this machine, by their addresses.
-    pub(crate) fn hosts_here(&self) -> Vec<HostId> {
-        let is_here = |host: &&HostSpec| match occupied(&self.topology, &self.base(), host.id) {
-            Ok(found) => !matches!(found, Some(Occupied::Elsewhere(..))),
-            // Only the user of the processes can see what runs.
-            Err(_) => !host.processes.iter().any(is_elsewhere),
-        };
-        self.topology.hosts.iter().filter(is_here).map(|host| host.id).collect()
-    }
-
-    /// Whether the units of the package run the processes of this file.
-    pub(crate) fn is_of_package(&self) -> bool {
-        let is_same = |system| self.path.canonicalize().is_ok_and(|own| own == system);
-        Path::new(SYSTEM_TOPOLOGY).canonicalize().is_ok_and(is_same) && Path::new(SYSTEM_TARGET).exists()
-    }
-
     /// Refuses to make files as root that the package's processes could not use.
     pub(crate) fn check_user(&self) -> Result<(), Failure> {
         if !self.is_of_package() || !geteuid().is_root() {
@@ -136,25 +61,6 @@ impl TopologyFile {
         ))
     }
 
-    /// How to start some hosts of this machine.
-    pub(crate) fn start_command(&self, hosts: &[HostId]) -> String {
-        if !hosts.is_empty() && self.is_of_package() {
-            let processes = self.topology.processes().filter(|process| hosts.contains(&process.host));
-            let units: String = processes.map(|process| format!(" gaggle@{}", process.id)).collect();
-            return format!("systemctl enable --now{units}");
-        }
-        let file = match self.shown() {
-            path if path == DEFAULT_TOPOLOGY => String::new(),
-            path => format!(" --topology {path}"),
-        };
-        let hosts = match hosts {
-            [] => " --host NAME, on the machine of that host".to_owned(),
-            all if all.len() == self.topology.hosts.len() => String::new(),
-            some => some.iter().map(|host| format!(" --host {host}")).collect(),
-        };
-        format!("gaggle up{file}{hosts}")
-    }
-
     /// The address of the page, if one of the hosts that count serves it.
     pub(crate) fn page_url(&self, counts: impl Fn(HostId) -> bool) -> Option<String> {
         let mut processes = self.topology.processes().filter(|process| counts(process.host));
@@ -162,11 +68,6 @@ impl TopologyFile {
         let web = &self.topology.web;
         let scheme = if web.tls.is_some() { "https" } else { "http" };
         Some(web.url.as_ref().map_or_else(|| format!("{scheme}://{addr}"), |url| url.clone()))
-    }
-
-    /// Where the private key of a process is, on its own machine.
-    pub(crate) fn private_key(&self, id: ProcessId) -> PathBuf {
-        Keyring::private_key(&self.certs(), id)
     }
 
     /// The processes whose keys are known by now.
@@ -222,16 +123,6 @@ impl Target {
     }
 }
 
-/// A path as people would write it: relative and without a way up if it is below this folder.
-pub(super) fn shown(path: &Path) -> String {
-    let folder = std::env::current_dir().unwrap_or_default();
-    let goes_up = path.components().any(|part| part == Component::ParentDir);
-    let direct = path.canonicalize().ok().filter(|direct| goes_up && direct.starts_with(&folder));
-    let path = direct.as_deref().unwrap_or(path);
-    let below = path.strip_prefix(&folder).ok().filter(|below| !below.as_os_str().is_empty());
-    below.unwrap_or(path).display().to_string()
-}
-
 impl ProcessRow {
     /// The key.
     pub(crate) fn public_key(&self) -> Option<PublicKey> {
@@ -276,12 +167,12 @@ impl Context {
     /// The topology file, for verbs that need the file itself.
     pub(crate) fn topology(&self) -> Result<TopologyFile, Failure> {
         if let Some(path) = self.topology_path()? {
-            return TopologyFile::read(&path);
+            return Ok(TopologyFile::read(&path)?);
         }
         let of_profile = self.profile_that_helps()?.as_ref().and_then(remembered_file);
         let of_system = PathBuf::from(SYSTEM_TOPOLOGY);
         if let Some(path) = of_profile.into_iter().chain([of_system]).find(|path| path.exists()) {
-            return TopologyFile::read(&path);
+            return Ok(TopologyFile::read(&path)?);
         }
         Err(Failure::usage(format!("no topology file found at {DEFAULT_TOPOLOGY} or {SYSTEM_TOPOLOGY}"))
             .hint(format!("pass --topology FILE, set GAGGLE_TOPOLOGY, or create {SYSTEM_TOPOLOGY}")))
@@ -465,11 +356,6 @@ impl Context {
         Err(Failure::usage(format!("unknown host {via} in the cluster {}", target.cluster))
             .hint("`gaggle status` lists the hosts; if the host is new, copy the topology file and its public keys to this machine"))
     }
-}
-
-/// Whether this machine does not have the address of a process.
-pub(crate) fn is_elsewhere(process: &ProcessSpec) -> bool {
-    UdpSocket::bind((process.addr.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 #[cfg(test)]

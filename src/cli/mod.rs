@@ -2,20 +2,17 @@
 //!
 //! Each verb is a file in [`verbs`]. They share, from the bottom up: [`escape`] and [`output`] (what is printed), [`failure`]
 //! (errors and exit statuses), [`options`] (flags), [`input`], [`posts`], [`short_id`] and [`when`] (texts, posts and times as
-//! people type them), [`copies`] (the lines of exports), [`profile`] and [`context`] (who asks which cluster), [`reach`] (what people are told while nobody
-//! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (a temporary one), and
+//! people type them), [`profile`] and [`context`] (who asks which cluster), [`reach`] (what people are told while nobody
+//! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (the bridge to the operator tools), and
 //! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
 
-mod alarms;
 mod chat;
 mod cluster;
 mod complete;
 mod context;
-mod copies;
 mod escape;
 mod failure;
 mod input;
-mod latency;
 mod options;
 mod output;
 mod posts;

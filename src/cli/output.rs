@@ -13,6 +13,8 @@ use crate::cli::wrap::{columns, painted_rows};
 use crate::client::{Notification, NotificationKind, PostDetails, ShownPost};
 use crate::convert;
 use crate::limits;
+pub(crate) use crate::ops::clock::rfc3339;
+use crate::ops::clock::timestamp;
 use crate::time::Wall;
 
 /// Who reads standard output.
@@ -420,11 +422,6 @@ pub(crate) fn bytes_text(bytes: u64) -> String {
     }
 }
 
-/// RFC 3339 in UTC, with microseconds.
-pub(crate) fn rfc3339(wall: Wall) -> String {
-    format!("{:.6}", timestamp(wall))
-}
-
 /// For people: to the second, in the machine's time zone.
 pub(crate) fn seconds_text(wall: Wall) -> String {
     zoned(wall).strftime("%Y-%m-%d %H:%M:%S").to_string()
@@ -442,14 +439,6 @@ pub(crate) fn day_text(wall: Wall) -> String {
 
 fn zoned(wall: Wall) -> jiff::Zoned {
     timestamp(wall).to_zoned(jiff::tz::TimeZone::system())
-}
-
-fn timestamp(wall: Wall) -> jiff::Timestamp {
-    // Only a broken clock gives a time beyond the year 9999: show the last one that can be written.
-    i64::try_from(wall.0)
-        .ok()
-        .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok())
-        .unwrap_or(jiff::Timestamp::MAX)
 }
 
 /// Whether systemd reads standard error. Programs that a service starts inherit the variable, so it is compared with the file.

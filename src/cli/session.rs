@@ -1,7 +1,6 @@
 //! What commands need beside the client library: failures with exit statuses, and a token that is on disk before the answer to a
 //! write is printed, so that the next command sees no less. `bench`, whose people share connections, and `doctor` do without.
 
-mod copies;
 mod find;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -31,7 +30,6 @@ use crate::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, Use
 use crate::limits;
 use crate::time::Wall;
 use crate::topology::AckLevel;
-pub(crate) use copies::Import;
 
 /// How long closing may take: servers notice the end by themselves, too.
 const GOODBYE_WAIT: Duration = Duration::from_millis(300);

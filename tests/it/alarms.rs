@@ -121,8 +121,8 @@ async fn the_doctor_finds_what_is_wrong_here() {
     let new = Identity::load_or_make(&replaced.join("certs/private/W9.key")).unwrap();
     fs::write(replaced.join("certs/W9.pub"), new.public_key().to_string()).unwrap();
     let ended = cluster.gaggle(&["doctor", "--json", "--topology", replaced.join("t.toml").to_str().unwrap()]).await;
-    assert!(ended.out.contains("another key answers than the one that is here for W9 at"), "{}", ended.out);
-    assert!(ended.out.contains("lenss1 does not know the present keys of this machine"), "{}", ended.out);
+    assert!(ended.out.contains("does not match the key presented by W9 at"), "{}", ended.out);
+    assert!(ended.out.contains("lenss1 does not have this machine's current public keys"), "{}", ended.out);
 
     let key = cluster.path("certs/private/W5.key");
     fs::rename(&key, cluster.path("aside")).unwrap();
@@ -132,7 +132,7 @@ async fn the_doctor_finds_what_is_wrong_here() {
     fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();
     fs::remove_file(cluster.path("certs/W6.pub")).unwrap();
     let status = cluster.gaggle(&["status"]).await;
-    assert!(status.status == Some(8) && status.out.contains("lacks W6.pub"), "{status:?}");
+    assert!(status.status == Some(8) && status.out.contains("is missing W6.pub"), "{status:?}");
     let found = find().await;
     assert!(found.len() == 2 && found[0].contains("W5.key") && found[1].contains("W6.pub is missing"), "{found:?}");
     let journal = fs::File::options().write(true).open(cluster.path("data/lenss3/store/journal")).unwrap();
@@ -211,7 +211,7 @@ async fn the_doctor_says_once_why_a_host_is_down() {
     cluster.wait("two hosts are down", |status| !status.host("lenss3").up && !status.host("lenss4").up).await;
     let told = cluster.gaggle(&["doctor"]).await.out;
     frozen.iter().for_each(|pid| signal(*pid, Signal::CONT));
-    assert!(told.contains("W5, W6, W7 of lenss3") && told.contains("no process of lenss4 runs"), "{told}");
+    assert!(told.contains("W5, W6, W7 of lenss3") && told.contains("no process of lenss4 is running"), "{told}");
     for wrong in ["gaggle doctor", "cannot be reached", "every process"] {
         assert!(!told.contains(wrong), "{wrong}: {told}");
     }

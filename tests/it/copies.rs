@@ -67,7 +67,7 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
     // All before a broken line is imported.
     std::fs::write(other.path("cut.jsonl"), format!("{all}\n{{\"v\":")).unwrap();
     let cut = other.gaggle(&["import", "cut.jsonl"]).await;
-    assert_eq!((cut.status, cut.out), (Some(2), format!("{} lines are in the cluster\n", followed.len())));
+    assert_eq!((cut.status, cut.out), (Some(2), format!("imported {} lines\n", followed.len())));
     std::fs::write(other.path("all.jsonl"), &all).unwrap();
     for _ in 0..2 {
         let imported = other.gaggle(&["import", "all.jsonl", "--json"]).await.json();
@@ -96,7 +96,7 @@ async fn a_mirror_tells_of_a_database_that_does_not_answer() {
     let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
     let mut child = cluster.command(&["mirror", &address]).kill_on_drop(true).stderr(Stdio::piped()).spawn().unwrap();
     let mut told = BufReader::new(child.stderr.take().unwrap()).lines();
-    while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("does not answer") {}
+    while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("is not responding") {}
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -108,7 +108,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     database.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
     let ended = cluster.gaggle(&["mirror", &postgres.address()]).await;
     database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
-    assert!(ended.status == Some(1) && ended.err.contains("the database: "), "{ended:?}");
+    assert!(ended.status == Some(1) && ended.err.contains("database: "), "{ended:?}");
 
     // Tables that were dropped are no such error, also while it runs: they are filled anew.
     let _running = mirror(&cluster, &postgres);
@@ -238,8 +238,8 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
     cluster.wait("healthy", Status::is_healthy).await;
     std::fs::write(other.path("all.jsonl"), cluster.gaggle(&["export"]).await.out).unwrap();
     let imported = other.gaggle(&["import", "all.jsonl"]).await;
-    assert_eq!((imported.status, &*imported.out), (Some(2), "3 lines are in the cluster\n"), "{imported:?}");
-    assert!(imported.err.contains("line 3 is left out"), "{imported:?}");
+    assert_eq!((imported.status, &*imported.out), (Some(2), "imported 3 lines\n"), "{imported:?}");
+    assert!(imported.err.contains("skipped line 3"), "{imported:?}");
 }
 
 /// As after a split, in which two people took one name.
@@ -257,5 +257,5 @@ async fn a_name_may_stand_twice_in_a_file_but_is_not_taken_from_who_has_it() {
         assert_eq!(other.gaggle(&["import", "all.jsonl", "--json"]).await.json()["imported"], 2);
     }
     let refused = other.gaggle(&["import", "second.jsonl"]).await;
-    assert!(refused.status == Some(5) && refused.err.contains("somebody else has the name zoe"), "{refused:?}");
+    assert!(refused.status == Some(5) && refused.err.contains("another account has the name zoe"), "{refused:?}");
 }

@@ -149,12 +149,12 @@ async fn renamed_hosts_are_an_alarm_and_do_not_start() {
     )
     .unwrap();
     let status = cluster.gaggle(&["status"]).await;
-    assert!(status.out.contains("another name for lenss3"), "{status:?}");
+    assert!(status.out.contains("renames lenss3"), "{status:?}");
     std::fs::write(cluster.topology(), renamed).unwrap();
     let status = cluster.gaggle(&["status"]).await;
-    assert!(status.status == Some(8) && status.out.contains("another name for lenss1"), "{status:?}");
+    assert!(status.status == Some(8) && status.out.contains("renames lenss1"), "{status:?}");
     let doctor = cluster.gaggle(&["doctor"]).await;
-    assert!(doctor.out.contains("another name for lenss1"), "{doctor:?}");
+    assert!(doctor.out.contains("renames lenss1"), "{doctor:?}");
     cluster.stop();
     let up = cluster.gaggle(&["up"]).await;
     assert!(up.status == Some(1) && up.err.matches("no host for the data").count() == 1, "{up:?}");

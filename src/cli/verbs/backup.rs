@@ -15,9 +15,8 @@ use crate::cli::output::{bytes_text, rfc3339, seconds_text};
 use crate::cli::runner::{Verb, on_one_thread};
 use crate::cli::session::{Credentials, Session};
 use crate::cli::tasks::interrupted;
-use crate::client::{ClusterStatus, HostStatus};
 use crate::id::HostId;
-use crate::limits;
+use crate::ops::export::check_has_all_data;
 use crate::runtime::{
     BackupError, BackupHead, BackupSummary, Blame, HostPlace, create_backup, hosts_here, restore_backup, verify_backup,
 };
@@ -118,18 +117,7 @@ async fn check_has_its_data(context: &Context, host: HostId) -> Result<(), Failu
         Ok::<_, Failure>(session.client().status().await?)
     };
     let Ok(Ok(status)) = timeout(STATUS_WAIT, ask).await else { return Ok(()) };
-    check_is_whole(&status, host)
-}
-
-/// Refuses a host of which a copy would lack much.
-pub(super) fn check_is_whole(status: &ClusterStatus, host: HostId) -> Result<(), Failure> {
-    let is_any_down = status.hosts.iter().any(|other| !other.up && other.name != host);
-    let lacks = |own: &HostStatus| own.lacks_most() || own.lag > limits::LAG_ALARM || (own.entries == 0 && is_any_down);
-    if status.hosts.iter().any(|own| own.name == host && own.up && lacks(own)) {
-        return Err(Failure::failed(format!("{host} still lacks what other hosts may hold"))
-            .hint("wait until `gaggle status` says healthy, or use another host"));
-    }
-    Ok(())
+    Ok(check_has_all_data(&status, host)?)
 }
 
 /// What to do with which file.

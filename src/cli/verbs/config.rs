@@ -30,13 +30,13 @@ enum Action {
 impl Verb for Config {
     fn run(self, context: &Context) -> Result<(), Failure> {
         let Action::Check { file } = self.action;
-        let file = file.map_or_else(|| context.topology(), |path| TopologyFile::read(&path))?;
+        let file = file.map_or_else(|| context.topology(), |path| Ok(TopologyFile::read(&path)?))?;
         let topology = &file.topology;
         let (cluster, ack, hash) = (&topology.cluster, topology.ack, format!("{:08x}", topology.hash()));
         let (hosts, processes) = (topology.hosts.len(), topology.processes().count());
         let value =
             json!({"cluster": cluster, "hosts": hosts, "processes": processes, "ack": ack.to_string(), "hash": hash});
-        let (removals, file) = (file.removals(), file.shown());
+        let (removals, file) = (file.retention_warnings(), file.shown());
         let text =
             format!("{file}: right: cluster {cluster}, {hosts} hosts, {processes} processes, ack {ack}, hash {hash}");
         context.output.print(value, &[vec![text], removals].concat().join("\n"))

@@ -150,7 +150,7 @@ mod tests {
     use data_encoding::BASE64;
 
     use super::*;
-    use crate::cli::latency::now;
+    use crate::ops::clock::now;
 
     #[test]
     fn a_door_opens_when_its_certificate_is_there() {

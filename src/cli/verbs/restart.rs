@@ -29,7 +29,7 @@ async fn restart(context: &Context) -> Result<(), Failure> {
         return Err(Failure::failed(format!("no process of {} runs on this machine", file.cluster()))
             .hint(format!("start them: {}", file.start_command(&file.hosts_here()))));
     }
-    file.removals().iter().for_each(|removal| context.output.notice("retention", removal));
+    file.retention_warnings().iter().for_each(|removal| context.output.notice("retention", removal));
     for node in &nodes {
         let restarted = timeout(context.options.timeout, node.restart()).await;
         let why = match restarted {

@@ -14,7 +14,6 @@ use tokio::sync::mpsc;
 use crate::cli::context::{Context, TopologyFile};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
-use crate::cli::latency::now;
 use crate::cli::options::LogOptions;
 use crate::cli::output::{Paint, read_or_not};
 use crate::cli::runner::{Verb, on_one_thread};
@@ -24,6 +23,7 @@ use crate::cli::status::status_text;
 use crate::cli::tasks::{interrupted, spawn};
 use crate::client::ClusterStatus;
 use crate::id::{HostId, ProcessId};
+use crate::ops::clock::now;
 use crate::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
 use crate::runtime::{Occupied, check_no_host_is_renamed, occupied};
 use crate::topology::{Role, Topology};
@@ -104,7 +104,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     if Screen::of(context.output).is_none() && !context.output.is_json() {
         context.output.notice("starting", &format!("starting {}", file.cluster()));
     }
-    file.removals().iter().for_each(|removal| context.output.notice("retention", removal));
+    file.retention_warnings().iter().for_each(|removal| context.output.notice("retention", removal));
     let (topology_path, topology) = (file.path.clone(), file.topology.clone());
     let options = UpOptions { topology_path, topology, hosts: hosts.clone(), log: Some(log) };
     let (supervisor, events) =
@@ -180,7 +180,7 @@ async fn watch(
         lines: Vec::new(),
         ready: None,
         link: None,
-        removals: file.removals(),
+        removals: file.retention_warnings(),
         children: BTreeSet::new(),
         failed: BTreeSet::new(),
         missing: BTreeMap::new(),
@@ -215,9 +215,9 @@ async fn watch(
             },
             Some(status) = statuses.recv() => {
                 if let Some(mut status) = status {
-                    let (alarms, in_force) = file.look(&status);
+                    let (alarms, in_force) = file.recheck(&status);
                     status.alarms.extend(alarms);
-                    view.removals = in_force.map_or(view.removals, |file| file.removals());
+                    view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
                     // It may have been taken out of the topology file.
                     view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
                     (view.status, view.answered) = (Some(status), now());

@@ -1,37 +1,38 @@
-//! The lines of `export` and `import`: one thing that happened, as JSON.
+//! The file format of `export` and `import`: one JSON object per line, each an event. Its keys and values are released, and do
+//! not change.
 
 use serde::{Deserialize, Serialize};
 
-use crate::cli::output::rfc3339;
 use crate::client::{Exported, Payload, Post, PostId, Presentation, Revision, Set, Setting, Subject, Value, WriteOp};
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
+use crate::ops::clock::rfc3339;
 
-/// The version of the lines.
+/// The version of the format.
 const VERSION: u8 = 1;
 
-/// One thing that happened.
+/// One line of an export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Line {
     v: u8,
     /// The idempotency key.
     pub(crate) id: RequestId,
-    /// When; an import does not keep it.
+    /// The time of the event. An import does not preserve it.
     #[serde(default)]
     pub(crate) at: String,
-    /// Who did it: the person's id, name and first key. Operators have none.
+    /// The acting account, or `None` for an action by operators.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) by: Option<By>,
+    pub(crate) by: Option<Actor>,
     #[serde(flatten)]
-    pub(crate) what: What,
-    /// `export --since` goes on after this line.
+    pub(crate) event: Event,
+    /// The value for `export --since` that resumes after this line.
     #[serde(default)]
     pub(crate) cursor: String,
 }
 
-/// Who did something.
+/// An account's id, name and first public key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct By {
+pub(crate) struct Actor {
     #[serde(default)]
     pub(crate) user: String,
     #[serde(default)]
@@ -39,19 +40,19 @@ pub(crate) struct By {
     key: String,
 }
 
-/// What was done. A post is named USER/ID, by the id of its author.
+/// What happened. A post is identified as USER/ID: its author's id and its request id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum What {
-    /// Took a name.
+pub(crate) enum Event {
+    /// An account was registered.
     Person { registered: UserName },
-    /// Wrote a post.
+    /// A post was written.
     Post { post: String, text: PostText, reply_to: Option<String>, presentation: Option<Box<Presentation>> },
-    /// Changed the text of an own post.
+    /// The author edited a post.
     Edit { post: String, text: PostText, presentation: Option<Box<Presentation>> },
-    /// Deleted an own post.
+    /// The author deleted a post.
     Delete { post: String },
-    /// Changed a setting about a person, a post, a hashtag, or oneself.
+    /// A record changed. Its subject is another account, a post, a hashtag or, if none is given, the acting account.
     Set {
         setting: Setting,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,30 +63,30 @@ pub(crate) enum What {
         post: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tag: Option<Hashtag>,
-        value: SetTo,
+        value: RecordValue,
     },
 }
 
-/// What something is set to.
+/// The value of a record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum SetTo {
-    Switch(bool),
+pub(crate) enum RecordValue {
+    Toggle(bool),
     Text(PostText),
 }
 
-/// What an import asks for, and in whose name.
+/// The write that reproduces a line in another cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Request {
-    /// None: in that of operators.
+    /// The key of the acting account, or `None` for an action by operators.
     pub(crate) key: Option<PublicKey>,
     pub(crate) id: RequestId,
     pub(crate) op: WriteOp,
 }
 
 impl Request {
-    /// Whether both change the same thing, so that the later one counts.
-    pub(crate) fn competes_with(&self, other: &Self) -> bool {
+    /// Whether both change the same record or post, so that their order matters.
+    pub(crate) fn conflicts_with(&self, other: &Self) -> bool {
         self.key == other.key
             && match (&self.op, &other.op) {
                 (WriteOp::Set(one), WriteOp::Set(other)) => {
@@ -105,33 +106,34 @@ fn parse_post(text: &str) -> Result<PostId, String> {
     let parsed = text
         .split_once('/')
         .and_then(|(author, request)| Some(PostId { author: author.parse().ok()?, request: request.parse().ok()? }));
-    parsed.ok_or_else(|| format!("{text:?} names no post: USER/ID does"))
+    parsed.ok_or_else(|| format!("{text:?} is not a post id of the form USER/ID"))
 }
 
 impl Line {
-    /// The line of what was exported; none for what no line tells.
-    pub(crate) fn of(told: &Exported) -> Option<Self> {
-        let what = match &told.payload {
-            Payload::Register(person) => What::Person { registered: person.name.clone() },
-            Payload::Post(Post { text, reply_to, presentation }) => What::Post {
-                post: post_text(&PostId { author: told.user, request: told.request.clone() }),
+    /// The line for an exported entry, or `None` if the format omits that kind of entry.
+    pub(crate) fn of(entry: &Exported) -> Option<Self> {
+        let event = match &entry.payload {
+            Payload::Register(person) => Event::Person { registered: person.name.clone() },
+            Payload::Post(Post { text, reply_to, presentation }) => Event::Post {
+                post: post_text(&PostId { author: entry.user, request: entry.request.clone() }),
                 text: text.clone(),
                 reply_to: reply_to.as_ref().map(post_text),
                 presentation: presentation.clone(),
             },
             Payload::Revision(Revision { post, text: Some(text), presentation }) => {
-                What::Edit { post: post_text(post), text: text.clone(), presentation: presentation.clone() }
+                Event::Edit { post: post_text(post), text: text.clone(), presentation: presentation.clone() }
             }
-            Payload::Revision(Revision { post, text: None, .. }) => What::Delete { post: post_text(post) },
-            Payload::Set(set) => Self::setting(set, &told.about),
+            Payload::Revision(Revision { post, text: None, .. }) => Event::Delete { post: post_text(post) },
+            Payload::Set(set) => Self::setting(set, &entry.about),
             Payload::Trim(_) => return None,
         };
-        let by = told.key.map(|key| By { user: told.user.to_string(), name: told.name.clone(), key: key.to_string() });
-        let (id, at, cursor) = (told.request.clone(), rfc3339(told.at.wall()), convert::to_text(&told.cursor));
-        Some(Self { v: VERSION, id, at, by, what, cursor })
+        let by =
+            entry.key.map(|key| Actor { user: entry.user.to_string(), name: entry.name.clone(), key: key.to_string() });
+        let (id, at, cursor) = (entry.request.clone(), rfc3339(entry.at.wall()), convert::to_text(&entry.cursor));
+        Some(Self { v: VERSION, id, at, by, event, cursor })
     }
 
-    fn setting(Set { setting, subject, value }: &Set, about: &str) -> What {
+    fn setting(Set { setting, subject, value }: &Set, about: &str) -> Event {
         let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
         match subject {
             Subject::Person(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
@@ -140,47 +142,51 @@ impl Line {
             Subject::Oneself | Subject::Key(_) => {}
         }
         let value = match value {
-            Value::On => SetTo::Switch(true),
-            Value::Off => SetTo::Switch(false),
-            Value::Text(text) => SetTo::Text(text.clone()),
+            Value::On => RecordValue::Toggle(true),
+            Value::Off => RecordValue::Toggle(false),
+            Value::Text(text) => RecordValue::Text(text.clone()),
         };
-        What::Set { setting: *setting, person, person_name, post, tag, value }
+        Event::Set { setting: *setting, person, person_name, post, tag, value }
     }
 
-    /// Reads a line, or says what is wrong with it.
+    /// Parses a line. The error says what is wrong with it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let line: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        if line.v == VERSION { Ok(line) } else { Err(format!("its version is {}, not {VERSION}", line.v)) }
+        if line.v == VERSION {
+            Ok(line)
+        } else {
+            Err(format!("unsupported format version {}, expected {VERSION}", line.v))
+        }
     }
 
-    /// What must be asked for to have the same in another cluster.
+    /// Converts the line to the write that imports it.
     pub(crate) fn request(self) -> Result<Request, String> {
         let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
-        let op = match self.what {
-            What::Person { registered } => WriteOp::register(registered),
-            What::Post { text, reply_to, presentation, .. } => {
+        let op = match self.event {
+            Event::Person { registered } => WriteOp::register(registered),
+            Event::Post { text, reply_to, presentation, .. } => {
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
                 WriteOp::Post(Post { text, reply_to, presentation })
             }
-            What::Edit { post, text, presentation } => {
+            Event::Edit { post, text, presentation } => {
                 WriteOp::Revision(Revision { post: parse_post(&post)?, text: Some(text), presentation })
             }
-            What::Delete { post } => WriteOp::delete(parse_post(&post)?),
-            What::Set { setting: Setting::Device, value: SetTo::Switch(false), .. } => {
-                WriteOp::revoke_device(UserId::of(&key.ok_or("operators have no device")?))
+            Event::Delete { post } => WriteOp::delete(parse_post(&post)?),
+            Event::Set { setting: Setting::Device, value: RecordValue::Toggle(false), .. } => {
+                WriteOp::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
             }
-            What::Set { setting, person, post, tag, value, .. } => {
+            Event::Set { setting, person, post, tag, value, .. } => {
                 let subject = match (person, post, tag) {
                     (Some(person), None, None) => Subject::Person(format!("~{person}")),
                     (None, Some(post), None) => Subject::Post(parse_post(&post)?),
                     (None, None, Some(tag)) => Subject::Tag(tag),
                     (None, None, None) => Subject::Oneself,
-                    (_, _, _) => return Err("a setting is about one thing".into()),
+                    (_, _, _) => return Err("only one of `person`, `post` and `tag` may be set".into()),
                 };
                 let value = match value {
-                    SetTo::Switch(true) => Value::On,
-                    SetTo::Switch(false) => Value::Off,
-                    SetTo::Text(text) => Value::Text(text),
+                    RecordValue::Toggle(true) => Value::On,
+                    RecordValue::Toggle(false) => Value::Off,
+                    RecordValue::Text(text) => Value::Text(text),
                 };
                 WriteOp::Set(Set { setting, subject, value })
             }

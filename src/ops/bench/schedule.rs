@@ -1,7 +1,7 @@
-//! When requests begin: as soon as a client has the last answer (a closed loop), or at a rate (an open loop).
+//! Decides when requests start: right after a client's previous response (closed loop), or at a fixed rate (open loop).
 //!
-//! At a rate, a time counts from when the request should have begun. So a pause of the cluster counts for all requests that
-//! were due meanwhile, not only for those that were under way.
+//! At a fixed rate, latency is measured from the time when a request was due. This avoids coordinated omission: a pause of the
+//! cluster counts for every request that was due during it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Semaphore;
 
-use crate::cli::failure::Failure;
-use crate::cli::latency::now;
+use crate::ops::clock::now;
+use crate::ops::error::Error;
 use crate::time::micros;
 
-/// When requests begin.
+/// The start times of the requests of one run.
 #[derive(Debug)]
 pub(super) struct Schedule {
     start: Instant,
@@ -24,45 +24,45 @@ pub(super) struct Schedule {
 #[derive(Debug)]
 struct Rate {
     per_second: u32,
-    /// A permit for each request that is due and not begun.
+    /// A permit for each request that is due but not started.
     due: Semaphore,
-    begun: AtomicU64,
+    started: AtomicU64,
 }
 
 impl Schedule {
-    /// Begins now.
-    pub(super) fn start(length: Duration, per_second: Option<u32>) -> Result<Arc<Self>, Failure> {
-        let rate = per_second.map(|per_second| Rate { per_second, due: Semaphore::new(0), begun: AtomicU64::new(0) });
+    /// Starts a run now.
+    pub(super) fn start(length: Duration, per_second: Option<u32>) -> Result<Arc<Self>, Error> {
+        let rate = per_second.map(|per_second| Rate { per_second, due: Semaphore::new(0), started: AtomicU64::new(0) });
         let start = now();
         let schedule = Arc::new(Self { start, end: start + length, rate });
         if schedule.rate.is_some() {
             let own = Arc::clone(&schedule);
-            // Timers of the runtime are a millisecond late, which is more than some requests take.
+            // The async runtime's timers fire up to a millisecond late, which is longer than some requests take.
             let pacer = std::thread::Builder::new().name("pacer".into()).spawn(move || own.pace());
-            pacer.map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
+            pacer.map_err(|error| Error::failed(format!("cannot start a thread: {error}")))?;
         }
         Ok(schedule)
     }
 
-    /// Since the start.
+    /// The time since the start.
     pub(super) fn elapsed(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Waits for the time of a request, and returns it; none when the load is over.
+    /// Waits until a request is due and returns its due time, or `None` when the run is over.
     pub(super) async fn next(&self) -> Option<Instant> {
         let Some(rate) = &self.rate else { return Some(now()).filter(|now| *now < self.end) };
         rate.due.acquire().await.ok()?.forget();
-        Some(self.start + rate.time_of(rate.begun.fetch_add(1, Ordering::Relaxed)))
+        Some(self.start + rate.time_of(rate.started.fetch_add(1, Ordering::Relaxed)))
     }
 
     fn pace(&self) {
         let Some(rate) = &self.rate else { return };
-        let mut told = 0;
+        let mut released = 0;
         while now() < self.end {
             let due = rate.due_after(self.start.elapsed());
-            rate.due.add_permits(usize::try_from(due - told).unwrap_or(0));
-            told = due;
+            rate.due.add_permits(usize::try_from(due - released).unwrap_or(0));
+            released = due;
             std::thread::sleep((self.start + rate.time_of(due)).saturating_duration_since(now()));
         }
         rate.due.close();
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn each_request_is_due_at_its_time() {
-        let rate = Rate { per_second: 3_000, due: Semaphore::new(0), begun: AtomicU64::new(0) };
+        let rate = Rate { per_second: 3_000, due: Semaphore::new(0), started: AtomicU64::new(0) };
         assert_eq!((rate.time_of(0), rate.time_of(3)), (Duration::ZERO, Duration::from_millis(1)));
         assert_eq!([0, 999, 1_000].map(|micros| rate.due_after(Duration::from_micros(micros))), [1, 3, 4]);
     }

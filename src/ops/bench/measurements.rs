@@ -1,30 +1,31 @@
-//! What was measured: times, errors and copies.
+//! Collects the latencies, errors and replica counts of requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::cli::failure::Failure;
-use crate::cli::latency::Latencies;
 use crate::client::{ClientError, Written};
+use crate::ops::error::Error;
+use crate::ops::latency::Latencies;
 
-/// The answers that a client got, or all clients.
+/// The measurements of one client, or of several merged.
 #[derive(Debug, Default)]
-pub(super) struct Measured {
-    pub(super) by_op: BTreeMap<&'static str, Latencies>,
-    pub(super) errors: u64,
-    pub(super) first_error: Option<Failure>,
-    /// The fewest that a write was acknowledged with.
-    pub(super) copies: Option<u32>,
+pub(crate) struct Measurements {
+    /// The latencies of successful requests, by operation.
+    pub(crate) by_op: BTreeMap<&'static str, Latencies>,
+    pub(crate) errors: u64,
+    pub(crate) first_error: Option<Error>,
+    /// The lowest replica count that a write was acknowledged with.
+    pub(crate) copies: Option<u32>,
 }
 
-impl Measured {
-    /// A write has a number of copies, a read has none.
-    pub(super) fn record(
+impl Measurements {
+    /// Records one request. The result of a read is `Ok(None)`.
+    pub(crate) fn record(
         &mut self,
         op: &'static str,
         latency: Duration,
         result: Result<Option<Written>, ClientError>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         match result {
             Ok(written) => {
                 self.lower_copies(written.map(|written| written.copies));
@@ -42,7 +43,7 @@ impl Measured {
         self.copies = self.copies.into_iter().chain(copies).min();
     }
 
-    fn op(&mut self, op: &'static str) -> Result<&mut Latencies, Failure> {
+    fn op(&mut self, op: &'static str) -> Result<&mut Latencies, Error> {
         use std::collections::btree_map::Entry;
         match self.by_op.entry(op) {
             Entry::Occupied(entry) => Ok(entry.into_mut()),
@@ -50,7 +51,7 @@ impl Measured {
         }
     }
 
-    pub(super) fn merge(&mut self, other: Self) -> Result<(), Failure> {
+    pub(crate) fn merge(&mut self, other: Self) -> Result<(), Error> {
         for (op, latencies) in &other.by_op {
             self.op(op)?.merge(latencies);
         }
@@ -60,13 +61,13 @@ impl Measured {
         Ok(())
     }
 
-    /// Successful requests of this kind.
-    pub(super) fn count(&self, op: &str) -> u64 {
+    /// The number of successful requests of an operation.
+    pub(crate) fn count(&self, op: &str) -> u64 {
         self.by_op.get(op).map_or(0, Latencies::count)
     }
 
-    /// The times of all requests.
-    pub(super) fn total(&self) -> Result<Latencies, Failure> {
+    /// The latencies of all operations together.
+    pub(crate) fn total(&self) -> Result<Latencies, Error> {
         let mut total = Latencies::new()?;
         self.by_op.values().for_each(|latencies| total.merge(latencies));
         Ok(total)

@@ -1,0 +1,30 @@
+//! This machine's clocks, for measurements and deadlines, and the text form of a timestamp.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use crate::time::Wall;
+
+/// The monotonic clock.
+#[expect(clippy::disallowed_methods, reason = "measures and waits in real time, outside the state machines")]
+pub(crate) fn now() -> Instant {
+    Instant::now()
+}
+
+/// The wall clock, as the time since the Unix epoch.
+#[expect(clippy::disallowed_methods, reason = "this machine's clock is what the caller checks")]
+pub(super) fn unix_time() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+/// Formats a time as RFC 3339 in UTC, with microseconds.
+pub(crate) fn rfc3339(wall: Wall) -> String {
+    format!("{:.6}", timestamp(wall))
+}
+
+/// Converts a time for formatting. A time after the year 9999 comes from a broken clock, and is clamped.
+pub(crate) fn timestamp(wall: Wall) -> jiff::Timestamp {
+    i64::try_from(wall.0)
+        .ok()
+        .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok())
+        .unwrap_or(jiff::Timestamp::MAX)
+}

@@ -1,0 +1,21 @@
+//! The result of one check.
+
+/// What one check found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Finding {
+    /// The name of the check. Programs read it, so it does not change.
+    pub(crate) check: &'static str,
+    pub(crate) message: String,
+    /// How to fix the problem, or `None` if the check passed.
+    pub(crate) hint: Option<String>,
+}
+
+/// A check that passed.
+pub(super) fn good(check: &'static str, message: impl Into<String>) -> Finding {
+    Finding { check, message: message.into(), hint: None }
+}
+
+/// A problem, and how to fix it.
+pub(super) fn bad(check: &'static str, message: impl Into<String>, hint: impl Into<String>) -> Finding {
+    Finding { check, message: message.into(), hint: Some(hint.into()) }
+}

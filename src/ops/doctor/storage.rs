@@ -1,0 +1,144 @@
+//! Checks a local host's storage: free space, write latency, row checksums and file ownership.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::finding::{Finding, bad, good};
+use crate::id::HostId;
+use crate::limits;
+use crate::ops::clock::now;
+use crate::ops::topology_file::{SYSTEM_HOME, TopologyFile};
+use crate::runtime::{check_data, disk_bytes};
+use crate::topology::HostSpec;
+
+/// How many test writes are timed. The median is reported.
+const WRITES: usize = 15;
+
+/// Checks the data folder of a host on this machine, and the disk that holds it.
+pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Vec<Finding> {
+    let folder = file.place(host.id).folder();
+    let existing = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
+    let mut findings = Vec::from(check_disk(&existing.canonicalize().unwrap_or_else(|_| existing.to_owned())));
+    findings.extend(check_rows(file, host.id));
+    let (key, certs) = (file.private_key(host.processes[0].id), file.certs());
+    // Root may own `certs`, or may have copied the keys there.
+    let is_not_roots = |path: &&PathBuf| fs::metadata(path).is_ok_and(|found| found.uid() != 0);
+    let reference = [&certs, &key, &folder].into_iter().find(is_not_roots).unwrap_or(&certs);
+    let reference = if file.is_of_package() { Path::new(SYSTEM_HOME) } else { reference };
+    findings.extend(check_owner(reference, &key, &folder));
+    findings
+}
+
+/// Reads every row, because damage goes unnoticed until a row is read.
+fn check_rows(file: &TopologyFile, host: HostId) -> Option<Finding> {
+    match check_data(&file.place(host)) {
+        Ok(None) => None,
+        Ok(Some(count)) => Some(good("data", format!("all {count} rows of {host} are intact"))),
+        Err(error) => Some(bad("data", format!("{host}: {error}"), "then run `gaggle doctor` again")),
+    }
+}
+
+/// Finds files that the processes cannot use, as left by a command run as root. The owner of `reference` runs the processes.
+fn check_owner(reference: &Path, key: &Path, folder: &Path) -> Option<Finding> {
+    let owner = |path: &Path| fs::metadata(path).ok().map(|found| found.uid());
+    let user = owner(reference)?;
+    let inner = [folder.join("run"), folder.join("store")];
+    let files = inner.iter().filter_map(|inner| fs::read_dir(inner).ok()).flatten().flatten().map(|file| file.path());
+    let data = folder.parent().unwrap_or(folder);
+    if !folder.exists() && owner(data).is_some_and(|owner| owner != user) {
+        let message = format!("{} is missing, and another user owns its parent folder", folder.display());
+        return Some(bad("data", message, format!("run `install -d -o {user} {}`", folder.display())));
+    }
+    let mut all = [key, folder].map(Path::to_owned).into_iter().chain(inner.iter().cloned()).chain(files);
+    let other = all.find(|path| owner(path).is_some_and(|owner| owner != user))?;
+    let message = format!("{} and {} have different owners", other.display(), reference.display());
+    let tree = if other == key { key.parent().unwrap_or(key) } else { folder };
+    Some(bad("data", message, format!("run `chown -R --reference={} {}`", reference.display(), tree.display())))
+}
+
+/// Checks free space and write latency.
+fn check_disk(folder: &Path) -> [Finding; 2] {
+    let (check, shown) = ("disk", folder.display());
+    let space = match disk_bytes(folder) {
+        Ok((free, size)) => {
+            let message = format!("{} MiB free in {shown}", free >> 20);
+            let is_low = free < limits::disk_low_bytes(size);
+            if is_low { bad(check, message, "free some space (see `df -h`)") } else { good(check, message) }
+        }
+        Err(error) => bad(check, format!("{shown}: {error}"), "fix `data` in the topology file"),
+    };
+    let speed = match sync_time(folder) {
+        Ok(took) => {
+            let message = format!("a write to {shown} takes {:.1} ms", took.as_secs_f64() * 1e3);
+            // A commit waits for two syncs.
+            let is_slow = took * 2 > limits::COMMIT_SLOW;
+            if is_slow { bad(check, message, "check the disk's load with `iostat -x 1`") } else { good(check, message) }
+        }
+        Err(error) => {
+            let is = |kind| error.kind() == kind;
+            let hint = if is(ErrorKind::StorageFull) {
+                "free some space (see `df -h`) or inodes (see `df -i`)"
+            } else if is(ErrorKind::PermissionDenied) {
+                "run this command as the user that runs the processes"
+            } else {
+                "check `dmesg` for disk errors"
+            };
+            bad(check, format!("cannot write to {shown}: {error}"), hint)
+        }
+    };
+    [space, speed]
+}
+
+/// The median time to write and sync one page.
+fn sync_time(folder: &Path) -> std::io::Result<Duration> {
+    let path = folder.join(format!("doctor-{}", std::process::id()));
+    let measure = |mut file: File| {
+        let write = |_| {
+            let started = now();
+            file.write_all(&[0; 4_096])?;
+            file.sync_data()?;
+            Ok(started.elapsed())
+        };
+        (0..WRITES).map(write).collect::<std::io::Result<Vec<_>>>()
+    };
+    let times = File::create_new(&path).and_then(measure);
+    let _ = fs::remove_file(&path);
+    let mut times = times?;
+    times.sort_unstable();
+    Ok(times[WRITES / 2])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_of_another_user_are_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let (key, data) = (folder.path().join("A1.key"), folder.path().join("a"));
+        fs::create_dir_all(data.join("run")).unwrap();
+        fs::write(data.join("run/A1"), "").unwrap();
+        fs::write(&key, "").unwrap();
+        assert_eq!(check_owner(&key, &key, &data), None);
+        // Only root can give files away.
+        if std::os::unix::fs::chown(&key, Some(1), None).is_ok() {
+            let found = check_owner(&key, &key, &data).unwrap();
+            assert!(
+                found.message.contains("have different owners") && found.hint.unwrap().starts_with("run `chown -R")
+            );
+        }
+    }
+
+    #[test]
+    fn a_disk_is_measured_and_left_as_it_was() {
+        let folder = tempfile::tempdir().unwrap();
+        let found = check_disk(folder.path());
+        assert!(found.iter().all(|finding| finding.check == "disk") && found[1].message.starts_with("a write to"));
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+        let missing = check_disk(&folder.path().join("missing"));
+        assert!(missing.iter().all(|finding| finding.hint.is_some()), "{missing:?}");
+    }
+}

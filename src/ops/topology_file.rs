@@ -1,0 +1,137 @@
+//! A topology file on this machine, and the keys, data folders and processes that belong to it.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::UdpSocket;
+use std::path::{Component, Path, PathBuf};
+
+use crate::client::{Identity, Keyring, PublicKey};
+use crate::id::{HostId, ProcessId};
+use crate::ops::error::Error;
+use crate::runtime::{HostPlace, Occupied, occupied};
+use crate::topology::{HostSpec, ProcessSpec, Topology};
+
+/// The file that commands use by default, relative to the working directory.
+pub(crate) const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
+/// The file that the Debian package uses.
+pub(crate) const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
+/// A systemd unit that exists only if the package is installed.
+const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
+/// The package's folder for keys and data. Its owner is the user that runs the processes.
+pub(super) const SYSTEM_HOME: &str = "/var/lib/gaggle";
+
+/// A parsed topology and the path that it was read from.
+#[derive(Debug, Clone)]
+pub(crate) struct TopologyFile {
+    pub(crate) path: PathBuf,
+    pub(crate) topology: Topology,
+}
+
+impl TopologyFile {
+    /// Reads and validates a file.
+    pub(crate) fn read(path: &Path) -> Result<Self, Error> {
+        let full = path.display();
+        let text = std::fs::read_to_string(path).map_err(|error| {
+            Error::invalid(format!("{full}: {error}")).hint("specify a topology file with --topology FILE")
+        })?;
+        let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
+        let topology = Topology::parse(&text, &name)
+            .map_err(|error| Error::invalid(error).hint(format!("fix {full}, then run: gaggle config check {full}")))?;
+        Ok(Self { path: path.to_owned(), topology })
+    }
+
+    /// The file's path, for messages.
+    pub(crate) fn shown(&self) -> String {
+        shown(&self.path)
+    }
+
+    /// The folder that relative paths in the file start from.
+    pub(crate) fn base(&self) -> PathBuf {
+        match self.path.parent() {
+            Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
+            Some(_) | None => PathBuf::from("."),
+        }
+    }
+
+    /// The folder of public keys.
+    pub(crate) fn certs(&self) -> PathBuf {
+        self.base().join(&self.topology.certs)
+    }
+
+    /// The location of a host's data.
+    pub(crate) fn place(&self, host: HostId) -> HostPlace {
+        HostPlace { topology: self.topology.clone(), base: self.base(), host }
+    }
+
+    /// The hosts whose addresses belong to this machine.
+    pub(crate) fn hosts_here(&self) -> Vec<HostId> {
+        let is_here = |host: &&HostSpec| match occupied(&self.topology, &self.base(), host.id) {
+            Ok(found) => !matches!(found, Some(Occupied::Elsewhere(..))),
+            // Only the user that runs the processes can read their pid files.
+            Err(_) => !host.processes.iter().any(is_elsewhere),
+        };
+        self.topology.hosts.iter().filter(is_here).map(|host| host.id).collect()
+    }
+
+    /// Whether this is the file that the package's systemd units use.
+    pub(crate) fn is_of_package(&self) -> bool {
+        let is_same = |system| self.path.canonicalize().is_ok_and(|own| own == system);
+        Path::new(SYSTEM_TOPOLOGY).canonicalize().is_ok_and(is_same) && Path::new(SYSTEM_TARGET).exists()
+    }
+
+    /// The shell command that starts these hosts on this machine.
+    pub(crate) fn start_command(&self, hosts: &[HostId]) -> String {
+        if !hosts.is_empty() && self.is_of_package() {
+            let processes = self.topology.processes().filter(|process| hosts.contains(&process.host));
+            let units: String = processes.map(|process| format!(" gaggle@{}", process.id)).collect();
+            return format!("systemctl enable --now{units}");
+        }
+        let file = match self.shown() {
+            path if path == DEFAULT_TOPOLOGY => String::new(),
+            path => format!(" --topology {path}"),
+        };
+        let hosts = match hosts {
+            [] => " --host NAME, on the machine of that host".to_owned(),
+            all if all.len() == self.topology.hosts.len() => String::new(),
+            some => some.iter().map(|host| format!(" --host {host}")).collect(),
+        };
+        format!("gaggle up{file}{hosts}")
+    }
+
+    /// The path of a process's private key, which exists only on that process's machine.
+    pub(crate) fn private_key(&self, id: ProcessId) -> PathBuf {
+        Keyring::private_key(&self.certs(), id)
+    }
+
+    /// The processes whose public keys are readable on this machine, with those keys.
+    pub(super) fn public_keys(&self) -> BTreeMap<ProcessId, PublicKey> {
+        let Ok(keyring) = Keyring::load(&self.certs()) else { return BTreeMap::new() };
+        keyring.iter().filter(|(id, _)| self.topology.process(*id).is_some()).collect()
+    }
+
+    /// The readable private keys that match their public keys, each with its process's host. Any of them authenticates an
+    /// operator.
+    pub(super) fn identities(&self) -> Vec<(HostId, Identity)> {
+        let public_keys = self.public_keys();
+        let load = |process: &ProcessSpec| {
+            let identity = Identity::load(&self.private_key(process.id)).ok()?;
+            (public_keys.get(&process.id) == Some(&identity.public_key())).then_some((process.host, identity))
+        };
+        self.topology.processes().filter_map(load).collect()
+    }
+}
+
+/// Formats a path for messages: relative to the working directory and without `..`, if it is inside that directory.
+pub(crate) fn shown(path: &Path) -> String {
+    let folder = std::env::current_dir().unwrap_or_default();
+    let goes_up = path.components().any(|part| part == Component::ParentDir);
+    let direct = path.canonicalize().ok().filter(|direct| goes_up && direct.starts_with(&folder));
+    let path = direct.as_deref().unwrap_or(path);
+    let below = path.strip_prefix(&folder).ok().filter(|below| !below.as_os_str().is_empty());
+    below.unwrap_or(path).display().to_string()
+}
+
+/// Whether a process's address belongs to another machine.
+pub(super) fn is_elsewhere(process: &ProcessSpec) -> bool {
+    UdpSocket::bind((process.addr.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+}
