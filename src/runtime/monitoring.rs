@@ -181,7 +181,8 @@ mod tests {
         status.hosts[0].report = Some(report);
         let text = encode(&status).unwrap();
         assert!(text.contains("gaggle_process_up{host=\"a\",process=\"W1\"} 1.0"), "{text}");
-        let (page, board) = (include_str!("../../docs/monitoring.md"), include_str!("../../docs/grafana.json"));
+        let page = include_str!("../../docs/reference/metrics.md");
+        let board = include_str!("../../docs/reference/grafana.json");
         assert_eq!(names(page), names(&text));
         assert!(names(board).is_subset(&names(&text)), "{:?}", names(board));
         assert!(serde_json::from_str::<serde_json::Value>(board).is_ok());
