@@ -1,121 +1,122 @@
-//! Refusals as apps expect them: a status and a sentence.
+//! Errors in the form that apps expect: an HTTP status and a JSON body with a message.
 
-use axum::extract::Request;
+use std::fmt::Display;
+
 use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
 use crate::client::{ClientError, ErrorCode};
 
-/// What is refused in many places.
-pub(super) const FILES: &str = "pictures and other files";
+/// The name of an unsupported feature that several endpoints reject.
+pub(crate) const MEDIA: &str = "pictures and other file uploads";
 
-/// A refusal.
+/// An error response.
 #[derive(Debug, Clone)]
-pub(super) struct ApiError {
+pub(crate) struct ApiError {
     status: StatusCode,
-    /// For programs; only where OAuth has a word for it.
+    /// The OAuth error code, where the standard defines one.
     code: Option<&'static str>,
     message: String,
-    /// Seconds after which to come back.
+    /// The value of the `Retry-After` header, in seconds.
     retry_after: Option<u64>,
 }
 
-/// An answer, or a refusal.
-pub(super) type ApiResult<T = Response> = Result<T, ApiError>;
+/// The result of a handler.
+pub(crate) type ApiResult<T = Response> = Result<T, ApiError>;
 
 impl ApiError {
-    pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Self {
+    pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, code: None, message: message.into(), retry_after: None }
     }
 
-    /// A value is missing or not allowed.
-    pub(super) fn unprocessable(message: impl Into<String>) -> Self {
+    /// A parameter is missing or invalid.
+    pub(crate) fn unprocessable(message: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
-    /// This service does not have it. Said clearly, so that nothing becomes something else: a private message must not become a
-    /// public post.
-    pub(super) fn lacking(what: &str) -> Self {
-        Self::unprocessable(format!("this service does not have {what}"))
+    /// A value failed validation. The prefix is the one that Mastodon uses.
+    pub(crate) fn invalid(reason: impl Display) -> Self {
+        Self::unprocessable(format!("Validation failed: {reason}"))
     }
 
-    pub(super) fn not_found() -> Self {
+    /// The request needs a feature that Gaggle does not have. Such requests are rejected, never ignored, so that an app
+    /// does not report success for something that did not happen.
+    pub(crate) fn unsupported(feature: &str) -> Self {
+        Self::unprocessable(format!("This server does not support {feature}"))
+    }
+
+    /// Fails with the first of these unsupported features that the request uses.
+    pub(crate) fn reject_unsupported<const N: usize>(features: [(bool, &str); N]) -> ApiResult<()> {
+        features
+            .into_iter()
+            .find(|(is_used, _)| *is_used)
+            .map_or(Ok(()), |(_, feature)| Err(Self::unsupported(feature)))
+    }
+
+    pub(crate) fn not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "Record not found")
     }
 
-    /// For what a browser sends from another page than that of the service.
-    pub(super) fn other_page(base: &str) -> Self {
-        Self::new(StatusCode::FORBIDDEN, format!("only the page at {base} may send this"))
+    /// A browser sent the request from a page of another site.
+    pub(crate) fn cross_origin(base: &str) -> Self {
+        Self::new(StatusCode::FORBIDDEN, format!("This request is only accepted from the web UI at {base}"))
     }
 
-    pub(super) fn unauthorized() -> Self {
+    pub(crate) fn unauthorized() -> Self {
         Self::new(StatusCode::UNAUTHORIZED, "The access token is invalid")
     }
 
-    /// The body cannot be read.
-    pub(super) fn unreadable(error: impl std::fmt::Display) -> Self {
+    /// The request cannot be parsed.
+    pub(crate) fn bad_request(error: impl Display) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error.to_string())
     }
 
-    /// A refusal in the words of OAuth.
-    pub(super) fn oauth(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
+    /// An operation that should never fail has failed.
+    pub(crate) fn internal(error: impl Display) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+    }
+
+    /// An error with an OAuth error code.
+    pub(crate) fn oauth(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
         Self { status, code: Some(code), message: message.into(), retry_after: None }
     }
 
-    /// Come back later.
-    pub(super) fn too_many(seconds: u64) -> Self {
-        let message = format!("too many requests: try again in {seconds} s");
+    /// A rate limit was exceeded.
+    pub(crate) fn rate_limited(seconds: u64) -> Self {
+        let message = format!("Too many requests. Try again in {seconds} s");
         Self { retry_after: Some(seconds), ..Self::new(StatusCode::TOO_MANY_REQUESTS, message) }
     }
 
-    /// Whether the cluster has answered, and said no.
-    pub(super) fn is_refusal(&self) -> bool {
+    /// Whether the request was rejected (4xx), as opposed to failed.
+    pub(crate) fn is_client_error(&self) -> bool {
         self.status.is_client_error()
     }
 
-    /// Whether the same may be asked again later.
-    pub(super) fn is_too_many(&self) -> bool {
+    /// Whether the same request may succeed later.
+    pub(crate) fn is_rate_limited(&self) -> bool {
         self.status == StatusCode::TOO_MANY_REQUESTS
     }
 
-    /// Whether nothing could be stored for want of room.
-    pub(super) fn is_disk_full(&self) -> bool {
+    /// Whether a write failed because the disk is full.
+    pub(crate) fn is_disk_full(&self) -> bool {
         self.status == StatusCode::INSUFFICIENT_STORAGE
     }
 
-    /// Whether a token is missing or lets nobody in.
-    pub(super) fn is_unauthorized(&self) -> bool {
+    /// Whether the token is missing or invalid.
+    pub(crate) fn is_unauthorized(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED
     }
 
-    /// Whether this is said of a token, and will be said again.
-    pub(super) fn lets_nobody_in(&self) -> bool {
+    /// Whether the token is invalid or its account suspended, so that a retry will fail too.
+    pub(crate) fn rejects_token(&self) -> bool {
         self.is_unauthorized() || self.status == StatusCode::FORBIDDEN
     }
 
-    /// The sentence.
-    pub(super) fn message(&self) -> &str {
+    /// The message for the user.
+    pub(crate) fn message(&self) -> &str {
         &self.message
     }
-}
-
-/// Makes JSON of the errors of the HTTP library, which are empty or plain text: most apps read nothing else.
-pub(super) async fn in_json(request: Request, next: Next) -> Response {
-    let response = next.run(request).await;
-    let status = response.status();
-    if !(status.is_client_error() || status.is_server_error()) || is_readable(&response) {
-        return response;
-    }
-    let mut error = ApiError::new(status, status.canonical_reason().unwrap_or("refused")).into_response();
-    error.headers_mut().extend(response.headers().get(header::ALLOW).map(|allowed| (header::ALLOW, allowed.clone())));
-    error
-}
-
-fn is_readable(response: &Response) -> bool {
-    let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
-    kind.is_some_and(|kind| !kind.starts_with("text/plain"))
 }
 
 impl From<ClientError> for ApiError {
@@ -123,29 +124,29 @@ impl From<ClientError> for ApiError {
         if let ClientError::Invalid(message) = &error {
             return Self::unprocessable(message);
         }
-        let ClientError::Refused(refusal) = error else {
-            tracing::warn!(%error, "a request of the web failed");
-            let message = format!("the service cannot be reached now: {error}");
+        let ClientError::Refused(error) = error else {
+            tracing::warn!(%error, "gateway request to the cluster failed");
+            let message = format!("The cluster is unreachable: {error}");
             return Self { retry_after: Some(1), ..Self::new(StatusCode::SERVICE_UNAVAILABLE, message) };
         };
-        #[expect(clippy::wildcard_enum_match_arm, reason = "what is not named here is about a value that was sent")]
-        let status = match refusal.code {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "every other code is about a value in the request")]
+        let status = match error.code {
             ErrorCode::NotRegistered | ErrorCode::NotLoggedIn => return Self::unauthorized(),
             ErrorCode::UnknownUser | ErrorCode::UnknownPost => return Self::not_found(),
             ErrorCode::NotAuthor | ErrorCode::Blocked | ErrorCode::WrongCode | ErrorCode::Suspended => {
                 StatusCode::FORBIDDEN
             }
-            // A door whose key is not known yet is not an operator.
+            // A gateway is not an operator until the primary has read its public key.
             ErrorCode::Busy | ErrorCode::NotServing | ErrorCode::Behind | ErrorCode::NotOperator => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
             ErrorCode::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
             ErrorCode::OverBudget => {
-                return Self { retry_after: Some(60), ..Self::new(StatusCode::TOO_MANY_REQUESTS, refusal.message) };
+                return Self { retry_after: Some(60), ..Self::new(StatusCode::TOO_MANY_REQUESTS, error.message) };
             }
             _ => StatusCode::UNPROCESSABLE_ENTITY,
         };
-        Self::new(status, refusal.message)
+        Self::new(status, error.message)
     }
 }
 
@@ -169,9 +170,9 @@ mod tests {
     use super::*;
     use crate::error::Refusal;
 
-    /// The page repeats a 503 for ever, and all that the person does next waits behind it.
+    /// The web UI retries a 503 forever, and the user's later actions would queue behind it.
     #[test]
-    fn a_full_disk_is_an_answer_and_no_reason_to_ask_again() {
+    fn a_full_disk_is_not_reported_as_temporary() {
         let error = ApiError::from(ClientError::Refused(Refusal::new(ErrorCode::DiskFull, "the disk is full")));
         assert_eq!((error.status.as_u16(), error.message()), (507, "the disk is full"));
     }

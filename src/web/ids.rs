@@ -1,48 +1,49 @@
-//! Ids as apps know them: decimal digits. Those of posts, boosts and notifications grow with time, because they are the clock of
-//! the entry, which no other entry has.
+//! The decimal ids that apps see. The id of a post, boost or notification is the timestamp of its entry, which is unique
+//! and grows with time.
 
 use data_encoding::HEXLOWER;
 
 use crate::id::UserId;
 use crate::time::{Hlc, Wall};
 
-/// Bytes of a person's id that the decimal id holds: enough to name one person, and few enough for apps that keep 64 bits.
-const PERSON_BYTES: usize = 7;
+/// The bytes of a user id that an account id holds: enough to be unique, and few enough for apps that store 64 bits.
+const USER_BYTES: usize = 7;
 
-/// The id of an account.
-pub(super) fn of_person(user: UserId) -> String {
+/// The account id of a user.
+pub(crate) fn of_user(user: UserId) -> String {
     let mut bytes = [0; 8];
-    bytes[8 - PERSON_BYTES..].copy_from_slice(&user.0[..PERSON_BYTES]);
+    bytes[8 - USER_BYTES..].copy_from_slice(&user.0[..USER_BYTES]);
     u64::from_be_bytes(bytes).to_string()
 }
 
-/// The person of an account's id, as a name that the service resolves.
-pub(super) fn person(id: &str) -> Option<String> {
-    Some(format!("~{}", HEXLOWER.encode(&person_bytes(id)?)))
+/// Converts an account id to a reference that the cluster accepts in place of a name.
+pub(crate) fn user_ref(id: &str) -> Option<String> {
+    Some(format!("~{}", HEXLOWER.encode(&user_bytes(id)?)))
 }
 
-fn person_bytes(id: &str) -> Option<[u8; PERSON_BYTES]> {
+fn user_bytes(id: &str) -> Option<[u8; USER_BYTES]> {
     let bytes = id.parse::<u64>().ok()?.to_be_bytes();
     (bytes[0] == 0).then(|| bytes[1..].try_into().ok())?
 }
 
-/// The lowest id that begins like an account's.
-pub(super) fn first_person(id: &str) -> Option<UserId> {
+/// The lowest user id that starts with this account id.
+pub(crate) fn first_user(id: &str) -> Option<UserId> {
     let mut user = UserId::default();
-    user.0[..PERSON_BYTES].copy_from_slice(&person_bytes(id)?);
+    user.0[..USER_BYTES].copy_from_slice(&user_bytes(id)?);
     Some(user)
 }
 
-/// The id of what has this clock.
-pub(super) fn of_clock(hlc: Hlc) -> String {
+/// The id of the entry with this timestamp.
+pub(crate) fn of_timestamp(hlc: Hlc) -> String {
     hlc.0.to_string()
 }
 
-/// The clock of an id. Libraries make ids of dates as Mastodon does, from milliseconds; ours of that size would be from the year 1970.
-pub(super) fn clock(id: &str) -> Option<Hlc> {
+/// The timestamp in an id. Client libraries also build ids from dates, in Mastodon's millisecond format. Those are
+/// recognised by their size: as Gaggle ids they would date from 1970.
+pub(crate) fn timestamp(id: &str) -> Option<Hlc> {
     match id.parse().ok()? {
         date @ 0x0100_0000_0000_0000..0x1000_0000_0000_0000 => Some(Hlc::at(Wall((date >> 16) * 1_000))),
-        clock => Some(Hlc(clock)),
+        timestamp => Some(Hlc(timestamp)),
     }
 }
 
@@ -53,17 +54,17 @@ mod tests {
     #[test]
     fn an_account_is_found_by_its_id() {
         let user = UserId([0, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0, 0, 0, 0, 0, 0]);
-        assert_eq!(person(&of_person(user)), Some("~00090807060504".to_owned()));
-        assert!(first_person(&of_person(user)).unwrap() < user);
-        assert_eq!(person("99999999999999999999"), None);
-        assert_eq!(person("9999999999999999999"), None);
-        assert_eq!(person("ann"), None);
+        assert_eq!(user_ref(&of_user(user)), Some("~00090807060504".to_owned()));
+        assert!(first_user(&of_user(user)).unwrap() < user);
+        assert_eq!(user_ref("99999999999999999999"), None);
+        assert_eq!(user_ref("9999999999999999999"), None);
+        assert_eq!(user_ref("ann"), None);
     }
 
     #[test]
     fn dates_as_mastodons_libraries_write_them_are_understood() {
         let now = Hlc::at(Wall(1_797_000_000_000_000));
-        assert_eq!(clock(&((1_797_000_000_000_u64 << 16).to_string())), Some(now));
-        assert_eq!(clock(&of_clock(now)), Some(now));
+        assert_eq!(timestamp(&((1_797_000_000_000_u64 << 16).to_string())), Some(now));
+        assert_eq!(timestamp(&of_timestamp(now)), Some(now));
     }
 }

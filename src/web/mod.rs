@@ -1,39 +1,31 @@
-//! The front door for browsers and apps: HTTP on one side, the mesh on the other.
+//! The gateway: serves the web UI and the Mastodon client API over HTTP, as a client of the cluster.
 //!
-//! It speaks the client API of Mastodon, which dozens of apps know. It holds no state that counts: access tokens, passwords and
-//! registered apps are entries like everything else, so each door honours what another one granted, and nothing is lost with
-//! a process that has one. One [`Client`](crate::client::Client) carries the requests of all people to a primary, and moves
-//! to another one when that dies.
+//! A gateway stores nothing. Access tokens, passwords and registered apps are replicated entries, so every gateway
+//! accepts what another one granted, and nothing is lost when one dies. One [`Client`](crate::client::Client) carries
+//! the requests of all users to a primary, and fails over to the next.
 //!
-//! Each kind of thing has a file: what is asked about posts in `statuses`, about people in `accounts`, and so on. They read what
-//! the app sent from [`params::Params`], ask the cluster through [`caller::Caller`], and answer with what `entities` makes.
+//! Each module imports only from those below it:
+//!
+//! | module | job |
+//! |---|---|
+//! | `gateway` | binds the address, connects to the cluster and assembles the router |
+//! | `api` | the client API: one module per resource, each with its own routes |
+//! | `oauth`, `ui` | authorization and login; the web UI's files |
+//! | `server` | shared state, authentication, middleware, TLS and rate limits |
+//! | `entities` | the JSON that apps receive |
+//! | `params`, `response`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
-mod access;
-mod accounts;
-mod avatars;
-mod budgets;
-mod caller;
-mod certificate;
-mod door;
+mod api;
 mod entities;
 mod error;
-mod files;
-mod grouped;
+mod gateway;
 mod ids;
-mod instance;
-mod mesh;
-mod notifications;
 mod oauth;
-mod page;
 mod params;
-mod people;
-mod routes;
-mod search;
-mod statuses;
-mod streams;
-mod tags;
-mod timelines;
-mod tokens;
+mod response;
+mod server;
+mod token;
+mod ui;
 
-pub use certificate::Certificate;
-pub use door::{DoorOptions, check, run};
+pub use gateway::{DoorOptions, check, run};
+pub use server::tls::Certificate;

@@ -397,8 +397,8 @@ fn check_capitals(doors: Vec<String>) {
     let finger = format!("/.well-known/webfinger?resource=acct:Iena@{}", iena.doors[0]);
     for (path, cookie, name) in [
         (finger.as_str(), "", "acct:iena@"),
-        ("/login?username=Iena&code=x", "", "You are @iena"),
-        (&authorize, &log_in(&iena), "You are <b>iena</b>"),
+        ("/login?username=Iena&code=x", "", "Log in as @iena"),
+        (&authorize, &log_in(&iena), "Logged in as <b>iena</b>"),
     ] {
         let answer = ureq::get(format!("http://{}{path}", iena.doors[0])).header("cookie", cookie).call().unwrap();
         let answer = answer.into_body().read_to_string().unwrap();
@@ -456,7 +456,7 @@ fn check_refusals(ann: &App) {
     let post = text(&ann.post("short")["id"]);
     for (method, path) in [("POST", "/api/v1/statuses"), ("PUT", &format!("/api/v1/statuses/{post}"))] {
         let (_, answer) = ann.ask(method, path, &long);
-        assert!(text(&answer["error"]).contains("it has 10 characters too many"), "{method}: {answer}");
+        assert!(text(&answer["error"]).contains("is 10 characters too long"), "{method}: {answer}");
     }
     for (field, length, limit) in [("display_name", 51, "50 characters"), ("note", 1_001, "1,000 characters")] {
         let texts = json!({field: "x".repeat(length)}).to_string();

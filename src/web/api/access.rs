@@ -1,0 +1,101 @@
+//! A user's password and devices, and account deletion. Mastodon has no API for these, so the web UI has its own routes.
+//! Only a browser session may use them: an app with write access must not be able to take over the account.
+
+use axum::extract::Path;
+use axum::http::StatusCode;
+use axum::routing::{delete, get, post};
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::client::{AckLevel, Setting, Value, WriteOp};
+use crate::convert::to_usize;
+use crate::id::UserId;
+use crate::web::entities::dates::time;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::{Params, required};
+use crate::web::response::{empty_object, json};
+use crate::web::server::caller::Caller;
+use crate::web::server::passwords::check_length;
+use crate::web::server::state::Routes;
+use crate::web::token::Token;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/gaggle/access", get(read))
+        .route("/api/gaggle/access/{id}", delete(revoke))
+        .route("/api/gaggle/account", delete(delete_account))
+        .route("/api/gaggle/password", post(set_password))
+}
+
+#[derive(Deserialize)]
+struct Passwords {
+    current_password: Option<String>,
+    password: Option<String>,
+}
+
+/// The caller's token, which must be that of a browser session.
+fn session_token(caller: &Caller) -> ApiResult<&Token> {
+    let error = || ApiError::new(StatusCode::FORBIDDEN, "Log in to the web UI again to do this");
+    caller.token.as_ref().filter(|token| token.scopes.account).ok_or_else(error)
+}
+
+/// Lists the user's devices, and says whether a password is set.
+async fn read(caller: Caller) -> ApiResult {
+    let mine = UserId::of(&session_token(&caller)?.key());
+    let has_password = !caller.client.own_text(Setting::Password).await?.is_empty();
+    let devices = caller.client.devices().await?.into_iter().map(|device| {
+        let (id, added) = (device.key.to_string(), time(device.added));
+        json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
+    });
+    json(&json!({"password": has_password, "devices": devices.collect::<Vec<_>>()}))
+}
+
+async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    let token = session_token(&caller)?;
+    let password = required(params.password.as_ref(), "password")?;
+    check_length(password)?;
+    check_current(&caller, token, &params).await?;
+    let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, password).await?;
+    caller.client.write(WriteOp::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+    Ok(empty_object())
+}
+
+/// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
+async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
+    caller.gateway.rate_limits.new_password(token.key())?;
+    let current = caller.client.own_text(Setting::Password).await?;
+    if current.is_empty() {
+        return Ok(());
+    }
+    let current = WriteOp::set_own(Setting::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
+    // If the response to an earlier attempt was lost, the new password is already the current one.
+    for shown in [&params.current_password, &params.password].into_iter().flatten() {
+        let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, shown).await?;
+        if WriteOp::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
+            return Ok(());
+        }
+    }
+    let help = caller.gateway.topology.web.contact.as_deref().unwrap_or("an administrator");
+    Err(ApiError::unprocessable(format!(
+        "The current password is wrong. If you have forgotten it, run `gaggle password` on a machine where you are logged \
+         in, or contact {help}."
+    )))
+}
+
+/// Revokes a device: a machine, a browser or an app.
+async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    session_token(&caller)?;
+    let devices = caller.client.devices().await?;
+    let device = devices.iter().find(|device| device.key.to_string() == id).ok_or_else(ApiError::not_found)?;
+    let written = caller.client.write(WriteOp::revoke_device(device.key)).ack(AckLevel::All).await?;
+    caller.gateway.forget(&caller.me()?.name);
+    json(&json!({"is_everywhere": to_usize(written.copies) >= caller.gateway.topology.hosts.len()}))
+}
+
+/// Deletes the account with all its posts.
+async fn delete_account(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &params).await?;
+    caller.client.delete_account().await?;
+    caller.gateway.forget(&caller.me()?.name);
+    Ok(empty_object())
+}

@@ -1,0 +1,91 @@
+//! Accounts: their profiles, posts and followers.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::get;
+use serde::Deserialize;
+
+use crate::client::{PostList, Question, Related, Setting};
+use crate::id::Hashtag;
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::posts::{is_reply, timeline_response};
+use crate::web::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
+use crate::web::entities::account::account;
+use crate::web::entities::tag;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::{empty_list, json};
+use crate::web::server::caller::Caller;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/accounts", get(read_several))
+        .route("/api/v1/accounts/lookup", get(lookup))
+        .route("/api/v1/accounts/{id}", get(read))
+        .route("/api/v1/accounts/{id}/statuses", get(statuses))
+        .route("/api/v1/accounts/{id}/followers", get(followers))
+        .route("/api/v1/accounts/{id}/following", get(following))
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    json(&account(&users::find(&caller, &id).await?, &caller.base))
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    accounts_response(&caller, &caller.client.profiles(Question::Profiles(user_refs(&id))).await?)
+}
+
+#[derive(Deserialize)]
+struct Lookup {
+    acct: String,
+}
+
+async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
+    let name = local_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
+    json(&account(&caller.client.profile(Some(name)).await?, &caller.base))
+}
+
+async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Setting::Join)).await
+}
+
+async fn following(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Setting::Join)).await
+}
+
+#[derive(Deserialize)]
+struct StatusFilter {
+    pinned: Option<bool>,
+    only_media: Option<bool>,
+    exclude_replies: Option<bool>,
+    exclude_reblogs: Option<bool>,
+    tagged: Option<String>,
+}
+
+async fn statuses(
+    caller: Caller,
+    Path(id): Path<String>,
+    uri: Uri,
+    Params((page, filter)): Params<(PageParams, StatusFilter)>,
+) -> ApiResult {
+    let name = user_ref(&id)?;
+    let list = if filter.pinned == Some(true) { PostList::PinnedBy(name) } else { PostList::Profile(name) };
+    if filter.only_media == Some(true) {
+        return Ok(empty_list());
+    }
+    let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
+    let tag = filter.tagged.as_deref().map(Hashtag::fold);
+    timeline_response(&caller, &uri, &page, &[list], |post| {
+        let is_boost = post.details.boosted_by.is_some();
+        let is_tagged = tag.as_ref().is_none_or(|tag| tag::of_text(&post.text).contains(tag));
+        is_tagged && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
+    })
+    .await
+}

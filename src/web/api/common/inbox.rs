@@ -1,0 +1,132 @@
+//! Reads a user's notifications, for both versions of the API and for read markers.
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+
+use crate::client::{Client, Notification, ReadOnes, Setting, first_of};
+use crate::convert::to_usize;
+use crate::limits;
+use crate::time::Hlc;
+use crate::web::api::common::paging::{Links, Page, PageParams, PageSize};
+use crate::web::entities::notification::{KINDS, has_numeric_id, type_name};
+use crate::web::error::ApiResult;
+use crate::web::ids;
+use crate::web::server::caller::Caller;
+
+/// After this many queries, a filtered page is returned incomplete, unless it is still empty.
+const QUERIES_MAX: usize = 10;
+
+/// The parameters that select notifications.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Filter {
+    types: Vec<String>,
+    exclude_types: Vec<String>,
+    /// Only notifications caused by this account.
+    account_id: Option<String>,
+}
+
+impl Filter {
+    fn wants(&self, kind: &str) -> bool {
+        let has = |kinds: &[String]| kinds.iter().any(|one| one == kind);
+        (self.types.is_empty() || has(&self.types)) && !has(&self.exclude_types)
+    }
+}
+
+/// The requested page, newest first. The limit counts groups, as `group` defines them.
+pub(crate) async fn page(
+    caller: &Caller,
+    params: &PageParams,
+    filter: &Filter,
+    group: impl Fn(&Notification) -> String + Copy,
+) -> ApiResult<(Vec<Notification>, Links)> {
+    let of = match filter.account_id.as_deref().and_then(ids::user_ref) {
+        Some(name) => Some(caller.client.profile(Some(name)).await?.name),
+        None => None,
+    };
+    let is_kind = |kind| filter.wants(kind);
+    if !KINDS.into_iter().any(is_kind) {
+        // Searching for an unsupported type would scan every notification.
+        return Ok((Vec::new(), Links::default()));
+    }
+    let is_wanted = |one: &Notification| is_kind(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by);
+    let page = params.page(PageSize::NOTIFICATIONS);
+    let at = |one: &Notification| one.timestamp.hlc;
+    let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
+    if let Some(page) = page.wait_for_late_items(found.first().map(at)).await {
+        (found, stopped_at) = collect(caller, &page, is_wanted, group).await?;
+    }
+    let links = Links::of_timestamps(found.first().map(at), stopped_at.or(found.last().map(at)));
+    Ok((found, links))
+}
+
+/// The wanted notifications in a range, newest first. If few match, the scan stops early and also returns the timestamp
+/// before which the next page continues.
+pub(crate) async fn collect(
+    caller: &Caller,
+    page: &Page,
+    is_wanted: impl Fn(&Notification) -> bool,
+    group: impl Fn(&Notification) -> String,
+) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
+    let (limit, cleared) =
+        (to_usize(page.limit), stored_timestamp(&caller.client, Setting::NotificationsCleared).await?);
+    let (mut found, mut before) = (Vec::new(), page.before());
+    for queries in 1.. {
+        if queries > 1 {
+            caller.gateway.rate_limits.request(caller.principal)?;
+        }
+        let batch = caller.client.notifications(ReadOnes::Included, before.and_then(first_of)).await?.0;
+        let is_last = batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX);
+        before = batch.last().map(|last| last.timestamp.hlc);
+        let is_in = |one: &Notification| one.timestamp.hlc > cleared && page.contains(one.timestamp.hlc);
+        found.extend(batch.into_iter().filter(|one| is_in(one) && is_wanted(one)));
+        if page.is_upwards() {
+            // The cluster returns the newest first, but this page wants the oldest.
+            found.drain(..found.len() - fitting(found.iter().rev().map(&group), limit));
+        }
+        let fit = fitting(found.iter().map(&group), limit);
+        if fit < found.len() {
+            found.truncate(fit);
+            break;
+        }
+        if is_last || before.is_none_or(|before| before <= cleared || page.is_past(before)) {
+            break;
+        }
+        if !page.is_upwards() && queries >= QUERIES_MAX && !found.is_empty() {
+            return Ok((found, before));
+        }
+    }
+    Ok((found, None))
+}
+
+/// How many of the notifications with these group keys fit on a page of `limit` groups.
+fn fitting(groups: impl Iterator<Item = String>, limit: usize) -> usize {
+    let mut known = BTreeSet::new();
+    let fits = |group: &String| {
+        known.insert(group.clone());
+        known.len() <= limit
+    };
+    groups.take(QUERIES_MAX * to_usize(limits::ANSWER_NOTIFICATIONS_MAX)).take_while(fits).count()
+}
+
+/// The notification with this id, or with this numeric id.
+pub(crate) async fn find(caller: &Caller, timestamp: Hlc) -> ApiResult<Option<Notification>> {
+    let before = first_of(Hlc(timestamp.0.saturating_add(1)));
+    let found = caller.client.notifications(ReadOnes::Included, before).await?.0;
+    let one = found.first().filter(|one| one.timestamp.hlc == timestamp);
+    Ok(one.or_else(|| found.iter().find(|one| has_numeric_id(one, timestamp.0))).cloned())
+}
+
+/// The notifications of the requested types that are neither read nor cleared.
+pub(crate) async fn unread(caller: &Caller, filter: &Filter) -> ApiResult<Vec<Notification>> {
+    let cleared = stored_timestamp(&caller.client, Setting::NotificationsCleared).await?;
+    let mut found = caller.client.notifications(ReadOnes::LeftOut, None).await?.0;
+    found.retain(|one| one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)));
+    Ok(found)
+}
+
+/// The timestamp in one of the user's settings, or zero if it is not set.
+pub(crate) async fn stored_timestamp(client: &Client, setting: Setting) -> ApiResult<Hlc> {
+    Ok(ids::timestamp(&client.own_text(setting).await?).unwrap_or(Hlc::ZERO))
+}

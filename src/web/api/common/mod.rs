@@ -1,0 +1,7 @@
+//! Queries, writes and pagination that several resources share.
+
+pub(super) mod inbox;
+pub(super) mod paging;
+pub(super) mod posts;
+pub(super) mod users;
+pub(super) mod writes;

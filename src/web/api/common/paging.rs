@@ -1,0 +1,172 @@
+//! Pagination as Mastodon defines it: `max_id` selects older items, `since_id` the newest items after an id, and `min_id`
+//! the items directly after it.
+
+use std::time::Duration;
+
+use axum::http::{HeaderValue, Uri, header};
+use axum::response::Response;
+use serde::Deserialize;
+
+use crate::time::{Hlc, micros};
+use crate::web::ids;
+use crate::web::params::Number;
+use crate::web::server::caller::Caller;
+
+/// How much later than a newer post an older post from another host may arrive.
+const LATE: Duration = Duration::from_millis(500);
+
+/// The parameters of a paginated endpoint.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct PageParams {
+    pub(crate) max_id: Option<String>,
+    pub(crate) since_id: Option<String>,
+    pub(crate) min_id: Option<String>,
+    limit: Number,
+}
+
+/// The number of items on a page.
+#[derive(Clone, Copy)]
+pub(crate) struct PageSize {
+    pub(crate) default: u32,
+    pub(crate) max: u32,
+}
+
+impl PageSize {
+    /// For posts, and for search results.
+    pub(crate) const POSTS: Self = Self { default: 20, max: 40 };
+    /// For accounts.
+    pub(crate) const ACCOUNTS: Self = Self { default: 40, max: 80 };
+    /// For notifications and their groups.
+    pub(crate) const NOTIFICATIONS: Self = Self { default: 40, max: 80 };
+}
+
+impl PageParams {
+    /// The requested number of items, within the bounds of `size`.
+    pub(crate) fn limit(&self, size: PageSize) -> u32 {
+        self.limit.0.map_or(size.default, |limit| u32::try_from(limit).unwrap_or(u32::MAX)).clamp(1, size.max)
+    }
+
+    /// The requested page of a list that is ordered by time.
+    pub(crate) fn page(&self, size: PageSize) -> Page {
+        let timestamp = |id: &Option<String>| id.as_deref().and_then(ids::timestamp);
+        let min = timestamp(&self.min_id);
+        // `min_id` overrides `since_id`.
+        let since = timestamp(&self.since_id).filter(|_| min.is_none());
+        Page { max: timestamp(&self.max_id), since, min, until: None, limit: self.limit(size) }
+    }
+}
+
+/// A range of timestamps, and the most items to return from it.
+#[derive(Clone, Copy)]
+pub(crate) struct Page {
+    max: Option<Hlc>,
+    since: Option<Hlc>,
+    min: Option<Hlc>,
+    /// An inclusive upper bound, set by [`Page::wait_for_late_items`].
+    until: Option<Hlc>,
+    pub(crate) limit: u32,
+}
+
+impl Page {
+    /// The items strictly between two timestamps.
+    pub(crate) fn between(since: Hlc, max: Hlc, limit: u32) -> Self {
+        Self { max: Some(max), since: Some(since), min: None, until: None, limit }
+    }
+
+    /// The same range, for a list that can only be read from its newest end.
+    pub(crate) fn downwards(self) -> Self {
+        Self { since: self.since.or(self.min), min: None, ..self }
+    }
+
+    /// The exclusive upper bound.
+    pub(crate) fn before(&self) -> Option<Hlc> {
+        self.max
+    }
+
+    /// The exclusive lower bound, if the page is read from its oldest end.
+    pub(crate) fn after(&self) -> Option<Hlc> {
+        self.min
+    }
+
+    /// Whether the page is read from its oldest end.
+    pub(crate) fn is_upwards(&self) -> bool {
+        self.min.is_some()
+    }
+
+    /// Whether a timestamp is in the range.
+    pub(crate) fn contains(&self, timestamp: Hlc) -> bool {
+        self.since.is_none_or(|since| timestamp > since)
+            && self.min.is_none_or(|min| timestamp > min)
+            && self.max.is_none_or(|max| timestamp < max)
+            && self.until.is_none_or(|until| timestamp <= until)
+    }
+
+    /// An app that pages with `min_id` continues from the newest item that it got, so it would never see an older one that
+    /// arrives late. If `newest` is that recent, waits for such items, and returns the page to read again.
+    pub(crate) async fn wait_for_late_items(&self, newest: Option<Hlc>) -> Option<Self> {
+        let newest = newest.filter(|_| self.is_upwards())?;
+        let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
+        let wait = micros(LATE).checked_sub(now.saturating_sub(newest.wall().0))?;
+        tokio::time::sleep(Duration::from_micros(wait)).await;
+        Some(Self { until: Some(newest), ..*self })
+    }
+
+    /// Whether this timestamp, and every older one, is before the range.
+    pub(crate) fn is_past(&self, timestamp: Hlc) -> bool {
+        self.since.max(self.min).is_some_and(|begin| timestamp <= begin)
+    }
+}
+
+/// The ids at the ends of a page, from which the neighbouring pages continue.
+#[derive(Default)]
+pub(crate) struct Links {
+    pub(crate) newest: Option<String>,
+    pub(crate) oldest: Option<String>,
+}
+
+impl Links {
+    /// The links of a page that is ordered by time.
+    pub(crate) fn of_timestamps(newest: Option<Hlc>, oldest: Option<Hlc>) -> Self {
+        Self { newest: newest.map(ids::of_timestamp), oldest: oldest.map(ids::of_timestamp) }
+    }
+}
+
+/// Adds the `Link` header: `prev` leads to newer items, and `next` to older ones.
+pub(crate) fn with_links(
+    mut response: Response,
+    caller: &Caller,
+    uri: &Uri,
+    Links { newest, oldest }: Links,
+) -> Response {
+    let link = |name: &str, id: &str, rel: &str| {
+        let query = uri.query().unwrap_or_default().as_bytes();
+        let kept = form_urlencoded::parse(query)
+            .filter(|(name, _)| !["max_id", "since_id", "min_id", "access_token"].contains(&name.as_ref()));
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(kept).append_pair(name, id).finish();
+        format!("<{}{}?{query}>; rel=\"{rel}\"", caller.base, uri.path())
+    };
+    let links = [oldest.map(|id| link("max_id", &id, "next")), newest.map(|id| link("min_id", &id, "prev"))];
+    let links = links.into_iter().flatten().collect::<Vec<_>>().join(", ");
+    if let Some(links) = HeaderValue::from_str(&links).ok().filter(|links| !links.is_empty()) {
+        response.headers_mut().insert(header::LINK, links);
+    }
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::Wall;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_page_read_upwards_waits_for_late_items() {
+        let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap();
+        let (fresh, old) = (Hlc::at(Wall(now)), Hlc::at(Wall(now - micros(LATE))));
+        let upwards = Page { min: Some(Hlc(1)), ..PageParams::default().page(PageSize::POSTS) };
+        let again = upwards.wait_for_late_items(Some(fresh)).await.unwrap();
+        assert!(again.contains(fresh) && !again.contains(Hlc(fresh.0 + 1)), "or it would have to wait again");
+        assert!(upwards.wait_for_late_items(Some(old)).await.is_none());
+        assert!(PageParams::default().page(PageSize::POSTS).wait_for_late_items(Some(fresh)).await.is_none());
+    }
+}

@@ -1,0 +1,180 @@
+//! Reads posts and timelines, and responds with statuses.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use axum::http::Uri;
+
+use crate::client::{Client, PageOf, PostList, ShownPost};
+use crate::convert::to_usize;
+use crate::limits;
+use crate::time::{Hlc, micros};
+use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::web::entities::status;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::response::json;
+use crate::web::server::caller::Caller;
+
+/// A post older than this is assumed to have reached every host.
+const REPLICATING: Duration = Duration::from_secs(5);
+/// The first pause before a recent post is looked up again.
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
+/// After this many queries, a page that has any posts is returned incomplete. An empty page is not, because apps would take
+/// it for the end of the list. Each query asks for twice as many posts as the one before.
+const QUERIES_MAX: u32 = 10;
+
+/// The post or boost with this id. Waits briefly for a recent one, because another gateway may have returned its id before
+/// this host has received it.
+pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<ShownPost> {
+    let timestamp = ids::timestamp(id).ok_or_else(ApiError::not_found)?;
+    let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
+    let is_new = timestamp.wall().0.abs_diff(now) < micros(REPLICATING);
+    let mut pause = RETRY_PAUSE;
+    loop {
+        match at(client, timestamp).await? {
+            Some(post) => return Ok(post),
+            None if is_new && pause < limits::TOKEN_WAIT => tokio::time::sleep(pause).await,
+            None => return Err(ApiError::not_found()),
+        }
+        pause *= 2;
+    }
+}
+
+/// The post or boost with this timestamp.
+pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<ShownPost>> {
+    Ok(client.page(PostList::At(timestamp), PageOf::Newest { before: None }, 1).await?.pop())
+}
+
+/// Whether a post replies to another user. Continuing one's own thread does not count.
+pub(crate) fn is_reply(post: &ShownPost) -> bool {
+    post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
+}
+
+/// Whether a post may appear in public timelines and search results.
+pub(crate) fn is_listed(post: &ShownPost) -> bool {
+    !post.details.presentation.as_ref().is_some_and(|how| how.unlisted)
+}
+
+/// Whether a post belongs in the public timeline, which omits replies.
+pub(crate) fn is_for_everybody(post: &ShownPost) -> bool {
+    is_listed(post) && !is_reply(post)
+}
+
+/// Whether a visibility is `unlisted`. Fails for an unsupported one.
+pub(crate) fn is_unlisted(visibility: &str) -> ApiResult<bool> {
+    match visibility {
+        "public" => Ok(false),
+        "unlisted" => Ok(true),
+        _ => Err(ApiError::unsupported("private posts")),
+    }
+}
+
+/// Responds with one status.
+pub(crate) async fn status_response(caller: &Caller, post: &ShownPost) -> ApiResult {
+    let accounts = caller.accounts(status::names([post])).await?;
+    json(&status::status(post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
+}
+
+/// Responds with a list of statuses.
+pub(crate) async fn statuses_response(caller: &Caller, posts: &[ShownPost]) -> ApiResult {
+    let accounts = caller.accounts(status::names(posts)).await?;
+    json(&status::statuses(posts, &accounts, &caller.base))
+}
+
+/// Responds with one page of these lists merged, keeping the posts that the request's filter accepts.
+pub(crate) async fn timeline_response(
+    caller: &Caller,
+    uri: &Uri,
+    params: &PageParams,
+    lists: &[PostList],
+    is_wanted: impl Fn(&ShownPost) -> bool,
+) -> ApiResult {
+    let Scan { posts, ends } = scan(caller, &params.page(PageSize::POSTS), lists, is_wanted).await?;
+    let (newest, oldest) = ends.unzip();
+    Ok(with_links(statuses_response(caller, &posts).await?, caller, uri, Links::of_timestamps(newest, oldest)))
+}
+
+/// One page of posts.
+pub(crate) struct Scan {
+    /// The wanted posts, newest first.
+    pub(crate) posts: Vec<ShownPost>,
+    /// The newest and the oldest timestamp examined, from which the neighbouring pages continue.
+    ends: Option<(Hlc, Hlc)>,
+}
+
+/// Reads one page of these lists merged, keeping the wanted posts.
+pub(crate) async fn scan(
+    caller: &Caller,
+    page: &Page,
+    lists: &[PostList],
+    is_wanted: impl Fn(&ShownPost) -> bool,
+) -> ApiResult<Scan> {
+    let found = scan_once(caller, page, lists, &is_wanted).await?;
+    match page.wait_for_late_items(found.ends.map(|(newest, _)| newest)).await {
+        Some(page) => scan_once(caller, &page, lists, &is_wanted).await,
+        None => Ok(found),
+    }
+}
+
+async fn scan_once(
+    caller: &Caller,
+    page: &Page,
+    lists: &[PostList],
+    is_wanted: &impl Fn(&ShownPost) -> bool,
+) -> ApiResult<Scan> {
+    let (limit, mut found, mut ends) = (to_usize(page.limit), Vec::new(), None);
+    let mut part = page.after().map_or(PageOf::Newest { before: page.before() }, PageOf::After);
+    for count in 0.. {
+        if count > 0 {
+            // Each further query counts as a request, because a selective filter makes a page expensive.
+            lists.iter().try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
+        }
+        let posts =
+            next_batch(caller, page, lists, part, page.limit.saturating_mul(1 << count.min(QUERIES_MAX))).await?;
+        let Some(last) = posts.last().map(|post| post.timestamp.hlc) else { break };
+        part = if page.is_upwards() { PageOf::After(last) } else { PageOf::Newest { before: Some(last) } };
+        let mut is_whole = lists.len() == 1;
+        for post in posts.into_iter().filter(|post| page.contains(post.timestamp.hlc)) {
+            if found.len() == limit {
+                break;
+            }
+            let timestamp = post.timestamp.hlc;
+            ends = Some(
+                ends.map_or((timestamp, timestamp), |(newest, oldest)| (timestamp.max(newest), timestamp.min(oldest))),
+            );
+            if is_wanted(&post) { found.push(post) } else { is_whole = false }
+        }
+        let is_enough = found.len() == limit || count + 1 >= QUERIES_MAX && !found.is_empty();
+        if is_whole || is_enough || !page.contains(last) {
+            break;
+        }
+    }
+    found.sort_by_key(|post| Reverse(post.timestamp.hlc));
+    Ok(Scan { posts: found, ends })
+}
+
+/// The next posts of these lists merged, in the order in which the page is read.
+async fn next_batch(
+    caller: &Caller,
+    page: &Page,
+    lists: &[PostList],
+    part: PageOf,
+    count: u32,
+) -> ApiResult<Vec<ShownPost>> {
+    let position = |post: &ShownPost| {
+        let timestamp = post.timestamp.hlc.0;
+        if page.is_upwards() { timestamp } else { u64::MAX - timestamp }
+    };
+    let (mut posts, mut end) = (Vec::new(), u64::MAX);
+    for list in lists {
+        let batch = caller.client.page(list.clone(), part, count).await?;
+        // Beyond the end of this batch, the merge would miss posts of this list.
+        end = batch.iter().map(position).max().map_or(end, |last| end.min(last));
+        posts.extend(batch);
+    }
+    posts.retain(|post| position(post) <= end);
+    posts.sort_by_key(position);
+    posts.dedup_by_key(|post| post.timestamp.hlc);
+    Ok(posts)
+}

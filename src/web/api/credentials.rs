@@ -1,0 +1,151 @@
+//! The user's own account: creating, reading and updating it.
+
+use axum::http::{HeaderMap, StatusCode};
+use axum::routing::{get, patch, post};
+use serde::Deserialize;
+
+use crate::client::Setting;
+use crate::convert;
+use crate::web::api::common::posts::is_unlisted;
+use crate::web::api::common::writes::{text_op, toggle};
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, own_account};
+use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::oauth::apps::{App, bearer, find_app};
+use crate::web::oauth::login::{Credentials, name_device, sign_up};
+use crate::web::oauth::tokens::token_response;
+use crate::web::params::{Params, Records, Verbatim, required};
+use crate::web::response::json;
+use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, set_cookie};
+use crate::web::server::caller::{Caller, User, Visitor};
+use crate::web::server::state::Routes;
+use crate::web::token::{SCOPES, Scopes, Token, app_of_token, granted};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/accounts", post(register))
+        .route("/api/v1/accounts/verify_credentials", get(verify))
+        .route("/api/v1/accounts/update_credentials", patch(update))
+}
+
+/// Signs a user up from an app, and responds with the app's token for the new account.
+async fn register(visitor: Visitor, Params(credentials): Params<Credentials>) -> ApiResult {
+    if is_loopback(&visitor.base) && is_cross_origin(&visitor.headers, &visitor.base) {
+        return Err(ApiError::new(
+            StatusCode::FORBIDDEN,
+            "Cross-origin sign-ups are not allowed on a loopback address",
+        ));
+    }
+    required(credentials.password.as_ref(), "password")?;
+    let id = bearer(&visitor.headers).and_then(app_of_token).map(|app| app.to_string());
+    let app = match &id {
+        Some(id) => find_app(&visitor.gateway, id).await?,
+        None => App { scopes: SCOPES.join(" "), ..App::default() },
+    };
+    let scope = granted(&app.scopes).unwrap_or_default();
+    let token = Token::new(Scopes::from_names(&scope), id.as_deref())?;
+    sign_up(&visitor, &credentials, &token).await?;
+    name_device(&visitor.gateway, &token, &app.name).await?;
+    token_response(token.text(), &scope)
+}
+
+async fn verify(User(caller): User, headers: HeaderMap) -> ApiResult {
+    let mut response = own(&caller).await?;
+    // The web UI calls this on every load, so renew its cookie here. The cookie expires after a year, and a user without
+    // a password has no other credential.
+    if let Some(token) = caller.token.as_ref().filter(|token| cookie(&headers).as_deref() == Some(token.text())) {
+        set_cookie(&mut response, &caller.base, Some(token));
+    }
+    Ok(response)
+}
+
+/// Responds with the user's account, bypassing the cache.
+async fn own(caller: &Caller) -> ApiResult {
+    json(&own_account(&caller.client.profile(None).await?, &caller.base))
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct UpdateParams {
+    display_name: Verbatim,
+    note: Verbatim,
+    avatar: Option<String>,
+    header: Option<String>,
+    locked: Option<bool>,
+    bot: Option<bool>,
+    discoverable: Option<bool>,
+    hide_collections: Option<bool>,
+    indexable: Option<bool>,
+    fields_attributes: Records<FieldParams>,
+    source: SourceParams,
+}
+
+/// Profile fields. A form may repeat `fields_attributes[][name]`, so one record can hold several.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FieldParams {
+    name: Vec<String>,
+    value: Vec<String>,
+}
+
+/// The defaults for new posts.
+#[derive(Default, Deserialize)]
+struct SourceParams {
+    privacy: Option<String>,
+    sensitive: Option<bool>,
+    language: Option<String>,
+}
+
+async fn update(User(caller): User, Params(params): Params<UpdateParams>) -> ApiResult {
+    let me = caller.me()?;
+    ApiError::reject_unsupported([
+        (params.avatar.is_some() || params.header.is_some(), MEDIA),
+        (params.locked == Some(true), "locked accounts"),
+        (params.hide_collections == Some(true), "hiding followers and follows"),
+        (params.indexable == Some(false), "hiding an account from search. Use unlisted posts instead"),
+    ])?;
+    params.source.privacy.as_deref().map(is_unlisted).transpose()?;
+    let before = Preferences::of(me);
+    let now = preferences(&params, before.clone())?;
+    // Validate everything before the first write. Only the cluster validates a display name, so that is written first.
+    let mut ops = Vec::new();
+    for (Verbatim(text), setting) in [(&params.display_name, Setting::DisplayName), (&params.note, Setting::About)] {
+        ops.extend(text.as_ref().map(|text| text_op(setting, &convert::plain(text))).transpose()?);
+    }
+    let text = |preferences: &Preferences| serde_json::to_string(preferences).map_err(ApiError::internal);
+    if text(&before)? != text(&now)? {
+        ops.push(text_op(Setting::Preferences, &text(&now)?)?);
+    }
+    for op in ops {
+        toggle(&caller.client, op).await?;
+    }
+    caller.gateway.forget(&me.name);
+    own(&caller).await
+}
+
+/// The preferences after an update.
+fn preferences(params: &UpdateParams, before: Preferences) -> ApiResult<Preferences> {
+    Ok(Preferences {
+        bot: params.bot.unwrap_or(before.bot),
+        discoverable: params.discoverable.unwrap_or(before.discoverable),
+        privacy: params.source.privacy.clone().unwrap_or(before.privacy),
+        sensitive: params.source.sensitive.unwrap_or(before.sensitive),
+        language: params.source.language.clone().or(before.language),
+        fields: params.fields_attributes.0.as_deref().map_or(Ok(before.fields), fields)?,
+    })
+}
+
+/// Validates profile fields, and drops the empty ones.
+fn fields(records: &[FieldParams]) -> ApiResult<Vec<(String, String)>> {
+    let pairs = records.iter().flat_map(|FieldParams { name, value }| {
+        let part = |parts: &[String], at: usize| parts.get(at).cloned().unwrap_or_default();
+        (0..name.len().max(value.len())).map(move |at| (part(name, at), part(value, at)))
+    });
+    let fields: Vec<_> = pairs.filter(|(name, value)| !name.is_empty() || !value.is_empty()).take(FIELDS_MAX).collect();
+    if fields.iter().any(|(name, _)| name.is_empty()) {
+        return Err(ApiError::invalid("Each profile field needs a label"));
+    }
+    if fields.iter().any(|(name, value)| [name, value].iter().any(|part| part.chars().count() > FIELD_CHARS_MAX)) {
+        return Err(ApiError::invalid(format!("A profile field can have at most {FIELD_CHARS_MAX} characters")));
+    }
+    Ok(fields)
+}

@@ -1,0 +1,177 @@
+//! The server's description and capabilities, which apps use to hide unsupported features.
+
+use axum::routing::get;
+use maud::html;
+use serde_json::{Value, json};
+
+use crate::client::{Answer, Question};
+use crate::limits;
+use crate::time::Hlc;
+use crate::topology::{Readers, Registration};
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX};
+use crate::web::entities::dates::time;
+use crate::web::error::ApiResult;
+use crate::web::oauth::login::registration_notice;
+use crate::web::response::json;
+use crate::web::server::caller::Visitor;
+use crate::web::server::state::Routes;
+
+/// Apps detect features by the Mastodon version, so that comes first.
+const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
+const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts and \
+     hashtags. It does not support pictures, polls, private messages or scheduled posts.";
+const PRIVACY: &str = "can see your posts, follows, likes and boosts. Only you can see your bookmarks, mutes and blocks. The \
+     operators of this server can read everything.";
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/instance", get(version_1))
+        .route("/api/v2/instance", get(version_2))
+        .route("/api/v1/instance/extended_description", get(async || document(DESCRIPTION)))
+        .route("/api/v1/instance/privacy_policy", get(privacy_policy))
+        .route("/nodeinfo/2.0", get(node_info))
+        .route("/health", get(async || "OK"))
+}
+
+fn configuration(visitor: &Visitor) -> Value {
+    let base = &*visitor.base;
+    let local = match visitor.gateway.topology.readers {
+        Readers::Everybody => "public",
+        Readers::People => "authenticated",
+    };
+    json!({
+        "urls": {"streaming": stream_url(base), "status": null, "about": base, "privacy_policy": null, "terms_of_service": null},
+        "vapid": {"public_key": ""},
+        "accounts": {
+            "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
+            "max_note_length": limits::ABOUT_CHARS_MAX,
+            "max_avatar_description_length": 0,
+            "max_header_description_length": 0,
+            "max_featured_tags": 0,
+            "max_pinned_statuses": 100,
+            "max_profile_fields": FIELDS_MAX,
+            "profile_field_name_limit": FIELD_CHARS_MAX,
+            "profile_field_value_limit": FIELD_CHARS_MAX,
+        },
+        "statuses": {
+            "max_characters": limits::POST_CHARS_MAX,
+            "max_media_attachments": 0,
+            "characters_reserved_per_url": 23,
+        },
+        "media_attachments": {
+            "supported_mime_types": [],
+            "description_limit": 0,
+            "image_size_limit": 0,
+            "image_matrix_limit": 0,
+            "video_size_limit": 0,
+            "video_frame_rate_limit": 0,
+            "video_matrix_limit": 0,
+        },
+        // Apps that offer polls anyway need a valid range of durations to get as far as showing our error.
+        "polls": {"max_options": 0, "max_characters_per_option": 50, "min_expiration": 300, "max_expiration": 2_629_746},
+        "translation": {"enabled": false},
+        "timelines_access": {
+            "live_feeds": {"local": local, "remote": "disabled"},
+            "hashtag_feeds": {"local": local, "remote": "disabled"},
+            "trending_link_feeds": {"local": "disabled", "remote": "disabled"},
+        },
+        "limited_federation": true,
+    })
+}
+
+fn stream_url(base: &str) -> String {
+    base.replacen("http", "ws", 1)
+}
+
+fn host(base: &str) -> &str {
+    base.split_once("://").map_or(base, |(_, host)| host)
+}
+
+fn contact(visitor: &Visitor) -> &str {
+    visitor.gateway.topology.web.contact.as_deref().unwrap_or_default()
+}
+
+/// The number of users, and of posts.
+async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
+    let take = |answer| if let Answer::Totals { people, posts } = answer { Some((people, posts)) } else { None };
+    Ok(visitor.gateway.client().ask(Question::Totals, take).await?)
+}
+
+async fn version_1(visitor: Visitor) -> ApiResult {
+    let ((users, posts), base) = (totals(&visitor).await?, &*visitor.base);
+    let registration = visitor.gateway.topology.registration;
+    json(&json!({
+        "uri": host(base),
+        "title": visitor.gateway.topology.cluster,
+        "short_description": DESCRIPTION,
+        "description": DESCRIPTION,
+        "email": contact(&visitor),
+        "version": VERSION,
+        "urls": {"streaming_api": stream_url(base)},
+        "stats": {"user_count": users, "status_count": posts, "domain_count": 1},
+        "thumbnail": format!("{base}/icon.png"),
+        "languages": ["en"],
+        "registrations": registration == Registration::Open,
+        "approval_required": false,
+        "invites_enabled": registration == Registration::Invite,
+        "configuration": configuration(&visitor),
+        "contact_account": null,
+        "rules": [],
+    }))
+}
+
+async fn version_2(visitor: Visitor) -> ApiResult {
+    let ((users, _), base) = (totals(&visitor).await?, &*visitor.base);
+    let registration = visitor.gateway.topology.registration;
+    json(&json!({
+        "domain": host(base),
+        "title": visitor.gateway.topology.cluster,
+        "version": VERSION,
+        // Apps that expect a URL here fail on an empty string.
+        "source_url": base,
+        "description": DESCRIPTION,
+        "usage": {"users": {"active_month": users}},
+        "thumbnail": {"url": format!("{base}/icon.png"), "description": "Birds in flight", "versions": {}},
+        "icon": [],
+        "languages": ["en"],
+        "configuration": configuration(&visitor),
+        "registrations": {
+            "enabled": registration == Registration::Open,
+            "invites_enabled": registration == Registration::Invite,
+            "approval_required": false,
+            "reason_required": null,
+            "message": registration_notice(registration),
+            "min_age": null,
+            "url": null,
+        },
+        "api_versions": {"mastodon": 2},
+        "wrapstodon": null,
+        "contact": {"email": contact(&visitor), "account": null},
+        "rules": [],
+    }))
+}
+
+async fn privacy_policy(visitor: Visitor) -> ApiResult {
+    let readers = match visitor.gateway.topology.readers {
+        Readers::Everybody => "Anyone",
+        Readers::People => "Every user of this server",
+    };
+    document(&format!("{readers} {PRIVACY}"))
+}
+
+fn document(text: &str) -> ApiResult {
+    json(&json!({"updated_at": time(Hlc::ZERO), "content": html! { p { (text) } }.into_string()}))
+}
+
+async fn node_info(visitor: Visitor) -> ApiResult {
+    let (users, posts) = totals(&visitor).await?;
+    json(&json!({
+        "version": "2.0",
+        "software": {"name": "gaggle", "version": env!("CARGO_PKG_VERSION")},
+        "protocols": [],
+        "services": {"inbound": [], "outbound": []},
+        "openRegistrations": visitor.gateway.topology.registration == Registration::Open,
+        "usage": {"users": {"total": users}, "localPosts": posts},
+        "metadata": {},
+    }))
+}

@@ -1,0 +1,54 @@
+//! The client API: Mastodon's, plus a few routes under `/api/gaggle` for the web UI.
+//!
+//! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module; a new
+//! resource also needs its lines in this file. A handler takes a [`User`](crate::web::server::caller::User) or a
+//! [`Caller`](crate::web::server::caller::Caller) and queries the cluster through that caller's client.
+
+mod access;
+mod accounts;
+mod apps;
+mod cluster;
+mod common;
+mod credentials;
+mod discovery;
+mod instance;
+mod interactions;
+mod markers;
+mod notification_groups;
+mod notifications;
+mod preferences;
+mod relationships;
+mod search;
+mod statuses;
+mod streaming;
+mod tags;
+mod threads;
+mod timelines;
+mod unsupported;
+
+use crate::web::server::state::Routes;
+
+/// The routes of all resources.
+pub(crate) fn routes() -> Routes {
+    Routes::new()
+        .merge(access::routes())
+        .merge(accounts::routes())
+        .merge(apps::routes())
+        .merge(cluster::routes())
+        .merge(credentials::routes())
+        .merge(discovery::routes())
+        .merge(instance::routes())
+        .merge(interactions::routes())
+        .merge(markers::routes())
+        .merge(notification_groups::routes())
+        .merge(notifications::routes())
+        .merge(preferences::routes())
+        .merge(relationships::routes())
+        .merge(search::routes())
+        .merge(statuses::routes())
+        .merge(streaming::routes())
+        .merge(tags::routes())
+        .merge(threads::routes())
+        .merge(timelines::routes())
+        .merge(unsupported::routes())
+}

@@ -1,0 +1,137 @@
+//! Grouped notifications (version 2 of the API).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::client::Notification;
+use crate::convert::to_usize;
+use crate::web::api::common::inbox::{self, Filter};
+use crate::web::api::common::paging::{Page, PageParams, PageSize, with_links};
+use crate::web::entities::account::named;
+use crate::web::entities::dates::time;
+use crate::web::entities::notification::{
+    group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key,
+};
+use crate::web::entities::status::original;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::params::Params;
+use crate::web::response::json;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+/// The most accounts listed with a group.
+const SAMPLE: usize = 8;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v2/notifications", get(list))
+        .route("/api/v2/notifications/unread_count", get(unread_count))
+        .route("/api/v2/notifications/{group}", get(read))
+        .route("/api/v2/notifications/{group}/accounts", get(accounts))
+}
+
+#[derive(Deserialize)]
+struct Grouping {
+    /// The types to group. Empty means all.
+    #[serde(default)]
+    grouped_types: Vec<String>,
+}
+
+async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
+    let (page, filter, Grouping { grouped_types: kinds }) = params;
+    let is_grouped = |one: &Notification| kinds.is_empty() || kinds.iter().any(|kind| kind == type_name(one.kind));
+    let key_of = |one: &Notification| if is_grouped(one) { group_key(one) } else { ungrouped_key(one) };
+    let (mut found, links) = inbox::page(&caller, &page, &filter, key_of).await?;
+    // Some apps pass the numeric id of their last group as `max_id`. They already have that group.
+    let before = page.max_id.and_then(|id| id.parse().ok());
+    let is_last = |one: &&Notification| before.is_some_and(|before| has_numeric_id(one, before));
+    let delivered: BTreeSet<String> = found.iter().filter(is_last).map(key_of).collect();
+    found.retain(|one| !delivered.contains(&key_of(one)));
+    Ok(with_links(json(&results(&caller, &found, key_of).await?)?, &caller, &uri, links))
+}
+
+/// The notifications in a group, newest first.
+async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
+    let (since, max) = group_bounds(key).ok_or_else(ApiError::not_found)?;
+    let (page, is_ungrouped) = (Page::between(since, max, PageSize::NOTIFICATIONS.max), key.starts_with("ungrouped-"));
+    let (found, _) = inbox::collect(caller, &page, |one| is_ungrouped || group_key(one) == key, group_key).await?;
+    if found.is_empty() { Err(ApiError::not_found()) } else { Ok(found) }
+}
+
+async fn read(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    let found = find(&caller, &key).await?;
+    json(&results(&caller, &found, |_| key.clone()).await?)
+}
+
+async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &key).await?;
+    found.truncate(to_usize(PageSize::ACCOUNTS.max));
+    json(&results(&caller, &found, ungrouped_key).await?["accounts"])
+}
+
+async fn unread_count(User(caller): User, Params(filter): Params<Filter>) -> ApiResult {
+    let groups: BTreeSet<String> = inbox::unread(&caller, &filter).await?.iter().map(group_key).collect();
+    json(&json!({"count": groups.len()}))
+}
+
+/// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.
+async fn results(
+    caller: &Caller,
+    found: &[Notification],
+    key_of: impl Fn(&Notification) -> String,
+) -> ApiResult<Value> {
+    let mut groups: Vec<(String, Vec<&Notification>)> = Vec::new();
+    for one in found {
+        let key = key_of(one);
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, members)) => members.push(one),
+            None => groups.push((key, vec![one])),
+        }
+    }
+    let sampled = groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied());
+    let known = caller.accounts(names(sampled)).await?;
+    let (mut accounts, mut statuses, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    for (key, members) in &groups {
+        let mut sample = Vec::new();
+        for one in members.iter().take(SAMPLE) {
+            let Some(user) = named(&known, &one.by) else { continue };
+            sample.push(user.id());
+            accounts.insert(user.id(), &user.json);
+            if let Some(post) = &one.post {
+                statuses.insert(ids::of_timestamp(post.details.made), original(post, &known, &caller.base));
+            }
+        }
+        shown.extend(group(key, members, &sample).filter(|_| !sample.is_empty()));
+    }
+    Ok(json!({
+        "accounts": accounts.values().collect::<Vec<_>>(),
+        "statuses": statuses.values().flatten().collect::<Vec<_>>(),
+        "notification_groups": shown,
+    }))
+}
+
+/// The `NotificationGroup` entity. `members` are newest first, and `sample` holds account ids.
+fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Value> {
+    let (newest, oldest) = members.first().zip(members.last())?;
+    let timestamp = newest.timestamp.hlc;
+    let mut group = json!({
+        "group_key": key,
+        "notifications_count": members.len(),
+        "type": type_name(newest.kind),
+        "most_recent_notification_id": numeric_id(newest),
+        "page_min_id": ids::of_timestamp(oldest.timestamp.hlc),
+        "page_max_id": ids::of_timestamp(timestamp),
+        "latest_page_notification_at": time(timestamp),
+        "sample_account_ids": sample,
+    });
+    if let Some(post) = &newest.post {
+        group["status_id"] = ids::of_timestamp(post.details.made).into();
+    }
+    Some(group)
+}

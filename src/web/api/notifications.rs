@@ -1,0 +1,66 @@
+//! Notifications, one by one (version 1 of the API).
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde_json::{Value, json};
+
+use crate::client::{ReadOnes, Setting};
+use crate::web::api::common::inbox::{self, Filter};
+use crate::web::api::common::paging::{PageParams, with_links};
+use crate::web::api::common::writes::set_text;
+use crate::web::entities::notification::{names, notification, ungrouped_key};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::params::Params;
+use crate::web::response::{empty_object, json};
+use crate::web::server::caller::User;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    let unsupported = ApiError::unsupported("notification policies");
+    Routes::new()
+        .route("/api/v1/notifications", get(list))
+        .route("/api/v1/notifications/clear", post(clear))
+        .route("/api/v1/notifications/unread_count", get(unread_count))
+        .route("/api/v1/notifications/{id}", get(read))
+        .route("/api/v1/notifications/policy", get(policy).put(unsupported.clone()))
+        .route("/api/v2/notifications/policy", get(policy).patch(unsupported))
+}
+
+async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
+    let accounts = caller.accounts(names(&found)).await?;
+    let entities: Vec<Value> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
+    Ok(with_links(json(&entities)?, &caller, &uri, links))
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    let accounts = caller.accounts(names([&one])).await?;
+    json(&notification(&one, &accounts, &caller.base))
+}
+
+async fn unread_count(User(caller): User, Params(filter): Params<Filter>) -> ApiResult {
+    json(&json!({"count": inbox::unread(&caller, &filter).await?.len()}))
+}
+
+/// The fixed policy: no notification is filtered.
+async fn policy(_: User) -> ApiResult {
+    let mut policy = json!({"summary": {"pending_requests_count": 0, "pending_notifications_count": 0}});
+    for whose in ["not_following", "not_followers", "new_accounts", "private_mentions", "limited_accounts"] {
+        policy[format!("for_{whose}")] = "accept".into();
+        // The name in version 1 of the API.
+        policy[format!("filter_{whose}")] = false.into();
+    }
+    json(&policy)
+}
+
+/// Hides all current notifications.
+async fn clear(User(caller): User) -> ApiResult {
+    if let Some(newest) = caller.client.notifications(ReadOnes::Included, None).await?.0.first() {
+        set_text(&caller.client, Setting::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
+    }
+    Ok(empty_object())
+}

@@ -1,0 +1,87 @@
+//! Relationships between the user and other accounts: follows, mutes and blocks.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::client::{Related, Setting, Value, WriteOp};
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::users::{related_response, user_ref, user_refs};
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::relationship::relationship;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::{Number, Params};
+use crate::web::response::json;
+use crate::web::server::caller::User;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    let set = |setting: Setting, value: Value| {
+        post(move |user, id, options| {
+            change(user, id, options, move |name| [WriteOp::set_person(setting, name, value)])
+        })
+    };
+    Routes::new()
+        .route("/api/v1/accounts/relationships", get(read))
+        .route("/api/v1/accounts/{id}/follow", set(Setting::Join, Value::On))
+        .route("/api/v1/accounts/{id}/unfollow", set(Setting::Join, Value::Off))
+        .route("/api/v1/accounts/{id}/mute", set(Setting::Mute, Value::On))
+        .route("/api/v1/accounts/{id}/unmute", set(Setting::Mute, Value::Off))
+        .route("/api/v1/accounts/{id}/block", post(|user, id, options| change(user, id, options, WriteOp::block)))
+        .route("/api/v1/accounts/{id}/unblock", set(Setting::Block, Value::Off))
+        .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Setting::Mute)))
+        .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Setting::Block)))
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    json(&caller.client.relations(user_refs(&id)).await?.iter().map(relationship).collect::<Vec<_>>())
+}
+
+/// The accounts that the user has muted or blocked.
+async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>, setting: Setting) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::Of(None, setting)).await
+}
+
+/// Mastodon's options for a follow or a mute. Only their default values are supported.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Options {
+    notifications: Option<bool>,
+    notify: Option<bool>,
+    reblogs: Option<bool>,
+    duration: Number,
+}
+
+impl Options {
+    fn check(&self) -> ApiResult<()> {
+        ApiError::reject_unsupported([
+            (self.notifications == Some(false), "muting an account without muting its notifications"),
+            (self.notify == Some(true), "notifications for every post of an account"),
+            (self.reblogs == Some(false), "hiding the boosts of an account"),
+            (self.duration.0.is_some_and(|seconds| seconds > 0), "mutes that expire"),
+        ])
+    }
+}
+
+/// Applies the writes for an account in order, and responds with the new relationship.
+async fn change<const N: usize>(
+    User(caller): User,
+    Path(id): Path<String>,
+    Params(options): Params<Options>,
+    writes: impl FnOnce(String) -> [WriteOp; N],
+) -> ApiResult {
+    options.check()?;
+    let name = user_ref(&id)?;
+    for write in writes(name.clone()) {
+        toggle(&caller.client, write).await?;
+    }
+    caller.gateway.forget(&caller.me()?.name);
+    json(&relationship(caller.client.relations(vec![name]).await?.first().ok_or_else(ApiError::not_found)?))
+}

@@ -1,0 +1,168 @@
+//! Search for accounts, posts and hashtags, and the directory of accounts.
+
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::client::{Answer, Part, PostList, Profile, Question, ShownPost, parts};
+use crate::convert::to_usize;
+use crate::limits;
+use crate::web::api::common::paging::{PageParams, PageSize};
+use crate::web::api::common::posts;
+use crate::web::api::common::users::{accounts_response, local_name};
+use crate::web::entities::account::{Preferences, account};
+use crate::web::entities::status::{names, statuses};
+use crate::web::entities::tag::tag;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::params::{Number, Params};
+use crate::web::response::json;
+use crate::web::server::caller::Caller;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v2/search", get(search))
+        .route("/api/v1/accounts/search", get(search_accounts))
+        .route("/api/v1/directory", get(directory))
+}
+
+#[derive(Deserialize)]
+struct Query {
+    q: String,
+    /// `accounts`, `statuses` or `hashtags`. The default is all three.
+    r#type: Option<String>,
+    resolve: Option<bool>,
+    /// Only posts by this account.
+    account_id: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Offset {
+    #[serde(default)]
+    offset: Number,
+}
+
+/// The results to return: `limit` of them, after the first `skip`.
+#[derive(Clone, Copy)]
+struct Window {
+    skip: usize,
+    limit: usize,
+}
+
+impl Window {
+    fn new(Offset { offset }: Offset, page: &PageParams, size: PageSize) -> Self {
+        let skip = u32::try_from(offset.0.unwrap_or(0)).unwrap_or(u32::MAX);
+        Self { skip: to_usize(skip), limit: to_usize(page.limit(size)) }
+    }
+}
+
+async fn search(caller: Caller, Params((query, offset, page)): Params<(Query, Offset, PageParams)>) -> ApiResult {
+    let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
+    let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
+    // An app that resolves a URL would open any post returned, even one that merely contains the URL.
+    let is_resolving_url = query.resolve == Some(true) && matches!(parts(text)[..], [Part::Link(_)]);
+    let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
+    if let Some((name, id)) = local_url(&caller, text) {
+        let lookup = match id {
+            Some(id) => posts::find(&caller.client, &id).await.map(|post| found.push(post)),
+            None => caller.client.profile(Some(name)).await.map(|user| users.push(user)).map_err(ApiError::from),
+        };
+        // An outage must not look like an empty result.
+        lookup
+            .or_else(|error| if error.is_client_error() && !error.is_rate_limited() { Ok(()) } else { Err(error) })?;
+    } else if !is_resolving_url {
+        if is_wanted("accounts") && !text.starts_with('#') {
+            users = find_users(&caller, text, window).await?;
+        }
+        if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
+            found = find_posts(&caller, &query, &page, window).await?;
+        }
+        if is_wanted("hashtags") && !text.starts_with('@') {
+            hashtags = find_tags(&caller, text, window).await?;
+        }
+    }
+    let known = caller.accounts(names(&found)).await?;
+    let accounts: Vec<Value> = users.iter().map(|profile| account(profile, &caller.base)).collect();
+    json(&json!({"accounts": accounts, "statuses": statuses(&found, &known, &caller.base), "hashtags": hashtags}))
+}
+
+async fn search_accounts(
+    caller: Caller,
+    Params((query, offset, page)): Params<(Query, Offset, PageParams)>,
+) -> ApiResult {
+    let window = Window::new(offset, &page, PageSize::ACCOUNTS);
+    accounts_response(&caller, &find_users(&caller, query.q.trim(), window).await?)
+}
+
+/// All discoverable accounts, ordered by name.
+async fn directory(caller: Caller, Params((offset, page)): Params<(Offset, PageParams)>) -> ApiResult {
+    let window = Window::new(offset, &page, PageSize::ACCOUNTS);
+    accounts_response(&caller, &scan_users(&caller, "", window, |profile| Preferences::of(profile).discoverable).await?)
+}
+
+/// The name, and the status id if there is one, in a URL of this server.
+fn local_url(caller: &Caller, text: &str) -> Option<(String, Option<String>)> {
+    let path = text.strip_prefix(&*caller.base)?.strip_prefix("/@")?;
+    let (name, id) = path.split_once('/').map_or((path, None), |(name, id)| (name, Some(id.to_owned())));
+    Some((name.to_owned(), id))
+}
+
+/// The wanted users whose name contains `text`, ordered by name.
+async fn scan_users(
+    caller: &Caller,
+    text: &str,
+    Window { mut skip, limit }: Window,
+    is_wanted: impl Fn(&Profile) -> bool,
+) -> ApiResult<Vec<Profile>> {
+    let (mut found, mut after) = (Vec::new(), Some(String::new()));
+    while let Some(last) = after.filter(|_| found.len() < limit) {
+        if !last.is_empty() {
+            // Each further query counts as a request.
+            caller.gateway.rate_limits.request(caller.principal)?;
+        }
+        let (mut users, next) = caller.client.people(text.to_owned(), last).await?;
+        users.retain(&is_wanted);
+        let skipped = skip.min(users.len());
+        skip -= skipped;
+        found.extend(users.into_iter().skip(skipped));
+        after = next;
+    }
+    found.truncate(limit);
+    Ok(found)
+}
+
+/// The users who match `text`. An exact match comes first.
+async fn find_users(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Profile>> {
+    let Some(name) = local_name(caller, text) else { return Ok(Vec::new()) };
+    let exact = caller.client.profile(Some(name.clone())).await.ok();
+    let is_other = |profile: &Profile| exact.as_ref().is_none_or(|exact| exact.user != profile.user);
+    let skip = window.skip.saturating_sub(usize::from(exact.is_some()));
+    let others = scan_users(caller, &name, Window { skip, ..window }, is_other).await?;
+    Ok(exact.into_iter().filter(|_| window.skip == 0).chain(others).take(window.limit).collect())
+}
+
+/// The posts that match a query. Only its author finds an unlisted post.
+async fn find_posts(caller: &Caller, query: &Query, page: &PageParams, window: Window) -> ApiResult<Vec<ShownPost>> {
+    // Skipped posts are read too, so the offset is limited.
+    if window.skip >= to_usize(limits::ANSWER_POSTS_MAX) {
+        return Ok(Vec::new());
+    }
+    let (mut page, author) = (page.page(PageSize::POSTS).downwards(), query.account_id.as_deref());
+    page.limit = u32::try_from(window.skip + window.limit).unwrap_or(u32::MAX);
+    let me = caller.me().ok().map(|me| me.user);
+    let is_wanted = |post: &ShownPost| {
+        let by = post.post_id().author;
+        (posts::is_listed(post) || me == Some(by)) && author.is_none_or(|id| ids::of_user(by) == id)
+    };
+    let found = posts::scan(caller, &page, &[PostList::searched(query.q.trim())], is_wanted).await?;
+    Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect())
+}
+
+async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {
+    let take = |answer| if let Answer::Names { names, .. } = answer { Some(names) } else { None };
+    let names = caller.client.ask(Question::Hashtags(text.to_owned()), take).await?;
+    let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
+    let names = names.iter().skip(window.skip).take(window.limit);
+    Ok(names.map(|name| tag(name, &caller.base, &followed)).collect())
+}

@@ -1,0 +1,272 @@
+//! Statuses: reading, publishing, editing and deleting posts.
+
+use axum::extract::Path;
+use axum::http::HeaderMap;
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::client::{
+    Client, ClientError, ErrorCode, PageOf, Post, PostId, PostList, Presentation, Refusal, Revision, Setting,
+    ShownPost, Value, WriteOp,
+};
+use crate::id::{PostText, RequestId, UserName};
+use crate::web::api::common::posts::{at, find, is_unlisted, status_response, statuses_response};
+use crate::web::entities::account::Preferences;
+use crate::web::entities::status;
+use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::ids;
+use crate::web::params::{Params, Present};
+use crate::web::response::json;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+use crate::{convert, limits};
+
+/// The most statuses that one request can read by id.
+const IDS_MAX: usize = 40;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/statuses", get(read_several).post(create))
+        .route("/api/v1/statuses/{id}", get(read).put(edit).delete(delete))
+        .route("/api/v1/statuses/{id}/history", get(history))
+        .route("/api/v1/statuses/{id}/source", get(source))
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    status_response(&caller, &find(&caller.client, &id).await?).await
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let mut posts = Vec::new();
+    for timestamp in id.iter().take(IDS_MAX).filter_map(|id| ids::timestamp(id)) {
+        // Apps treat an omitted status as deleted, so an error must fail the whole request.
+        posts.extend(at(&caller.client, timestamp).await?);
+    }
+    statuses_response(&caller, &posts).await
+}
+
+/// The plain text of a post, for editing.
+async fn source(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    json(&json!({"id": id, "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}))
+}
+
+/// Every version of a post, oldest first.
+async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    let versions = PostList::Versions(find(&caller.client, &id).await?.post_id());
+    let versions = caller.client.page(versions, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    let accounts = caller.accounts(status::names(&versions)).await?;
+    let versions = versions.iter().filter_map(|version| status::version(version, &accounts, &caller.base));
+    json(&versions.collect::<Vec<_>>())
+}
+
+/// The parameters of a new or edited post.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StatusParams {
+    status: Option<String>,
+    spoiler_text: Option<String>,
+    sensitive: Option<bool>,
+    language: Option<String>,
+    visibility: Option<String>,
+    in_reply_to_id: Option<String>,
+    media_ids: Present,
+    poll: PollParams,
+    scheduled_at: Present,
+    quoted_status_id: Present,
+    quote_id: Present,
+}
+
+/// Only the options make a poll: some apps send its other fields with every edit.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PollParams {
+    options: Present,
+}
+
+impl StatusParams {
+    /// Rejects what would otherwise be dropped from the post silently.
+    fn check_supported(&self) -> ApiResult<()> {
+        ApiError::reject_unsupported([
+            (self.media_ids.0, MEDIA),
+            (self.poll.options.0, "polls"),
+            (self.scheduled_at.0, "scheduled posts"),
+            (self.quoted_status_id.0 || self.quote_id.0, "quotes"),
+        ])
+    }
+
+    /// The post's presentation, with the defaults for whatever the app did not send.
+    fn presentation(&self, visibility: &str, defaults: Presentation) -> ApiResult<Option<Box<Presentation>>> {
+        let warning = self.spoiler_text.as_ref().map(|text| convert::plain(text).parse());
+        let warning = warning.transpose().map_err(ApiError::invalid)?;
+        let language = self.language.as_deref().map(str::parse).transpose().map_err(ApiError::invalid)?;
+        let presentation = Presentation {
+            sensitive: self.sensitive.unwrap_or(defaults.sensitive) || warning.is_some(),
+            warning,
+            unlisted: is_unlisted(self.visibility.as_deref().unwrap_or(visibility))?,
+            language: language.or(defaults.language),
+        };
+        Ok((presentation != Presentation::default()).then(|| Box::new(presentation)))
+    }
+
+    /// The validated text.
+    fn text(&self, caller: &Caller) -> ApiResult<PostText> {
+        let text = self.status.as_deref().unwrap_or_default();
+        let text = convert::plain(&shorten_local_mentions(text, |host| caller.gateway.base_of_host(host).is_some()));
+        if text.trim().is_empty() {
+            return Err(ApiError::invalid("Text can't be blank"));
+        }
+        let warning = self.spoiler_text.as_deref().unwrap_or_default();
+        let excess = (text.chars().count() + warning.chars().count()).saturating_sub(limits::POST_CHARS_MAX);
+        if excess > 0 {
+            // Apps count a link as 23 characters and an emoji as one, so their counter may disagree.
+            return Err(ApiError::invalid(format!(
+                "Text is {excess} characters too long. Links, emojis and the content warning count at their full length"
+            )));
+        }
+        text.parse().map_err(ApiError::invalid)
+    }
+}
+
+/// Rewrites mentions of local users from `@ann@social.example` to `@ann`.
+fn shorten_local_mentions(text: &str, is_here: impl Fn(&str) -> bool) -> String {
+    let (mut short, mut follows_name) = (String::with_capacity(text.len()), false);
+    let mut rest = text;
+    while let Some(at) = rest.find('@') {
+        let (before, after) = rest.split_at(at);
+        short.push_str(before);
+        let end = after[1..].find(|char: char| !char.is_alphanumeric() && !"-_~.:".contains(char));
+        let word = after[1..end.map_or(after.len(), |end| end + 1)].trim_end_matches(['.', ':']);
+        rest = &after[1 + word.len()..];
+        if follows_name && before.is_empty() && is_here(word) {
+            follows_name = false;
+            continue;
+        }
+        short.push('@');
+        short.push_str(word);
+        // After a slash, the name is part of a URL.
+        follows_name = !before.ends_with('/') && UserName::of_shown(word).is_ok();
+    }
+    short + rest
+}
+
+/// The request's id. A retry with the same `Idempotency-Key` takes effect once.
+fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
+    let key =
+        headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| blake3::hash(key.as_bytes()).to_hex());
+    let id = key.and_then(|key| format!("app-{}", &key[..32]).parse().ok());
+    id.unwrap_or_else(|| client.new_request_id())
+}
+
+/// Responds with the post that the user created with this request.
+async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
+    // Look it up by its id, because its timestamp changes if a host that crashed had accepted the request too.
+    let post = PostList::Versions(PostId { author: caller.me()?.user, request });
+    let posts = caller.client.page(post, PageOf::Newest { before: None }, 1).await?;
+    status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
+}
+
+async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<StatusParams>) -> ApiResult {
+    let defaults = Preferences::of(caller.me()?);
+    params.check_supported()?;
+    let request = request_id(&caller.client, &headers);
+    let reply_to = match &params.in_reply_to_id {
+        Some(id) => match find(&caller.client, id).await {
+            Ok(post) => Some(post.post_id()),
+            // The parent may have existed when an earlier attempt was stored, whose response was lost.
+            Err(error) => return created_by(&caller, request).await.map_err(|_| error),
+        },
+        None => None,
+    };
+    let post = Post {
+        text: params.text(&caller)?,
+        reply_to,
+        presentation: params.presentation(&defaults.privacy, defaults.presentation())?,
+    };
+    let written = caller.client.write(WriteOp::Post(post)).id(request.clone()).await;
+    if let Err(ClientError::Refused(Refusal { code: ErrorCode::IdReused, .. })) = &written {
+        let message = "This Idempotency-Key was already used for a different post. Use a new key for each post";
+        return Err(ApiError::unprocessable(message));
+    }
+    if let Err(full @ ClientError::Refused(Refusal { code: ErrorCode::DiskFull, .. })) = written {
+        // A host with a full disk rejects the write without checking for an earlier attempt.
+        return created_by(&caller, request).await.map_err(|_| full.into());
+    }
+    written?;
+    created_by(&caller, request).await
+}
+
+async fn edit(User(caller): User, Path(id): Path<String>, Params(params): Params<StatusParams>) -> ApiResult {
+    params.check_supported()?;
+    let shown = find(&caller.client, &id).await?;
+    let post = shown.post_id();
+    let before = shown.details.presentation.map(|before| *before).unwrap_or_default();
+    // Apps remove a content warning by omitting it.
+    let before = Presentation { sensitive: false, ..before };
+    let visibility = if before.unlisted { "unlisted" } else { "public" };
+    let presentation = Some(params.presentation(visibility, before)?.unwrap_or_default());
+    let revision = Revision { post, text: Some(params.text(&caller)?), presentation };
+    caller.client.write(WriteOp::Revision(revision)).await?;
+    read(caller, Path(id)).await
+}
+
+/// Deletes a post or undoes a boost. The response includes the text, for "delete and redraft".
+async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let me = caller.me()?;
+    let post = match find(&caller.client, &id).await {
+        Ok(post) => post,
+        Err(error) => removed(&caller.client, &id).await?.ok_or(error)?,
+    };
+    let op = match &post.details.boosted_by {
+        None => WriteOp::delete(post.post_id()),
+        // The user owns the boost, not the post.
+        Some(by) if *by == me.name => WriteOp::set_post(Setting::Boost, post.post_id(), Value::Off),
+        Some(_) => return Err(ApiError::not_found()),
+    };
+    let accounts = caller.accounts(status::names([&post])).await?;
+    let status = status::status(&post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?;
+    let mut status = serde_json::to_value(status).map_err(ApiError::internal)?;
+    caller.client.write(op).await?;
+    if let Json::Object(status) = &mut status {
+        status.insert("text".to_owned(), post.text.into());
+    }
+    json(&status)
+}
+
+/// The user's own post that a moderator has removed. Its author can still delete it.
+async fn removed(client: &Client, id: &str) -> ApiResult<Option<ShownPost>> {
+    let list = PostList::Marked(Setting::Remove);
+    let posts = client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    Ok(posts.into_iter().find(|post| Some(post.details.made) == ids::timestamp(id)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn local_mentions_are_shortened() {
+        let text = "@ann@Social.example, @bob@social.example.org, mail@social.example. @c@social.example";
+        let short = "@ann, @bob@social.example.org, mail@social.example. @c";
+        let is_here = |host: &str| host.eq_ignore_ascii_case("social.example");
+        assert_eq!(shorten_local_mentions(text, is_here), short);
+        assert_eq!(shorten_local_mentions("@ann~3f2a@social.example!", is_here), "@ann~3f2a!");
+        assert_eq!(shorten_local_mentions("@ann@here:7070", |host| host == "here:7070"), "@ann");
+        let link = "https://elsewhere.example/@ann@social.example";
+        assert_eq!(shorten_local_mentions(link, is_here), link);
+    }
+
+    /// Such a default may have been stored before it was rejected.
+    #[test]
+    fn a_private_default_never_makes_a_public_post() {
+        assert!(StatusParams::default().presentation("private", Presentation::default()).is_err());
+        assert_eq!(StatusParams::default().presentation("public", Presentation::default()).unwrap(), None);
+    }
+}

@@ -1,0 +1,164 @@
+//! One stream, independent of its transport: opens its feed, and turns the feed's items into events.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::client::{Feed, FeedItem, LiveList, ShownPost};
+use crate::convert;
+use crate::id::Hashtag;
+use crate::web::api::common::posts;
+use crate::web::entities::{notification, status};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::server::caller::Caller;
+
+/// The interval of keep-alives, which show proxies and apps that the connection is alive.
+pub(super) const PING: Duration = Duration::from_secs(15);
+
+/// A request for a stream.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Subscription {
+    pub(super) stream: String,
+    tag: Option<String>,
+    only_media: Option<String>,
+    /// The cursor to resume from. On a WebSocket, an empty string requests an `open` event with the starting cursor; a
+    /// client that loads the timeline after that event misses nothing.
+    pub(super) since: Option<String>,
+}
+
+/// An event, in the form that both transports share.
+pub(super) struct Event {
+    pub(super) kind: &'static str,
+    pub(super) payload: String,
+    /// The cursor from which the stream resumes after this event.
+    pub(super) cursor: String,
+}
+
+impl Subscription {
+    /// The list that feeds the stream. Fails for an unsupported stream.
+    pub(super) fn list(&self) -> ApiResult<LiveList> {
+        if self.only_media.as_deref().is_some_and(|flag| ["1", "true"].contains(&flag)) {
+            return Err(ApiError::unsupported("media-only streams"));
+        }
+        let tag = || self.tag.clone().ok_or_else(|| ApiError::unprocessable("tag is missing"));
+        Ok(match self.stream.as_str() {
+            "user" => LiveList::Home,
+            "user:notification" => LiveList::Notifications,
+            "public" | "public:local" | "public:replies" => LiveList::Everybody,
+            "hashtag" | "hashtag:local" => LiveList::Hashtag(Hashtag::fold(&tag()?)),
+            // Apps open this stream next to their empty list of conversations, and reopen it if it ends. No post has this tag.
+            "direct" => LiveList::Hashtag(String::new()),
+            other => return Err(ApiError::unsupported(&format!("the stream {other:?}"))),
+        })
+    }
+
+    /// Whether the stream delivers this post of its list.
+    fn delivers(&self, post: &ShownPost) -> bool {
+        match self.stream.as_str() {
+            "user" | "user:notification" => true,
+            "public" | "public:local" => posts::is_for_everybody(post),
+            _ => posts::is_listed(post),
+        }
+    }
+
+    /// The `stream` field of this stream's events.
+    pub(super) fn names(&self) -> Vec<String> {
+        std::iter::once(self.stream.clone()).chain(self.tag.clone()).collect()
+    }
+
+    /// Opens the feed, at the requested cursor or at the present.
+    pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Feed> {
+        let list = self.list()?;
+        if matches!(list, LiveList::Home | LiveList::Notifications) {
+            caller.me()?;
+        }
+        let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
+            Some(since) => {
+                caller.gateway.rate_limits.catch_up(caller.principal).await;
+                // Falling back to the present would hide a gap.
+                convert::from_text(since).ok_or_else(|| ApiError::unprocessable("since is not a valid cursor"))?
+            }
+            None => {
+                let (permit, owner) = (caller.gateway.rate_limits.in_flight(caller.principal)?, caller.clone());
+                // The query keeps running if the app unsubscribes, and must count against the limits until it ends.
+                let query = caller.gateway.tasks.spawn(async move {
+                    let _counted = (permit, owner.gateway.rate_limits.read_permit(owner.principal).await);
+                    owner.client.now().await
+                });
+                query.await.map_err(ApiError::internal)??
+            }
+        };
+        Ok(caller.client.follow(list, since).await)
+    }
+}
+
+/// The next event of a feed, or `None` when it has ended.
+pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mut Feed) -> Option<Event> {
+    loop {
+        let item = match feed.next().await? {
+            Ok(item) => item,
+            Err(error) => {
+                tracing::debug!(%error, "stream ended");
+                return None;
+            }
+        };
+        caller.gateway.rate_limits.item(caller.principal).await;
+        if let FeedItem::Post(post) | FeedItem::Edited(post) = &item
+            && !subscription.delivers(post)
+        {
+            continue;
+        }
+        match event(caller, &item).await {
+            Ok(Some((kind, payload))) => {
+                let cursor = convert::to_text(item.cursor());
+                return Some(Event { kind, payload, cursor });
+            }
+            Ok(None) => {}
+            // End the stream instead of skipping the item, so that the client resumes before it.
+            Err(error) => {
+                tracing::warn!(error = error.message(), "closing a stream: cannot build an event");
+                return None;
+            }
+        }
+    }
+}
+
+/// The name and payload of an item's event.
+async fn event(caller: &Caller, item: &FeedItem) -> ApiResult<Option<(&'static str, String)>> {
+    Ok(match item {
+        FeedItem::Post(post) | FeedItem::Edited(post) => {
+            let accounts = caller.accounts(status::names([post])).await?;
+            let kind = if matches!(item, FeedItem::Post(_)) { "update" } else { "status.update" };
+            match status::status(post, &accounts, &caller.base) {
+                Some(status) => Some((kind, text(&status)?)),
+                None => None,
+            }
+        }
+        FeedItem::Deleted { made, .. } | FeedItem::Gone { made, .. } => Some(("delete", ids::of_timestamp(*made))),
+        FeedItem::Notification { notification: one, .. } => {
+            let accounts = caller.accounts(notification::names([one])).await?;
+            match notification::notification(one, &accounts, &caller.base) {
+                Some(notification) => Some(("notification", text(&notification)?)),
+                None => None,
+            }
+        }
+    })
+}
+
+fn text(value: &impl Serialize) -> ApiResult<String> {
+    serde_json::to_string(value).map_err(ApiError::internal)
+}
+
+/// Returns when the caller's token is revoked or its user suspended. A feed would not report that in time: a socket may
+/// have no feed, public feeds need no token, and a slow reader has many events queued before the error.
+pub(super) async fn access_revoked(caller: &Caller) {
+    let Some(token) = &caller.token else { return std::future::pending().await };
+    loop {
+        tokio::time::sleep(PING).await;
+        if caller.gateway.token_owner(&caller.client, token).await.is_err_and(|error| error.rejects_token()) {
+            return;
+        }
+    }
+}

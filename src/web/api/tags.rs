@@ -1,0 +1,38 @@
+//! Hashtags, and following them.
+
+use axum::extract::Path;
+use axum::routing::{get, post};
+
+use crate::client::{Set, Setting, Subject, Value, WriteOp};
+use crate::id::Hashtag;
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::tag::tag;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::response::json;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/followed_tags", get(followed))
+        .route("/api/v1/tags/{name}", get(read))
+        .route("/api/v1/tags/{name}/follow", post(|user, name| follow(user, name, Value::On)))
+        .route("/api/v1/tags/{name}/unfollow", post(|user, name| follow(user, name, Value::Off)))
+}
+
+async fn followed(User(caller): User) -> ApiResult {
+    let followed = caller.client.followed_tags().await?;
+    json(&followed.iter().map(|name| tag(name, &caller.base, &followed)).collect::<Vec<_>>())
+}
+
+async fn read(caller: Caller, Path(name): Path<String>) -> ApiResult {
+    let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
+    json(&tag(&Hashtag::fold(&name), &caller.base, &followed))
+}
+
+async fn follow(User(caller): User, Path(name): Path<String>, value: Value) -> ApiResult {
+    let tag = Hashtag::fold(&name).parse().map_err(ApiError::invalid)?;
+    let set = Set { setting: Setting::FollowTag, subject: Subject::Tag(tag), value };
+    toggle(&caller.client, WriteOp::Set(set)).await?;
+    read(caller, Path(name)).await
+}

@@ -1,0 +1,81 @@
+//! Timelines: home, public, hashtags, bookmarks and favourites.
+
+use std::collections::BTreeSet;
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::get;
+use serde::Deserialize;
+
+use crate::client::{PostList, Setting};
+use crate::id::Hashtag;
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::posts::{self, timeline_response};
+use crate::web::entities::tag;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::empty_list;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+/// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.
+const MORE_TAGS_MAX: usize = 4;
+
+pub(super) fn routes() -> Routes {
+    let of_user = |list: PostList| get(move |user, uri, page| personal(user, uri, page, list));
+    Routes::new()
+        .route("/api/v1/timelines/home", of_user(PostList::Home))
+        .route("/api/v1/timelines/public", get(public))
+        .route("/api/v1/timelines/tag/{tag}", get(hashtag))
+        .route("/api/v1/bookmarks", of_user(PostList::Marked(Setting::Bookmark)))
+        .route("/api/v1/favourites", of_user(PostList::Marked(Setting::Like)))
+}
+
+/// One of the user's own lists.
+async fn personal(User(caller): User, uri: Uri, Params(page): Params<PageParams>, list: PostList) -> ApiResult {
+    timeline_response(&caller, &uri, &page, &[list], |_| true).await
+}
+
+#[derive(Deserialize)]
+struct PublicFilter {
+    remote: Option<bool>,
+    only_media: Option<bool>,
+}
+
+async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
+    // There are no remote posts, and no posts with media.
+    if filter.remote == Some(true) || filter.only_media == Some(true) {
+        return Ok(empty_list());
+    }
+    timeline_response(&caller, &uri, &page, &[PostList::Everybody], posts::is_for_everybody).await
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct TagFilter {
+    any: Vec<String>,
+    all: Vec<String>,
+    none: Vec<String>,
+}
+
+async fn hashtag(
+    caller: Caller,
+    Path(name): Path<String>,
+    uri: Uri,
+    Params((page, filter)): Params<(PageParams, TagFilter)>,
+) -> ApiResult {
+    if filter.any.len().max(filter.all.len()).max(filter.none.len()) > MORE_TAGS_MAX {
+        return Err(ApiError::unprocessable(format!(
+            "any, all and none can each have at most {MORE_TAGS_MAX} hashtags"
+        )));
+    }
+    let fold = |names: &[String]| names.iter().map(|name| Hashtag::fold(name)).collect::<BTreeSet<_>>();
+    let (mut any, all, none) = (fold(&filter.any), fold(&filter.all), fold(&filter.none));
+    any.insert(Hashtag::fold(&name));
+    let lists: Vec<PostList> = any.into_iter().map(PostList::Hashtag).collect();
+    timeline_response(&caller, &uri, &page, &lists, |post| {
+        let tags = tag::of_text(&post.text);
+        posts::is_listed(post) && all.iter().all(|tag| tags.contains(tag)) && !none.iter().any(|tag| tags.contains(tag))
+    })
+    .await
+}

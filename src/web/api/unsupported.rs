@@ -1,0 +1,114 @@
+//! Endpoints of features that Gaggle does not have. Lists that apps load on their own return `[]`, so that the apps keep
+//! working. Anything that a user asks for explicitly gets an error that names the feature.
+
+use axum::extract::Path;
+use axum::routing::{get, post};
+
+use crate::web::api::common::{posts, users};
+use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::response::{empty_list, empty_object};
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+const DISMISSING: &str = "dismissing single notifications. Clear all notifications instead";
+
+/// Lists that anyone may read. All paths here are relative to `/api/`.
+const PUBLIC_LISTS: &[&str] = &[
+    "v1/announcements",
+    "v1/custom_emojis",
+    "v1/instance/activity",
+    "v1/instance/domain_blocks",
+    "v1/instance/languages",
+    "v1/instance/peers",
+    "v1/instance/rules",
+    "v1/trends",
+    "v1/trends/links",
+    "v1/trends/statuses",
+    "v1/trends/tags",
+];
+
+/// Lists that need a user, each with the feature to name if an app tries to add to it.
+const USER_LISTS: &[(&str, Option<&str>)] = &[
+    ("v1/accounts/familiar_followers", None),
+    ("v1/conversations", Some("direct messages")),
+    ("v1/domain_blocks", Some("domain blocks")),
+    ("v1/endorsements", None),
+    ("v1/featured_tags", Some("featured hashtags")),
+    ("v1/featured_tags/suggestions", None),
+    ("v1/filters", Some("filters")),
+    ("v1/follow_requests", None),
+    ("v1/lists", Some("lists")),
+    ("v1/notifications/requests", Some("notification requests")),
+    ("v1/scheduled_statuses", Some("scheduled posts")),
+    ("v1/suggestions", None),
+    ("v2/filters", Some("filters")),
+    ("v2/suggestions", None),
+];
+
+/// Lists that belong to an account.
+const ACCOUNT_LISTS: &[&str] = &["endorsements", "featured_tags", "identity_proofs", "lists"];
+
+/// Resources that never exist (404) and cannot be created (422).
+const RESOURCES: &[(&str, &str)] = &[
+    ("v1/media", MEDIA),
+    ("v1/media/{id}", MEDIA),
+    ("v1/notifications/{id}/dismiss", DISMISSING),
+    ("v1/push/subscription", "push notifications"),
+    ("v1/reports", "reports. Contact an administrator instead"),
+    ("v1/statuses/{id}/interaction_policy", "quotes"),
+    ("v2/media", MEDIA),
+    ("v2/notifications/{group}/dismiss", DISMISSING),
+];
+
+/// Actions that a user can POST.
+const ACTIONS: &[(&str, &str)] = &[
+    ("v1/accounts/{id}/endorse", "featured accounts"),
+    ("v1/accounts/{id}/note", "notes on accounts"),
+    ("v1/accounts/{id}/pin", "featured accounts"),
+    ("v1/accounts/{id}/remove_from_followers", "removing followers. Block the account instead"),
+    ("v1/accounts/{id}/unendorse", "featured accounts"),
+    ("v1/accounts/{id}/unpin", "featured accounts"),
+    ("v1/statuses/{id}/mute", "muting conversations. Mute the account instead"),
+    ("v1/statuses/{id}/translate", "translations"),
+    ("v1/statuses/{id}/unmute", "muting conversations. Unmute the account instead"),
+    ("v1/tags/{name}/feature", "featured hashtags"),
+    ("v1/tags/{name}/unfeature", "featured hashtags"),
+];
+
+pub(super) fn routes() -> Routes {
+    let mut routes = Routes::new()
+        .route("/api/v1/instance/translation_languages", get(async || empty_object()))
+        .route("/api/v1/statuses/{id}/quotes", get(quotes));
+    for path in PUBLIC_LISTS {
+        routes = routes.route(&format!("/api/{path}"), get(async || empty_list()));
+    }
+    for (path, feature) in USER_LISTS {
+        let list = get(async |_: User| empty_list());
+        let methods = match feature {
+            Some(feature) => list.post(ApiError::unsupported(feature)),
+            None => list,
+        };
+        routes = routes.route(&format!("/api/{path}"), methods);
+    }
+    for list in ACCOUNT_LISTS {
+        routes = routes.route(&format!("/api/v1/accounts/{{id}}/{list}"), get(account_list));
+    }
+    for (path, feature) in RESOURCES {
+        let (missing, error) = (ApiError::not_found(), ApiError::unsupported(feature));
+        routes =
+            routes.route(&format!("/api/{path}"), get(missing.clone()).delete(missing).post(error.clone()).put(error));
+    }
+    for (path, feature) in ACTIONS {
+        routes =
+            routes.route(&format!("/api/{path}"), post(move |_: User| async move { ApiError::unsupported(feature) }));
+    }
+    routes
+}
+
+async fn account_list(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    users::find(&caller, &id).await.map(|_| empty_list())
+}
+
+async fn quotes(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    posts::find(&caller.client, &id).await.map(|_| empty_list())
+}

@@ -1,0 +1,208 @@
+//! The `Account` and `CredentialAccount` entities, and the preferences stored with a profile.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+use crate::client::{Presentation, Profile};
+use crate::convert;
+use crate::web::entities::approval::Approval;
+use crate::web::entities::content::Renderer;
+use crate::web::entities::dates::day;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+
+/// The most name-value fields in a profile.
+pub(crate) const FIELDS_MAX: usize = 4;
+/// The most characters in a field's name or value, chosen so that all fields fit into the stored preferences.
+pub(crate) const FIELD_CHARS_MAX: usize = 100;
+
+/// The account settings that only apps use. The cluster stores them as opaque JSON.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+pub(crate) struct Preferences {
+    pub(crate) bot: bool,
+    pub(crate) discoverable: bool,
+    /// The default visibility of the user's posts.
+    pub(crate) privacy: String,
+    pub(crate) sensitive: bool,
+    pub(crate) language: Option<String>,
+    /// The name-value fields shown on the profile.
+    pub(crate) fields: Vec<(String, String)>,
+}
+
+impl Default for Preferences {
+    fn default() -> Self {
+        Self {
+            bot: false,
+            discoverable: true,
+            privacy: "public".to_owned(),
+            sensitive: false,
+            language: None,
+            fields: Vec::new(),
+        }
+    }
+}
+
+impl Preferences {
+    /// Parses the preferences of a profile.
+    pub(crate) fn of(profile: &Profile) -> Self {
+        let mut read: Self = serde_json::from_str(&profile.preferences).unwrap_or_default();
+        // JSON escapes hide control characters from the cluster's validation, and terminal apps would execute them.
+        for text in read.fields.iter_mut().flat_map(|(name, value)| [name, value]) {
+            *text = convert::plain(text);
+        }
+        read
+    }
+
+    /// The default presentation of the user's posts, apart from their visibility.
+    pub(crate) fn presentation(&self) -> Presentation {
+        let language = self.language.as_ref().and_then(|language| language.parse().ok());
+        Presentation { sensitive: self.sensitive, language, ..Presentation::default() }
+    }
+}
+
+/// A profile with its entity serialized once, because every status of the user embeds it.
+#[derive(Debug)]
+pub(crate) struct Account {
+    pub(crate) profile: Profile,
+    pub(crate) json: Box<RawValue>,
+}
+
+impl Account {
+    pub(crate) fn new(profile: Profile, base: &str) -> ApiResult<Self> {
+        let json = serde_json::value::to_raw_value(&account(&profile, base)).map_err(ApiError::internal)?;
+        Ok(Self { profile, json })
+    }
+
+    pub(crate) fn id(&self) -> String {
+        ids::of_user(self.profile.user)
+    }
+}
+
+/// Accounts by lowercase name. `None` marks a name that does not exist.
+pub(crate) type Accounts = BTreeMap<String, Option<Arc<Account>>>;
+
+/// The account with this name, in any case.
+pub(crate) fn named<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Account> {
+    accounts.get(&name.to_lowercase())?.as_deref()
+}
+
+/// A name as apps show it. It is lowercase, so that `Iena` with a capital i cannot pass for `lena`.
+pub(crate) fn handle(name: &str) -> String {
+    name.to_ascii_lowercase()
+}
+
+/// The `Account` entity.
+pub(crate) fn account(profile: &Profile, base: &str) -> Value {
+    let Profile { user, name, display_name, about, preferences: _, last_post, posts, joined, joined_by, since } =
+        profile;
+    let (id, name) = (ids::of_user(*user), handle(name));
+    let url = format!("{base}/@{name}");
+    let avatar = format!("{base}/avatars/{id}.png");
+    let header = format!("{base}/header.png");
+    let preferences = Preferences::of(profile);
+    json!({
+        "id": id,
+        "username": name,
+        "acct": name,
+        "display_name": display_name,
+        "locked": false,
+        "bot": preferences.bot,
+        "discoverable": preferences.discoverable,
+        "indexable": true,
+        "group": false,
+        "created_at": format!("{}T00:00:00.000Z", day(*since)),
+        "note": Renderer::without_mentions(base).paragraphs(about),
+        "url": url,
+        "uri": url,
+        "avatar": avatar,
+        "avatar_static": avatar,
+        "avatar_description": "",
+        "header": header,
+        "header_static": header,
+        "header_description": "",
+        "followers_count": joined_by,
+        "following_count": joined,
+        "statuses_count": posts,
+        "last_status_at": last_post.map(day),
+        "hide_collections": false,
+        "show_media": false,
+        "show_media_replies": false,
+        "show_featured": false,
+        "feature_approval": Approval::DENIED,
+        "noindex": !preferences.discoverable,
+        "emojis": [],
+        "roles": [],
+        "fields": fields(&preferences, base),
+        "moved": null,
+        "suspended": false,
+        "limited": false,
+        "memorial": false,
+    })
+}
+
+fn fields(preferences: &Preferences, base: &str) -> Vec<Value> {
+    let field = |(name, value): &(String, String)| {
+        let value = Renderer::without_mentions(base).inline(value).into_string();
+        json!({"name": name, "value": value, "verified_at": null})
+    };
+    preferences.fields.iter().map(field).collect()
+}
+
+/// The `CredentialAccount` entity: an account with the settings that only its owner sees.
+pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
+    let preferences = Preferences::of(profile);
+    let fields =
+        preferences.fields.iter().map(|(name, value)| json!({"name": name, "value": value, "verified_at": null}));
+    let source = json!({
+        "privacy": preferences.privacy,
+        "sensitive": preferences.sensitive,
+        // Some apps crash at login if this is `null`.
+        "language": preferences.language.unwrap_or_default(),
+        "quote_policy": "nobody",
+        "attribution_domains": [],
+        "note": profile.about,
+        "fields": fields.collect::<Vec<_>>(),
+        "follow_requests_count": 0,
+        "hide_collections": false,
+        "discoverable": preferences.discoverable,
+        "indexable": true,
+    });
+    let role =
+        json!({"id": "-99", "name": "", "permissions": "0", "color": "", "highlighted": false, "collection_limit": 0});
+    let mut account = account(profile, base);
+    if let Value::Object(account) = &mut account {
+        account.insert("source".to_owned(), source);
+        account.insert("role".to_owned(), role);
+    }
+    account
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::Hlc;
+
+    #[test]
+    fn handles_are_lowercase() {
+        let profile = Profile {
+            user: crate::id::UserId::default(),
+            name: "Iena".to_owned(),
+            display_name: String::new(),
+            about: String::new(),
+            preferences: String::new(),
+            last_post: None,
+            posts: 0,
+            joined: 0,
+            joined_by: 0,
+            since: Hlc::ZERO,
+        };
+        let account = account(&profile, "http://g");
+        assert_eq!([&account["acct"], &account["username"], &account["url"]], ["iena", "iena", "http://g/@iena"]);
+    }
+}

@@ -1,0 +1,13 @@
+//! The entities of the Mastodon API. Each has all of its documented keys, because strictly typed apps fail on a missing
+//! one; the value for an unsupported feature is `null`, `[]` or `false`.
+//!
+//! These functions only format what the cluster has returned. They do no I/O.
+
+pub(crate) mod account;
+mod approval;
+mod content;
+pub(crate) mod dates;
+pub(crate) mod notification;
+pub(crate) mod relationship;
+pub(crate) mod status;
+pub(crate) mod tag;

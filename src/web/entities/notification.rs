@@ -1,0 +1,91 @@
+//! The `Notification` entity, and the keys of notification groups.
+//!
+//! A group holds the likes of one post, the boosts of one post, or the follows, within half a day. Its key describes its
+//! content, so a gateway does not need to store groups.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use crate::client::{Notification, NotificationKind};
+use crate::time::{Hlc, Wall};
+use crate::web::entities::account::{Accounts, named};
+use crate::web::entities::dates::time;
+use crate::web::entities::status::{self, original};
+use crate::web::ids;
+
+/// The API's names for the kinds of notification that Gaggle has.
+pub(crate) const KINDS: [&str; 4] = ["mention", "follow", "favourite", "reblog"];
+/// The time that one group spans, in microseconds.
+const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
+/// At the size of our ids, JavaScript can represent only every 1,024th integer.
+const NUMBER_STEP: u64 = 1_024;
+
+/// The API's name for a kind of notification.
+pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
+    match kind {
+        NotificationKind::Mention | NotificationKind::Reply => "mention",
+        NotificationKind::Join => "follow",
+        NotificationKind::Like => "favourite",
+        NotificationKind::Boost => "reblog",
+    }
+}
+
+/// The names of all accounts that these notifications refer to.
+pub(crate) fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<String> {
+    found.into_iter().flat_map(|one| status::names(&one.post).into_iter().chain([one.by.clone()])).collect()
+}
+
+/// A notification. Its id is its timestamp.
+pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) -> Option<Value> {
+    let mut notification = json!({
+        "group_key": group_key(one),
+        "id": ids::of_timestamp(one.timestamp.hlc),
+        "type": type_name(one.kind),
+        "created_at": time(one.timestamp.hlc),
+        "account": named(accounts, &one.by)?.json,
+    });
+    if let Some(post) = &one.post {
+        notification["status"] = json!(original(post, accounts, base)?);
+    }
+    Some(notification)
+}
+
+/// The key of a notification's group.
+pub(crate) fn group_key(one: &Notification) -> String {
+    let (kind, span) = (type_name(one.kind), one.timestamp.hlc.wall().0 / SPAN_US);
+    match (one.kind, &one.post) {
+        (NotificationKind::Join, _) => format!("{kind}-{span}"),
+        (NotificationKind::Like | NotificationKind::Boost, Some(post)) => {
+            format!("{kind}-{}-{span}", ids::of_timestamp(post.details.made))
+        }
+        (_, _) => ungrouped_key(one),
+    }
+}
+
+/// The key of a group that holds only this notification.
+pub(crate) fn ungrouped_key(one: &Notification) -> String {
+    format!("ungrouped-{}", ids::of_timestamp(one.timestamp.hlc))
+}
+
+/// The timestamps that bound a group, both exclusive.
+pub(crate) fn group_bounds(key: &str) -> Option<(Hlc, Hlc)> {
+    let (kind, number) = key.rsplit_once('-')?;
+    let number: u64 = number.parse().ok()?;
+    let (from, to) = match kind {
+        "ungrouped" => (Hlc(number), Hlc(number.checked_add(1)?)),
+        _ => (Hlc::at(Wall(number.checked_mul(SPAN_US)?)), Hlc::at(Wall(number.checked_add(1)?.checked_mul(SPAN_US)?))),
+    };
+    Some((Hlc(from.0.checked_sub(1)?), to))
+}
+
+/// The id as a JSON number, which one field of the API requires. It is rounded up, because it must not precede the
+/// notification even when JavaScript prints it up to half a step lower.
+pub(crate) fn numeric_id(one: &Notification) -> u64 {
+    (one.timestamp.hlc.0 + NUMBER_STEP / 2).next_multiple_of(NUMBER_STEP)
+}
+
+/// Whether a number from an app is this notification's [`numeric_id`]. JavaScript replaces its last digits with zeros.
+pub(crate) fn has_numeric_id(one: &Notification, number: u64) -> bool {
+    numeric_id(one) == number || (number.is_multiple_of(100) && numeric_id(one).abs_diff(number) <= NUMBER_STEP / 2)
+}

@@ -1,0 +1,192 @@
+//! The `Status` and `StatusEdit` entities.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+use crate::client::text::{Part, parts};
+use crate::client::{Setting, ShownPost};
+use crate::id::{Language, PostText};
+use crate::limits;
+use crate::web::entities::account::{Accounts, handle, named};
+use crate::web::entities::approval::Approval;
+use crate::web::entities::content::Renderer;
+use crate::web::entities::dates::time;
+use crate::web::entities::tag;
+use crate::web::ids;
+
+/// A post, or a boost of one.
+#[derive(Clone, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+pub(crate) struct Status<'a> {
+    id: String,
+    created_at: String,
+    in_reply_to_id: Option<String>,
+    in_reply_to_account_id: Option<String>,
+    sensitive: bool,
+    spoiler_text: &'a str,
+    visibility: &'static str,
+    language: Option<&'a str>,
+    uri: String,
+    url: String,
+    replies_count: u32,
+    reblogs_count: u32,
+    favourites_count: u32,
+    quotes_count: u32,
+    edited_at: Option<String>,
+    favourited: bool,
+    reblogged: bool,
+    muted: bool,
+    bookmarked: bool,
+    pinned: bool,
+    content: String,
+    filtered: [(); 0],
+    reblog: Option<Box<Self>>,
+    application: Option<()>,
+    account: &'a RawValue,
+    media_attachments: [(); 0],
+    mentions: Vec<Mention>,
+    tags: Vec<Tag>,
+    emojis: [(); 0],
+    card: Option<()>,
+    poll: Option<()>,
+    quote: Option<()>,
+    quote_approval: Approval,
+    tagged_collections: [(); 0],
+}
+
+#[derive(Clone, Serialize)]
+struct Mention {
+    id: String,
+    username: String,
+    url: String,
+    acct: String,
+}
+
+#[derive(Clone, Serialize)]
+struct Tag {
+    name: String,
+    url: String,
+}
+
+/// The names of all accounts that the statuses of these posts refer to.
+pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a ShownPost>) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for post in posts {
+        names.insert(post.author.clone());
+        names.extend(post.details.boosted_by.clone());
+        names.extend(mentioned(&post.text).map(ToOwned::to_owned));
+    }
+    names
+}
+
+/// The names that a text mentions, up to the number that are notified.
+fn mentioned(text: &str) -> impl Iterator<Item = &str> {
+    let names =
+        parts(text).into_iter().filter_map(|part| if let Part::Mention(name) = part { Some(&name[1..]) } else { None });
+    names.take(limits::POST_TOPICS_MAX)
+}
+
+/// The statuses of these posts, in order.
+pub(crate) fn statuses<'a>(posts: &'a [ShownPost], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
+    posts.iter().filter_map(|post| status(post, accounts, base)).collect()
+}
+
+/// The status of a post or boost. `None` if its author is not in `accounts`.
+pub(crate) fn status<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+    let original = original(post, accounts, base)?;
+    let Some(booster) = &post.details.boosted_by else { return Some(original) };
+    let id = ids::of_timestamp(post.timestamp.hlc);
+    let url = format!("{base}/@{}/{id}", handle(booster));
+    Some(Status {
+        id,
+        created_at: time(post.timestamp.hlc),
+        uri: url.clone(),
+        url,
+        account: &named(accounts, booster)?.json,
+        mentions: Vec::new(),
+        tags: Vec::new(),
+        in_reply_to_id: None,
+        in_reply_to_account_id: None,
+        edited_at: None,
+        reblog: Some(Box::new(original.clone())),
+        ..original
+    })
+}
+
+/// The status of the post itself, even if it was delivered as a boost.
+pub(crate) fn original<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+    let (details, how) = (&post.details, post.details.presentation.as_deref());
+    let id = ids::of_timestamp(details.made);
+    let url = format!("{base}/@{}/{id}", handle(&post.author));
+    let mut tags: Vec<Tag> = Vec::new();
+    for name in tag::of_text(&post.text).into_iter().take(limits::POST_TOPICS_MAX) {
+        if tags.iter().all(|tag| tag.name != name) {
+            tags.push(Tag { url: format!("{base}/tags/{name}"), name });
+        }
+    }
+    let mention = |name: &String| {
+        let user = named(accounts, name)?;
+        let acct = handle(&user.profile.name);
+        Some(Mention { id: user.id(), username: acct.clone(), url: format!("{base}/@{acct}"), acct })
+    };
+    let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
+    Some(Status {
+        in_reply_to_id: details.reply_to_made.map(ids::of_timestamp),
+        in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
+        created_at: time(details.made),
+        sensitive: how.is_some_and(|how| how.sensitive),
+        spoiler_text: how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str),
+        visibility: if how.is_some_and(|how| how.unlisted) { "unlisted" } else { "public" },
+        language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
+        uri: url.clone(),
+        url,
+        replies_count: details.replies,
+        reblogs_count: details.boosts,
+        favourites_count: details.likes,
+        quotes_count: 0,
+        edited_at: details.edited.map(time),
+        favourited: details.mine.contains(&Setting::Like),
+        reblogged: details.mine.contains(&Setting::Boost),
+        muted: false,
+        bookmarked: details.mine.contains(&Setting::Bookmark),
+        pinned: details.mine.contains(&Setting::Pin),
+        content: Renderer::new(base, &resolve).paragraphs(&post.text),
+        filtered: [],
+        reblog: None,
+        application: None,
+        account: &named(accounts, &post.author)?.json,
+        media_attachments: [],
+        mentions: mentioned(&post.text)
+            .map(str::to_lowercase)
+            .collect::<BTreeSet<_>>()
+            .iter()
+            .filter_map(mention)
+            .collect(),
+        tags,
+        emojis: [],
+        card: None,
+        poll: None,
+        quote: None,
+        quote_approval: Approval::DENIED,
+        tagged_collections: [],
+        id,
+    })
+}
+
+/// The `StatusEdit` entity: one version in a post's edit history.
+pub(crate) fn version(post: &ShownPost, accounts: &Accounts, base: &str) -> Option<Value> {
+    let Status { content, spoiler_text, sensitive, account, .. } = original(post, accounts, base)?;
+    let created_at = time(post.details.edited.unwrap_or(post.details.made));
+    Some(json!({
+        "content": content,
+        "spoiler_text": spoiler_text,
+        "sensitive": sensitive,
+        "created_at": created_at,
+        "account": account,
+        "media_attachments": [],
+        "emojis": [],
+    }))
+}

@@ -1,0 +1,172 @@
+//! `/oauth/authorize`: a user grants an app access.
+
+use std::time::Duration;
+
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use serde::Deserialize;
+
+use crate::client::{ClientError, ErrorCode, WriteOp};
+use crate::convert::is_unseen;
+use crate::id::UserId;
+use crate::web::entities::account::handle;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::oauth::apps::{App, find_app};
+use crate::web::oauth::codes::{OUT_OF_BAND, device_code, new_code};
+use crate::web::oauth::error::oauth_error;
+use crate::web::oauth::login::{Credentials, log_in, session_user};
+use crate::web::oauth::pages::{self, Authorization};
+use crate::web::params::{Params, required};
+use crate::web::server::browser::is_cross_origin;
+use crate::web::server::caller::Visitor;
+use crate::web::server::state::{Gateway, Routes};
+use crate::web::token::{Scopes, Token};
+
+/// How long an authorization code is valid.
+const CODE_LIFETIME: Duration = Duration::from_secs(600);
+/// The most characters of an app's name on the authorization page.
+const APP_NAME_CHARS_MAX: usize = 50;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/oauth/authorize", get(show).post(grant))
+}
+
+#[derive(Deserialize)]
+struct AuthorizeParams {
+    response_type: Option<String>,
+    client_id: Option<String>,
+    redirect_uri: Option<String>,
+    scope: Option<String>,
+    state: Option<String>,
+    /// PKCE: the SHA-256 of the verifier that the app will send with the code.
+    code_challenge: Option<String>,
+    code_challenge_method: Option<String>,
+    /// Ask for credentials even if a user is logged in. Apps use it to add a second account.
+    force_login: Option<bool>,
+    /// The name to fill in on the form.
+    username: Option<String>,
+    /// The user pressed "Cancel".
+    refused: Option<bool>,
+}
+
+/// A validated authorization request.
+struct Request<'a> {
+    params: &'a AuthorizeParams,
+    client_id: &'a str,
+    redirect_uri: &'a str,
+    scope: String,
+    app: App,
+}
+
+impl<'a> Request<'a> {
+    async fn validate(gateway: &Gateway, params: &'a AuthorizeParams) -> ApiResult<Self> {
+        if params.response_type.as_ref().is_some_and(|kind| kind != "code") {
+            return Err(oauth_error("unsupported_response_type", "response_type must be code"));
+        }
+        let client_id = required(params.client_id.as_ref(), "client_id")?;
+        let app = find_app(gateway, client_id).await?;
+        let redirect_uri = params.redirect_uri.as_deref().unwrap_or(OUT_OF_BAND);
+        if !app.redirect_uris.iter().any(|uri| uri == redirect_uri) {
+            return Err(oauth_error("invalid_grant", "The app has not registered this redirect_uri"));
+        }
+        if params.code_challenge.is_some() && params.code_challenge_method.as_deref() != Some("S256") {
+            return Err(oauth_error("invalid_request", "code_challenge_method must be S256"));
+        }
+        Ok(Self { params, client_id, redirect_uri, scope: app.scope(params.scope.as_deref())?, app })
+    }
+
+    /// Redirects to the app with the result: a `code` or an `error`.
+    fn redirect(&self, name: &str, value: &str) -> Response {
+        let query = form_urlencoded::Serializer::new(String::new())
+            .append_pair(name, value)
+            .extend_pairs(self.params.state.as_ref().map(|state| ("state", state)))
+            .finish();
+        let mark = if self.redirect_uri.contains('?') { '&' } else { '?' };
+        Redirect::to(&format!("{}{mark}{query}", self.redirect_uri)).into_response()
+    }
+
+    /// The authorization page.
+    fn page(&self, me: Option<&str>, error: Option<&str>) -> Response {
+        let params = self.params;
+        let request = [
+            ("response_type", &params.response_type),
+            ("client_id", &params.client_id),
+            ("redirect_uri", &params.redirect_uri),
+            ("scope", &params.scope),
+            ("state", &params.state),
+            ("code_challenge", &params.code_challenge),
+            ("code_challenge_method", &params.code_challenge_method),
+        ];
+        // An app can choose any name, so the page also shows where the code goes: the host of a web URL, or else the
+        // whole URI.
+        let url =
+            self.redirect_uri.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
+        let destination = url.as_ref().and_then(Uri::host).unwrap_or(self.redirect_uri);
+        let page = Authorization {
+            app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
+            destination: (destination != OUT_OF_BAND).then_some(destination),
+            permissions: Scopes::from_names(&self.scope).description(),
+            request: request.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?))).collect(),
+            me,
+            username: params.username.as_deref(),
+            error,
+        };
+        page.into_response()
+    }
+}
+
+/// `GET /oauth/authorize`: shows the authorization page.
+async fn show(visitor: Visitor, Params(params): Params<AuthorizeParams>) -> ApiResult {
+    let request = match Request::validate(&visitor.gateway, &params).await {
+        // A user is looking at this response, and can fix the problem.
+        Err(error) if error.is_unauthorized() => {
+            let advice = "Remove this server from the app and add it again. The app will then register again.";
+            return Ok((StatusCode::UNAUTHORIZED, pages::message("Unknown app", advice)).into_response());
+        }
+        request => request?,
+    };
+    let me = if params.force_login == Some(true) { None } else { session_user(&visitor).await };
+    let me = me.and_then(|caller| Some(handle(&caller.me().ok()?.name)));
+    Ok(request.page(me.as_deref(), None))
+}
+
+/// `POST /oauth/authorize`: the user allows or cancels the request.
+async fn grant(visitor: Visitor, Params((params, credentials)): Params<(AuthorizeParams, Credentials)>) -> ApiResult {
+    if is_cross_origin(&visitor.headers, &visitor.base) {
+        return Err(ApiError::cross_origin(&visitor.base));
+    }
+    let request = Request::validate(&visitor.gateway, &params).await?;
+    if params.refused == Some(true) {
+        return Ok(match request.redirect_uri {
+            OUT_OF_BAND => Redirect::to("/").into_response(),
+            _ => request.redirect("error", "access_denied"),
+        });
+    }
+    let session = session_user(&visitor).await.filter(|_| credentials.username.is_none());
+    let caller = match session.clone() {
+        Some(caller) => caller,
+        None => match log_in(&visitor, &credentials, Token::of_browser()?).await {
+            Ok(caller) => caller,
+            Err(error) => return Ok(request.page(None, Some(error.message()))),
+        },
+    };
+    let code = new_code(caller.me()?.user, &request.scope)?;
+    let challenge = params.code_challenge.as_deref().unwrap_or_default();
+    let offered = device_code(&code, request.client_id, request.redirect_uri, challenge);
+    let op = WriteOp::offer_code(&offered, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::bad_request)?;
+    caller.client.write(op).await?;
+    // The user authorized the app, not this browser, which may belong to someone else. Revoke the temporary session.
+    if let (None, Some(token)) = (session, &caller.token) {
+        match caller.client.revoke_own(UserId::of(&token.key())).await {
+            // A user's only device cannot be revoked, as after `gaggle invite --back`. Its token is never handed out.
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::Oneself => {}
+            ended => ended?,
+        }
+        caller.gateway.forget(&caller.me()?.name);
+    }
+    Ok(match request.redirect_uri {
+        OUT_OF_BAND => pages::code(&code),
+        _ => request.redirect("code", &code),
+    })
+}

@@ -1,0 +1,21 @@
+//! OAuth 2 for apps, and login for browsers.
+//!
+//! A gateway keeps no state between the steps of a flow, so each step may reach a different one. An app is registered as
+//! a nameless user whose id is derived from its secret. An authorization code is a device code (see `gaggle device add`)
+//! derived from the whole authorization request, so it can only be exchanged together with that request.
+
+pub(crate) mod apps;
+mod authorize;
+mod codes;
+mod error;
+pub(crate) mod login;
+mod pages;
+mod session;
+pub(crate) mod tokens;
+
+use crate::web::server::state::Routes;
+
+/// The routes under `/oauth`, and those of browser sessions.
+pub(crate) fn routes() -> Routes {
+    authorize::routes().merge(tokens::routes()).merge(session::routes())
+}

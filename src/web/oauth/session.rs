@@ -1,0 +1,184 @@
+//! Browser sessions: login, sign-up and logout. A session's token is stored in a cookie.
+
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::post;
+use serde::Deserialize;
+
+use crate::id::UserName;
+use crate::web::entities::account::handle;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::oauth::login::{self, Credentials, name_device, session_user};
+use crate::web::oauth::pages;
+use crate::web::params::Params;
+use crate::web::response::empty_object;
+use crate::web::server::browser::{is_cross_origin, is_same_origin, set_cookie};
+use crate::web::server::caller::{Caller, Visitor};
+use crate::web::server::state::Routes;
+use crate::web::token::Token;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/login", post(log_in).get(show_link))
+        .route("/signup", post(sign_up))
+        .route("/logout", post(log_out))
+}
+
+/// The browser supplies its future token, which makes a retry the same request.
+#[derive(Deserialize)]
+struct LoginParams {
+    /// The token from the web UI's login form.
+    token: Option<String>,
+    /// The token from the confirmation page of a login link.
+    link: Option<String>,
+}
+
+/// `POST /login`
+async fn log_in(visitor: Visitor, Params((params, credentials)): Params<(LoginParams, Credentials)>) -> ApiResult {
+    check_origin(&visitor)?;
+    let is_link = params.link.is_some();
+    let token = params.link.or(params.token).and_then(|token| Token::parse(&token)).filter(Token::is_for_login);
+    let token = token.map_or_else(Token::of_browser, Ok)?;
+    if is_link && session_user(&visitor).await.is_some() {
+        // A user has logged in since the link was opened, so ask for confirmation again.
+        let again = [("username", credentials.username), ("code", credentials.code)];
+        let again = again.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(again).finish();
+        return Ok(Redirect::to(&format!("/login?{query}")).into_response());
+    }
+    match login::log_in(&visitor, &credentials, token.clone()).await {
+        Err(error) if is_link && error.is_rate_limited() => {
+            Ok((StatusCode::TOO_MANY_REQUESTS, pages::message("Too many attempts", error.message())).into_response())
+        }
+        // The web UI explains that the link is used or expired.
+        Err(error) if is_link && error.is_client_error() => Ok(Redirect::to("/?old-link").into_response()),
+        Err(error) => Err(error),
+        Ok(_) if is_link => Ok(start(&visitor, &token, Redirect::to("/?entered").into_response()).await),
+        Ok(_) => Ok(start(&visitor, &token, empty_object()).await),
+    }
+}
+
+#[derive(Deserialize)]
+struct SignUpParams {
+    /// A secret from which the token is derived, which makes a retry the same request. The browser may not supply the
+    /// token itself: with an app's token, a sign-up would set the password of the user who authorized the app.
+    attempt: Option<String>,
+}
+
+/// `POST /signup`
+async fn sign_up(visitor: Visitor, Params((params, credentials)): Params<(SignUpParams, Credentials)>) -> ApiResult {
+    check_origin(&visitor)?;
+    let token = match params.attempt {
+        Some(attempt) => Token::of_sign_up(&attempt, credentials.password.as_deref().unwrap_or_default()),
+        None => Token::of_browser()?,
+    };
+    login::sign_up(&visitor, &credentials, &token).await?;
+    Ok(start(&visitor, &token, empty_object()).await)
+}
+
+fn check_origin(visitor: &Visitor) -> ApiResult<()> {
+    if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
+        return Err(ApiError::cross_origin(&visitor.base));
+    }
+    Ok(())
+}
+
+/// Replaces the browser's previous session with the one of `token`.
+async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Response {
+    let is_another = |before: &Caller| before.token.as_ref().is_some_and(|before| before.text() != token.text());
+    if let Some(before) = session_user(visitor).await.filter(is_another)
+        && let Err(error) = login::log_out(&before).await
+    {
+        tracing::debug!(?error, "cannot revoke the browser's previous token");
+    }
+    // A user without a password has only this token, so the cookie is set even if naming fails.
+    if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await {
+        tracing::warn!(?error, "cannot name the browser in the list of devices");
+    }
+    set_cookie(&mut response, &visitor.base, Some(token));
+    response
+}
+
+/// `GET /login?username=...&code=...`: the login link that `gaggle up` and other commands print. It only asks for
+/// confirmation, because link previews fetch it too.
+async fn show_link(visitor: Visitor, uri: Uri, Params(credentials): Params<Credentials>) -> ApiResult {
+    let is_name = |name: &&str| name.split('~').all(|part| part.parse::<UserName>().is_ok());
+    let (Some(name), Some(code)) = (credentials.username.as_deref().filter(is_name), &credentials.code) else {
+        return Ok(Redirect::to("/").into_response());
+    };
+    if let Some(here) = session_user(&visitor).await {
+        // For a different user, the web UI asks whether to switch accounts.
+        let is_same = name.eq_ignore_ascii_case(&here.me()?.name);
+        let target = if is_same { "/".to_owned() } else { format!("/?{}", uri.query().unwrap_or_default()) };
+        return Ok(Redirect::to(&target).into_response());
+    }
+    Ok(pages::login_link(&handle(name), code, Token::of_browser()?.text()))
+}
+
+/// `POST /logout`. Also clears a cookie whose token is no longer valid, such as that of a deleted account.
+async fn log_out(visitor: Visitor, caller: ApiResult<Caller>) -> ApiResult {
+    if is_cross_origin(&visitor.headers, &visitor.base) {
+        return Err(ApiError::cross_origin(&visitor.base));
+    }
+    let ended = match caller {
+        Ok(caller) => login::log_out(&caller).await,
+        Err(error) => Err(error),
+    };
+    if let Err(error) = ended
+        && !error.rejects_token()
+    {
+        // The web UI retries only a 503. After any other error it would give up, and leave the browser logged in.
+        return Err(if error.is_disk_full() {
+            ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error.message())
+        } else {
+            error
+        });
+    }
+    let mut response = empty_object();
+    set_cookie(&mut response, &visitor.base, None);
+    Ok(response)
+}
+
+/// Names a browser for the list of devices from its user agent, such as `Firefox on Linux`.
+fn browser_name(headers: &HeaderMap) -> String {
+    let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+    let first =
+        |names: &[(&str, &'static str)]| names.iter().find(|(mark, _)| agent.contains(mark)).map(|(_, name)| *name);
+    // Most user agents also name other browsers, so the order matters.
+    let browsers =
+        [("Edg", "Edge"), ("OPR", "Opera"), ("Firefox", "Firefox"), ("Chrom", "Chrome"), ("Safari", "Safari")];
+    let systems = [
+        ("iPhone", "iPhone"),
+        ("iPad", "iPad"),
+        ("Android", "Android"),
+        ("Windows", "Windows"),
+        ("Mac", "Mac"),
+        ("Linux", "Linux"),
+    ];
+    let browser = first(&browsers).unwrap_or("Browser");
+    first(&systems).map_or_else(|| browser.to_owned(), |system| format!("{browser} on {system}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_browser_is_named_from_its_user_agent() {
+        for (agent, name) in [
+            ("Mozilla/5.0 (X11; Linux x86_64; rv:133.0) Gecko/20100101 Firefox/133.0", "Firefox on Linux"),
+            (
+                "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36",
+                "Chrome on Android",
+            ),
+            (
+                "Mozilla/5.0 (iPhone; CPU iPhone OS 18_1 like Mac OS X) AppleWebKit/605.1.15 Version/18.1 Safari/604.1",
+                "Safari on iPhone",
+            ),
+            ("curl/8", "Browser"),
+        ] {
+            let headers = HeaderMap::from_iter([(header::USER_AGENT, agent.parse().unwrap())]);
+            assert_eq!(browser_name(&headers), name);
+        }
+    }
+}

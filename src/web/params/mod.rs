@@ -1,0 +1,208 @@
+//! Typed request parameters.
+//!
+//! Apps send the same parameters in the query string, as a form, as JSON or as multipart data. [`Params`] merges them and
+//! deserializes a struct, as leniently as apps expect. The type of a field selects its rule:
+//!
+//! | field type | rule |
+//! |---|---|
+//! | `String`, an enum | required: missing or empty is a 422 error; of repeated values the last one counts |
+//! | `Option<T>` | `None` if missing or empty |
+//! | `bool` | true, except for `false`, `0`, `f`, `off` and `no` |
+//! | `Vec<String>` | all values of `name` and `name[]` |
+//! | a struct | its fields are `name[field]` |
+//! | [`Number`], [`Verbatim`], [`Present`], [`Records`] | see each type |
+//!
+//! Unknown parameters are ignored. Combine structs with a tuple, as in `Params<(PageParams, Filter)>`;
+//! `#[serde(flatten)]` does not work, because it discards the field types.
+
+mod de;
+mod input;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use axum::extract::{FromRequest, Request};
+use serde::de::{DeserializeOwned, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+
+use crate::web::error::{ApiError, ApiResult};
+
+/// Extracts `T` from the query string and the body.
+pub(crate) struct Params<T>(pub(crate) T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
+        let input = input::Input::read(request).await?;
+        de::from_input(&input).map(Self).map_err(|error| ApiError::unprocessable(error.to_string()))
+    }
+}
+
+/// Unwraps a parameter that is required only in some cases.
+pub(crate) fn required<'a>(value: Option<&'a String>, name: &str) -> ApiResult<&'a str> {
+    value.map(String::as_str).ok_or_else(|| ApiError::unprocessable(format!("{name} is missing")))
+}
+
+/// An optional number. A value that is not a number counts as missing.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Number(pub(crate) Option<u64>);
+
+impl<'de> Deserialize<'de> for Number {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self(Verbatim::deserialize(deserializer)?.0.and_then(|text| text.parse().ok())))
+    }
+}
+
+/// An optional text for which empty differs from missing, such as a profile field that an app clears.
+#[derive(Debug, Default)]
+pub(crate) struct Verbatim(pub(crate) Option<String>);
+
+impl<'de> Deserialize<'de> for Verbatim {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self(Vec::deserialize(deserializer)?.pop()))
+    }
+}
+
+/// Whether a parameter of any shape has a non-empty value. Used to reject unsupported features.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Present(pub(crate) bool);
+
+impl<'de> Deserialize<'de> for Present {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Self(false))
+    }
+}
+
+impl<'de> Visitor<'de> for Present {
+    type Value = Self;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("any values")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut values: A) -> Result<Self, A::Error> {
+        while let Some(value) = values.next_element::<String>()? {
+            self.0 |= !value.is_empty();
+        }
+        Ok(self)
+    }
+}
+
+/// The structs in `name[7][field]`, in the order of their indexes. An empty list differs from a missing one (`None`).
+#[derive(Debug)]
+pub(crate) struct Records<T>(pub(crate) Option<Vec<T>>);
+
+impl<T> Default for Records<T> {
+    fn default() -> Self {
+        Self(None)
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Records<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut records = Vec::from_iter(BTreeMap::<String, T>::deserialize(deserializer)?);
+        // The sort is stable, so decimal indexes end up in numeric order.
+        records.sort_by_key(|(index, _)| index.len());
+        Ok(Self(Some(records.into_iter().map(|(_, record)| record).collect())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+    use axum::http::header::CONTENT_TYPE;
+
+    use super::*;
+
+    const FORM: &str = "application/x-www-form-urlencoded";
+    const JSON: &str = "application/json; charset=utf-8";
+
+    #[derive(Debug, Default, Deserialize)]
+    #[serde(default)]
+    struct Example {
+        status: Option<String>,
+        note: Verbatim,
+        source: Source,
+        poll: Present,
+        id: Vec<String>,
+        limit: Number,
+        fields: Records<Source>,
+    }
+
+    #[derive(Debug, Default, Deserialize)]
+    struct Source {
+        sensitive: Option<bool>,
+    }
+
+    #[derive(Debug, Deserialize)]
+    struct Strict {
+        q: String,
+        order: Option<Order>,
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    enum Order {
+        New,
+    }
+
+    async fn read<T: DeserializeOwned>(kind: &str, body: &str) -> ApiResult<T> {
+        let request = Request::builder().uri("/x?id[]=1&id[]=2&limit=5").header(CONTENT_TYPE, kind);
+        Ok(Params::from_request(request.body(Body::from(body.to_owned())).unwrap(), &()).await?.0)
+    }
+
+    #[tokio::test]
+    async fn every_encoding_gives_the_same_struct() {
+        // A browser sends a file field even if no file was chosen.
+        let parts = "--b\r\ncontent-disposition: form-data; name=\"status\"\r\n\r\na b\r\n--b\r\ncontent-disposition: \
+                     form-data; name=\"poll\"; filename=\"\"\r\n\r\n\r\n--b\r\ncontent-disposition: \
+                     form-data; name=\"source[sensitive]\"\r\n\r\ntrue\r\n--b--\r\n";
+        for (kind, body) in [
+            (FORM, "status=a+b&source%5Bsensitive%5D=true&poll="),
+            (JSON, r#"{"status": "a b", "source": {"sensitive": true}, "poll": null}"#),
+            ("multipart/form-data; boundary=b", parts),
+        ] {
+            let params: Example = read(kind, body).await.unwrap();
+            assert_eq!(params.status.as_deref(), Some("a b"), "{kind}");
+            assert_eq!(
+                (params.source.sensitive, params.limit.0, params.poll.0),
+                (Some(true), Some(5), false),
+                "{kind}"
+            );
+            assert_eq!(params.id, ["1", "2"], "{kind}");
+        }
+    }
+
+    #[tokio::test]
+    async fn empty_and_odd_values_are_tolerated() {
+        let body = "status=&note=&limit=many&source[sensitive]=OFF&poll[a][b]=1&fields=&unknown=1";
+        let params: Example = read(FORM, body).await.unwrap();
+        assert_eq!((params.status, params.note.0.as_deref(), params.limit.0), (None, Some(""), None));
+        assert_eq!((params.source.sensitive, params.poll.0), (Some(false), true));
+        assert_eq!(params.fields.0.map(|fields| fields.len()), Some(0));
+
+        let params: Example = read(FORM, "fields[10][sensitive]=0&fields[9][sensitive]=1&statuses=x").await.unwrap();
+        let fields: Vec<_> = params.fields.0.unwrap().iter().map(|field| field.sensitive).collect();
+        assert_eq!((fields, params.status, params.note.0), (vec![Some(true), Some(false)], None, None));
+    }
+
+    #[tokio::test]
+    async fn an_error_names_its_parameter() {
+        let (strict, example): (Strict, Example) = read(FORM, "q=tea&order=new").await.unwrap();
+        assert_eq!((strict.q.as_str(), strict.order, example.limit.0), ("tea", Some(Order::New), Some(5)));
+        for (body, message) in
+            [("", "q is missing"), ("q=", "q is missing"), ("q=1&order=old", "order must be one of: new")]
+        {
+            assert_eq!(read::<Strict>(FORM, body).await.unwrap_err().message(), message);
+        }
+    }
+
+    #[tokio::test]
+    async fn names_are_limited_in_length_and_number() {
+        let (long, parts) = ("k".repeat(10_000), r#"{"": 1}, "#.repeat(1_000));
+        let names: BTreeMap<String, Present> = read(JSON, &format!(r#"{{"{long}": [{parts}{{}}]}}"#)).await.unwrap();
+        assert_eq!(names.keys().collect::<Vec<_>>(), ["id", "limit"], "only those of the query string");
+        assert!(read::<Example>(JSON, &format!(r#"{{"k": [{parts}{{}}]}}"#)).await.is_err());
+    }
+}

@@ -1,0 +1,74 @@
+//! A short-lived cache of public account entities. Every status embeds its author's account, so a timeline would
+//! otherwise look up the same profiles again and again. A profile change made through this gateway is visible at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::client::{Client, Question};
+use crate::web::entities::account::{Account, Accounts};
+use crate::web::error::ApiResult;
+
+/// How long an account stays in the cache.
+const TTL: Duration = Duration::from_secs(5);
+/// The most accounts in the cache. At the limit, the cache is cleared.
+const ACCOUNTS_MAX: usize = 10_000;
+/// The most accounts in one query.
+const QUERY_MAX: usize = 50;
+
+/// Accounts by base URL, which is part of their JSON, and by lowercase name.
+#[derive(Debug, Default)]
+pub(super) struct AccountCache(Mutex<Known>);
+
+type Known = BTreeMap<(Arc<str>, String), (Instant, Arc<Account>)>;
+
+impl AccountCache {
+    fn lock(&self) -> MutexGuard<'_, Known> {
+        // A panic elsewhere cannot leave the map half changed.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Looks up accounts by name. Misses are not cached, because the user may be signing up right now.
+    pub(crate) async fn find(&self, client: &Client, base: &Arc<str>, names: BTreeSet<String>) -> ApiResult<Accounts> {
+        let (mut found, mut unknown) = (Accounts::new(), Vec::new());
+        {
+            let known = self.lock();
+            for name in names {
+                let key = (Arc::clone(base), name.to_lowercase());
+                match known.get(&key).filter(|(at, _)| at.elapsed() < TTL) {
+                    Some((_, user)) => drop(found.insert(key.1, Some(Arc::clone(user)))),
+                    None => unknown.push(key.1),
+                }
+            }
+        }
+        for names in unknown.chunks(QUERY_MAX) {
+            let profiles = client.profiles(Question::Profiles(names.to_vec())).await?;
+            found.extend(names.iter().map(|name| (name.clone(), None)));
+            for profile in profiles {
+                let user = Arc::new(Account::new(profile, base)?);
+                found.insert(user.profile.name.to_lowercase(), Some(user));
+            }
+            self.remember(base, names, &found);
+        }
+        Ok(found)
+    }
+
+    fn remember(&self, base: &Arc<str>, names: &[String], found: &Accounts) {
+        let mut known = self.lock();
+        if known.len() + names.len() > ACCOUNTS_MAX {
+            known.clear();
+        }
+        for name in names {
+            let user = found.get(name).cloned().flatten().map(|user| (Instant::now(), user));
+            known.extend(user.map(|user| ((Arc::clone(base), name.clone()), user)));
+        }
+    }
+
+    /// Drops an account whose profile has changed.
+    pub(crate) fn forget(&self, name: &str) {
+        let name = name.to_lowercase();
+        self.lock().retain(|(_, known), _| *known != name);
+    }
+}

@@ -1,0 +1,206 @@
+//! Extractors that authenticate a request, apply its rate limits, and give it a client that acts as its sender.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method, StatusCode, header};
+use tokio::sync::OwnedSemaphorePermit;
+
+use crate::client::{Client, Place, Profile, token_key};
+use crate::topology::Readers;
+use crate::web::entities::account::Accounts;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
+use crate::web::server::rate_limits::{Principal, address};
+use crate::web::server::state::Gateway;
+use crate::web::token::{Token, app_of_token};
+
+/// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
+const ACCOUNT: &str = "x-account";
+const NOBODY: &str = "nobody";
+
+/// The sender of a request: a user if it has an access token, otherwise an anonymous client.
+#[derive(Clone)]
+pub(crate) struct Caller {
+    pub(crate) gateway: Arc<Gateway>,
+    /// The base URL of the request, such as `https://social.example`.
+    pub(crate) base: Arc<str>,
+    /// Acts as the sender, so the cluster decides what the sender may see and do.
+    pub(crate) client: Client,
+    pub(crate) token: Option<Token>,
+    /// Whose rate limits the request counts against.
+    pub(crate) principal: Principal,
+    me: Option<Arc<Profile>>,
+    _permits: Option<Arc<Permits>>,
+}
+
+/// A [`Caller`] who is logged in. Anonymous clients get 401.
+pub(crate) struct User(pub(crate) Caller);
+
+/// What a request holds until its response is ready.
+struct Permits {
+    _in_flight: Place<Principal>,
+    _read: Option<OwnedSemaphorePermit>,
+}
+
+/// The sender of a request that needs no authentication, such as a login. It is rate limited by address.
+pub(crate) struct Visitor {
+    pub(crate) gateway: Arc<Gateway>,
+    pub(crate) base: Arc<str>,
+    pub(crate) addr: IpAddr,
+    pub(crate) method: Method,
+    pub(crate) headers: HeaderMap,
+    _in_flight: Place<Principal>,
+}
+
+impl FromRequestParts<Arc<Gateway>> for Visitor {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        let base = gateway.base(&parts.headers)?;
+        let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
+        let _in_flight = gateway.rate_limits.begin(Principal::Address(addr))?;
+        let (method, headers) = (parts.method.clone(), parts.headers.clone());
+        Ok(Self { gateway: Arc::clone(gateway), base, addr, method, headers, _in_flight })
+    }
+}
+
+impl FromRequestParts<Arc<Gateway>> for User {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        let caller = Caller::from_request_parts(parts, gateway).await?;
+        caller.me()?;
+        Ok(Self(caller))
+    }
+}
+
+impl FromRequestParts<Arc<Gateway>> for Caller {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        let base = gateway.base(&parts.headers)?;
+        let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
+        let anonymous = Principal::Address(addr);
+        let token = match find_token(parts, &base) {
+            None => None,
+            // An app's own token belongs to no user.
+            Some(text) if app_of_token(&text).is_some() => None,
+            Some(text) => Some(Token::parse(&text).ok_or_else(|| gateway.reject_token(addr))?),
+        };
+        let Some(token) = token else {
+            let place = gateway.rate_limits.begin(anonymous)?;
+            if is_loopback(&base) && is_cross_origin(&parts.headers, &base) {
+                let message = "Cross-origin requests to a loopback address need an access token";
+                return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
+            }
+            if gateway.topology.readers == Readers::People {
+                return Err(ApiError::new(StatusCode::UNAUTHORIZED, "This method requires an authenticated user"));
+            }
+            // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
+            // address gives each its own limits on streams and searches.
+            let nobody = token_key(&format!("nobody at {addr}"));
+            let client = gateway.client().on_behalf_of(nobody);
+            let caller = Self {
+                gateway: Arc::clone(gateway),
+                base,
+                client,
+                token: None,
+                principal: anonymous,
+                me: None,
+                _permits: None,
+            };
+            return Ok(caller.with_permits(place, &parts.method).await);
+        };
+        let is_allowed = match parts.uri.path() {
+            // Any token may look up its own user.
+            "/api/v1/accounts/verify_credentials" => true,
+            _ if parts.method.is_safe() => token.scopes.read,
+            _ => token.scopes.write,
+        };
+        if !is_allowed {
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes"));
+        }
+        // Until the cluster has identified the user, the lookup counts against the address.
+        let lookup = gateway.rate_limits.in_flight(anonymous)?;
+        let caller = Self::authenticate(Arc::clone(gateway), base, token, addr).await;
+        drop(lookup);
+        let caller = caller?;
+        let place = gateway.rate_limits.begin(caller.principal)?;
+        // The tabs of a browser share one cookie, and a tab may still show the previous user.
+        let shown = parts.headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
+        if shown.is_some_and(|id| caller.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {
+            return Err(ApiError::new(StatusCode::CONFLICT, "Another user has logged in with this browser"));
+        }
+        Ok(caller.with_permits(place, &parts.method).await)
+    }
+}
+
+impl Caller {
+    /// Waits until the request may run. Writes are not queued, because they spend most of their time waiting for replication.
+    async fn with_permits(self, _in_flight: Place<Principal>, method: &Method) -> Self {
+        let _read = if method.is_safe() { self.gateway.rate_limits.read_permit(self.principal).await } else { None };
+        Self { _permits: Some(Arc::new(Permits { _in_flight, _read })), ..self }
+    }
+
+    /// Releases the request's permits, for work that outlives the request and has its own limits, such as a stream.
+    pub(crate) fn detached(self) -> Self {
+        Self { _permits: None, ..self }
+    }
+
+    /// Authenticates a token that a client has sent. An unknown token counts against the address.
+    pub(crate) async fn authenticate(
+        gateway: Arc<Gateway>,
+        base: Arc<str>,
+        token: Token,
+        addr: IpAddr,
+    ) -> ApiResult<Self> {
+        match Self::of_token(Arc::clone(&gateway), base, token).await {
+            Err(error) if error.is_unauthorized() => Err(gateway.reject_unknown_token(addr).await),
+            caller => caller,
+        }
+    }
+
+    /// The owner of a token.
+    pub(crate) async fn of_token(gateway: Arc<Gateway>, base: Arc<str>, token: Token) -> ApiResult<Self> {
+        let client = gateway.client().on_behalf_of(token.key());
+        let me = gateway.token_owner(&client, &token).await?;
+        let principal = if token.scopes.account { Principal::Browsers(me.user) } else { Principal::Apps(me.user) };
+        Ok(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None })
+    }
+
+    /// The user's profile, up to a second old. Fails with 401 for an anonymous client.
+    pub(crate) fn me(&self) -> ApiResult<&Profile> {
+        self.me.as_deref().ok_or_else(ApiError::unauthorized)
+    }
+
+    /// Looks up accounts by name.
+    pub(crate) async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
+        self.gateway.accounts.find(&self.client, &self.base, names).await
+    }
+}
+
+fn find_token(parts: &Parts, base: &str) -> Option<String> {
+    let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
+    if let Some(value) = header(header::AUTHORIZATION) {
+        return value
+            .split_once(' ')
+            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+            .map(|(_, t)| t.into());
+    }
+    // Browsers cannot set headers on a stream.
+    let query = parts.uri.query().unwrap_or_default().as_bytes();
+    if let Some((_, token)) = form_urlencoded::parse(query).find(|(name, _)| name == "access_token") {
+        return Some(token.into_owned()).filter(|token| !token.is_empty());
+    }
+    if let Some(protocol) = header(header::SEC_WEBSOCKET_PROTOCOL) {
+        return Some(protocol.split(',').next()?.trim().to_owned());
+    }
+    // The cookie may belong to a suspended user. The web UI then reads as an anonymous client.
+    let is_nobody = parts.headers.get(ACCOUNT).is_some_and(|id| id == NOBODY);
+    cookie(&parts.headers).filter(|_| !is_nobody && is_same_origin(&parts.method, &parts.headers, base))
+}

@@ -1,0 +1,122 @@
+//! The TCP listener, with limits that keep anonymous clients from exhausting connections or memory.
+
+use std::future::{Ready, ready};
+use std::io;
+use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::middleware::AddExtension;
+use axum_server::Server;
+use axum_server::accept::Accept;
+use futures_util::future::Either;
+use socket2::SockRef;
+use tokio::net::TcpStream;
+use tower::Layer;
+
+use crate::client::{Place, Places};
+use crate::topology::Web;
+use crate::{convert, limits};
+
+/// The most HTTP connections to one gateway. A connection that becomes a WebSocket counts as a WebSocket instead.
+const CONNECTIONS_MAX: usize = 32_768;
+/// How long a new connection may wait before it sends a request.
+const FIRST_REQUEST: Duration = Duration::from_secs(10);
+/// How long a connection may be idle. Browsers close theirs after five minutes.
+const IDLE_MAX: Duration = Duration::from_secs(360);
+/// How long sent data may stay unacknowledged.
+const UNREAD_MAX: Duration = Duration::from_secs(60);
+/// The most bytes of headers in a request.
+const HEADERS_MAX: usize = 32 << 10;
+
+/// Binds a non-blocking listener.
+pub(crate) fn bind(addr: SocketAddr) -> io::Result<TcpListener> {
+    let listener = TcpListener::bind(addr)?;
+    listener.set_nonblocking(true)?;
+    // Accepted connections inherit the timeout.
+    SockRef::from(&listener).set_tcp_user_timeout(Some(UNREAD_MAX))?;
+    Ok(listener)
+}
+
+/// Applies the limits on connections, idle time and header size.
+pub(crate) fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<SocketAddr, Connections<A>> {
+    let mut server = server.map(|inner| Connections::new(inner, web)).first_request_timeout(FIRST_REQUEST);
+    server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(IDLE_MAX);
+    // One HTTP/2 connection could have hundreds of requests in flight. Disabling HTTP/2 would disable WebSockets too, so
+    // it is allowed no streams, and times out like any connection without a request.
+    server.http_builder().http2().max_concurrent_streams(0);
+    server
+}
+
+/// An acceptor that limits connections per address and in total. Each idle connection costs a file descriptor and memory.
+#[derive(Clone)]
+pub(crate) struct Connections<A> {
+    inner: A,
+    places: Arc<Places<IpAddr>>,
+}
+
+impl<A> Connections<A> {
+    /// Behind a proxy all connections share one address, so only the total is limited.
+    pub(crate) fn new(inner: A, web: &Web) -> Self {
+        let each = if web.behind_proxy { CONNECTIONS_MAX } else { limits::ADDRESS_CLIENTS_MAX };
+        Self { inner, places: Places::new(CONNECTIONS_MAX, each) }
+    }
+}
+
+/// A service that holds its connection's permit until the connection closes.
+type Placed<S> = AddExtension<S, Arc<Place<IpAddr>>>;
+
+impl<S, A: Accept<TcpStream, Placed<S>>> Accept<TcpStream, S> for Connections<A> {
+    type Stream = A::Stream;
+    type Service = A::Service;
+    type Future = Either<Ready<io::Result<(A::Stream, A::Service)>>, A::Future>;
+
+    fn accept(&self, stream: TcpStream, service: S) -> Self::Future {
+        let place = stream.peer_addr().ok().and_then(|addr| self.places.take(convert::network(addr.ip())));
+        match place {
+            Some(place) => Either::Right(self.inner.accept(stream, Extension(Arc::new(place)).layer(service))),
+            None => Either::Left(ready(Err(io::Error::other("too many connections from this address")))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::time::timeout;
+    use tokio_util::task::TaskTracker;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_connection_is_closed() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let addr = listener.local_addr().unwrap();
+        let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default());
+        let tasks = TaskTracker::new();
+        tasks.spawn(server.serve(Router::new().into_make_service()));
+        let mut client = TcpStream::connect(addr).await.unwrap();
+        client.write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n").await.unwrap();
+        let mut answer = Vec::new();
+        timeout(IDLE_MAX * 2, client.read_to_end(&mut answer)).await.expect("the end of the connection").unwrap();
+        assert!(answer.starts_with(b"HTTP/1.1 404"), "it is answered before");
+    }
+
+    #[tokio::test]
+    async fn a_connection_counts_until_it_closes() {
+        let gateway = Connections { inner: axum_server::accept::DefaultAcceptor::new(), places: Places::new(2, 1) };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let addr = listener.local_addr().unwrap();
+        let mut clients = Vec::new();
+        let mut accept = async || {
+            clients.push(TcpStream::connect(addr).await.unwrap());
+            gateway.accept(listener.accept().await.unwrap().0, ()).await
+        };
+        let first = accept().await.unwrap();
+        assert!(accept().await.is_err());
+        drop(first);
+        assert!(accept().await.is_ok());
+    }
+}

@@ -1,0 +1,199 @@
+//! The middleware around every route: path normalization, compression, security headers and limits on bodies.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, HttpBody, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use futures_util::StreamExt;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::task::TaskTracker;
+use tower::Layer;
+use tower::util::MapRequestLayer;
+use tower_http::CompressionLevel;
+use tower_http::compression::CompressionLayer;
+use tower_http::compression::predicate::{Predicate, SizeAbove};
+
+use crate::convert::to_usize;
+use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
+use crate::web::server::state::{Gateway, Routes};
+
+/// The most bytes in a request body: a post, with a generous margin.
+const BODY_MAX: usize = 64 << 10;
+/// The most bytes of response headers, some of which echo the request. A connection keeps its header buffer until it closes.
+const RESPONSE_HEADERS_MAX: usize = 16 << 10;
+/// How much of an oversized body is read and discarded before the error is sent: about one picture.
+const DROPPED_MAX: usize = 16 << 20;
+/// How long a body may take to arrive.
+const BODY_WAIT: Duration = Duration::from_secs(120);
+
+/// Wraps the routes in all middleware.
+pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
+    let routes = routes
+        .layer(middleware::from_fn_with_state(gateway.tasks.clone(), run_to_completion))
+        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), buffer_body))
+        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), limit_responses))
+        .layer(middleware::from_fn(errors_as_json))
+        .layer(middleware::from_fn(security_headers))
+        .layer(CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()))
+        .with_state(gateway);
+    // A router's layers run after routing, so the path is rewritten between two routers.
+    Router::new().fallback_service(MapRequestLayer::new(normalize_path).layer(routes))
+}
+
+/// Removes repeated and trailing slashes, which apps send when the server's URL was entered with a slash at its end.
+fn normalize_path(mut request: Request) -> Request {
+    let path = request.uri().path();
+    if path.len() > 1 && (path.ends_with('/') || path.contains("//")) {
+        let parts = path.split('/').filter(|part| !part.is_empty());
+        let path = format!("/{}", parts.collect::<Vec<_>>().join("/"));
+        let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+        if let Ok(uri) = format!("{path}{query}").parse() {
+            *request.uri_mut() = uri;
+        }
+    }
+    request
+}
+
+/// Compresses only JSON that exceeds one packet. Assets are precompressed. HTML forms hold tokens next to text from the
+/// URL, so their compressed length would leak the token.
+fn is_compressed() -> impl Predicate {
+    let is_json = |_, _, headers: &HeaderMap, _: &Extensions| {
+        headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"))
+    };
+    SizeAbove::new(1_000).and(is_json)
+}
+
+/// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
+async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> ApiResult {
+    let (parts, body) = request.into_parts();
+    // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
+    let sender = Principal::Address(address(&parts.extensions, &parts.headers, &gateway.topology.web));
+    let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
+    let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
+    let deadline = Instant::now() + BODY_WAIT;
+    let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the request body");
+    while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(late)? {
+        let chunk = chunk.map_err(ApiError::bad_request)?;
+        length += chunk.len();
+        if length <= BODY_MAX {
+            kept.extend_from_slice(&chunk);
+        } else if length > DROPPED_MAX {
+            break;
+        }
+    }
+    drop(arriving);
+    if length <= BODY_MAX {
+        return Ok(next.run(Request::from_parts(parts, Body::from(kept))).await);
+    }
+    let kind = parts.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
+    if kind.starts_with("multipart/") {
+        return Err(ApiError::unsupported(MEDIA));
+    }
+    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {BODY_MAX} bytes")))
+}
+
+/// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
+/// against the limits, and an operation with several writes must not stop halfway.
+async fn run_to_completion(State(tasks): State<TaskTracker>, request: Request, next: Next) -> ApiResult {
+    tasks.spawn(next.run(request)).await.map_err(ApiError::internal)
+}
+
+/// Limits the memory that clients can hold by not reading large responses.
+async fn limit_responses(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> ApiResult {
+    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
+    let response = next.run(request).await;
+    if response.headers().values().map(HeaderValue::len).sum::<usize>() > RESPONSE_HEADERS_MAX {
+        return Err(ApiError::unprocessable("The request is too long to be repeated in a link"));
+    }
+    // A stream has no length.
+    if response.body().size_hint().exact().is_none_or(|bytes| to_usize(bytes) < RESPONSE_PART_BYTES) {
+        return Ok(response);
+    }
+    let (parts, body) = response.into_parts();
+    let bytes = to_bytes(body, usize::MAX).await.map_err(ApiError::internal)?;
+    Ok(Response::from_parts(parts, gateway.rate_limits.response(addr, bytes)?.into()))
+}
+
+/// Converts axum's own errors, which are empty or plain text, to JSON. Most apps can parse nothing else.
+async fn errors_as_json(request: Request, next: Next) -> Response {
+    let response = next.run(request).await;
+    let status = response.status();
+    if !(status.is_client_error() || status.is_server_error()) || is_readable(&response) {
+        return response;
+    }
+    let mut error = ApiError::new(status, status.canonical_reason().unwrap_or("Error")).into_response();
+    error.headers_mut().extend(response.headers().get(header::ALLOW).map(|allowed| (header::ALLOW, allowed.clone())));
+    error
+}
+
+fn is_readable(response: &Response) -> bool {
+    let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
+    kind.is_some_and(|kind| !kind.starts_with("text/plain"))
+}
+
+/// Allows cross-origin API requests with a token (CORS), and forbids foreign code on our own pages (CSP).
+pub(crate) async fn security_headers(request: Request, next: Next) -> Response {
+    let (is_preflight, path) = (request.method() == Method::OPTIONS, request.uri().path().to_owned());
+    let mut response = if is_preflight { StatusCode::NO_CONTENT.into_response() } else { next.run(request).await };
+    let headers = response.headers_mut();
+    let for_apps = ["/.well-known/", "/api/", "/nodeinfo/", "/oauth/revoke", "/oauth/token"];
+    if for_apps.iter().any(|start| path.starts_with(start)) {
+        for (name, value) in [
+            (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
+            (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE, OPTIONS"),
+            (header::ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type, Idempotency-Key"),
+            (header::ACCESS_CONTROL_EXPOSE_HEADERS, "Link, Retry-After"),
+            // Browsers may cache the preflight response for two hours.
+            (header::ACCESS_CONTROL_MAX_AGE, "7200"),
+            // Otherwise the back button could show what the previous user read.
+            (header::CACHE_CONTROL, "no-store"),
+        ] {
+            headers.insert(name, HeaderValue::from_static(value));
+        }
+    } else if path.starts_with("/avatars/") || path == "/header.png" {
+        headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    }
+    let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; \
+                  manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::routing::get;
+    use futures_util::FutureExt;
+    use tokio::sync::Notify;
+    use tower::ServiceExt;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_completes_after_the_client_disconnects() {
+        let done = Arc::new(Notify::new());
+        let slow = async |State(done): State<Arc<Notify>>| {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            done.notify_one();
+        };
+        let layer = middleware::from_fn_with_state(TaskTracker::new(), run_to_completion);
+        let router = Router::new().route("/", get(slow)).layer(layer).with_state(Arc::clone(&done));
+        assert!(router.oneshot(Request::new(Body::empty())).now_or_never().is_none());
+        tokio::time::timeout(Duration::from_secs(2), done.notified()).await.expect("its end");
+    }
+
+    #[test]
+    fn extra_slashes_are_ignored() {
+        for uri in ["/api/v1/apps?x=1", "//api/v1/apps/?x=1"] {
+            let request = normalize_path(Request::get(uri).body(Body::empty()).unwrap());
+            assert_eq!(request.uri(), "/api/v1/apps?x=1");
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! What all routes share: the gateway's state, authentication, middleware, TLS and rate limits.
+
+mod account_cache;
+pub(crate) mod browser;
+pub(crate) mod caller;
+pub(crate) mod listener;
+pub(crate) mod middleware;
+pub(crate) mod passwords;
+pub(crate) mod rate_limits;
+pub(crate) mod state;
+pub(crate) mod tls;

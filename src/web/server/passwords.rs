@@ -1,0 +1,54 @@
+//! Password hashing. It is deliberately expensive in time and memory, so hashes are computed one at a time.
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+
+use crate::client::{PASSWORD_CHARS_MIN, Places, stretch_password};
+use crate::id::{PostText, UserName};
+use crate::topology::Topology;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::rate_limits::Principal;
+
+/// The most passwords that wait to be hashed. Each takes about 30 ms.
+const WAITING_MAX: usize = 50;
+
+/// A bounded queue of passwords to hash.
+pub(crate) struct PasswordHasher {
+    /// The cluster's name, which is part of the salt.
+    cluster: String,
+    running: Arc<Semaphore>,
+    waiting: Arc<Places<Principal>>,
+}
+
+impl PasswordHasher {
+    pub(super) fn new(topology: &Topology) -> Self {
+        Self {
+            cluster: topology.cluster.clone(),
+            running: Arc::new(Semaphore::new(1)),
+            waiting: Places::new(WAITING_MAX, WAITING_MAX / 5),
+        }
+    }
+
+    /// Derives the proof that the cluster accepts for this user's password.
+    pub(crate) async fn proof(&self, principal: Principal, name: &str, password: &str) -> ApiResult<PostText> {
+        let name = UserName::of_shown(name).map_err(ApiError::bad_request)?;
+        let (cluster, password) = (self.cluster.clone(), password.to_owned());
+        let _waiting = self.waiting.take(principal).ok_or_else(|| ApiError::rate_limited(5))?;
+        let permit = Arc::clone(&self.running).acquire_owned().await.map_err(ApiError::internal)?;
+        let proof = tokio::task::spawn_blocking(move || {
+            // The hash keeps running if the request is dropped, so it must keep the permit.
+            let _permit = permit;
+            stretch_password(&cluster, &name, &password)
+        });
+        Ok(proof.await.map_err(ApiError::internal)??)
+    }
+}
+
+/// Rejects a new password that is too short.
+pub(crate) fn check_length(password: &str) -> ApiResult<()> {
+    if password.chars().count() < PASSWORD_CHARS_MIN {
+        return Err(ApiError::invalid(format!("Password is too short (minimum is {PASSWORD_CHARS_MIN} characters)")));
+    }
+    Ok(())
+}

@@ -1,0 +1,300 @@
+//! Rate and concurrency limits per address and per user, so that one client cannot starve the others. Loopback addresses
+//! are limited too.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::ConnectInfo;
+use axum::http::{Extensions, HeaderMap};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+
+use crate::budget::Budget;
+use crate::client::{Place, Places};
+use crate::convert;
+use crate::id::{PublicKey, UserId};
+use crate::limits;
+use crate::topology::Web;
+use crate::web::error::{ApiError, ApiResult};
+
+/// The most streams per user or address, and also the most WebSockets.
+const STREAMS_MAX: usize = limits::PERSON_FEEDS_MAX;
+/// The most requests in flight per user or address. All users of a gateway share its connection to the primary.
+const IN_FLIGHT_MAX: usize = 192;
+/// The most reads that run at once per user or address. The rest wait, because one thread builds all responses.
+const CONCURRENT_READS_MAX: usize = 4;
+
+/// Unsent responses are counted in parts of this size: up to 32 MiB per address and 256 MiB in total.
+pub(crate) const RESPONSE_PART_BYTES: usize = 128 << 10;
+const RESPONSE_PARTS_MAX: usize = 256;
+const ALL_RESPONSE_PARTS_MAX: usize = 8 * RESPONSE_PARTS_MAX;
+
+/// Whom a request is counted against.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Principal {
+    Address(IpAddr),
+    /// All apps of a user.
+    Apps(UserId),
+    /// All browsers of a user. They are separate from the apps, or an app could keep its owner from revoking it.
+    Browsers(UserId),
+}
+
+/// The remaining allowance of every user and address.
+pub(crate) struct RateLimits {
+    start: Instant,
+    /// Requests per address without a valid token: a burst of 1,000, then 100 a second.
+    anonymous: Mutex<Budget<IpAddr>>,
+    /// Requests per user: a burst of 2,000, then 500 a second.
+    users: Mutex<Budget<Principal>>,
+    /// Sign-ups per address.
+    registrations: Mutex<Budget<IpAddr>>,
+    /// App registrations per address. Some apps register at every login.
+    apps: Mutex<Budget<IpAddr>>,
+    /// Sign-ups and app registrations of all addresses together, because they are stored forever. One address can use half.
+    all_new: Mutex<Budget<()>>,
+    /// Login attempts per address: a burst of 300, then one a second.
+    logins: Mutex<Budget<IpAddr>>,
+    /// Attempts per token to change the password or delete the account. Guesses in a stolen browser must not lock the
+    /// owner out elsewhere.
+    new_passwords: Mutex<Budget<PublicKey>>,
+    /// Stream items per user or address: a burst of 2,000, then 1,000 a second.
+    items: Mutex<Budget<Principal>>,
+    /// Streams opened at a cursor: a burst of 40, then 10 a second. The primary sends items ahead even if they are not read.
+    catch_ups: Mutex<Budget<Principal>>,
+    read_permits: Mutex<BTreeMap<Principal, Weak<Semaphore>>>,
+    streams: Arc<Places<Principal>>,
+    sockets: Arc<Places<Principal>>,
+    in_flight: Arc<Places<Principal>>,
+    responses: Arc<Places<IpAddr>>,
+}
+
+impl RateLimits {
+    pub(crate) fn new(registrations_per_hour: u64) -> Self {
+        let budget = |amount, seconds| Mutex::new(Budget::new(amount, Duration::from_secs(seconds)));
+        Self {
+            start: Instant::now(),
+            anonymous: budget(1_000, 10),
+            users: Mutex::new(Budget::new(2_000, Duration::from_secs(4))),
+            registrations: budget(registrations_per_hour, 3_600),
+            apps: budget(registrations_per_hour, 3_600),
+            all_new: Mutex::new(Budget::new(registrations_per_hour.saturating_mul(4), Duration::from_secs(3_600))),
+            logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
+            new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
+            items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
+            catch_ups: Mutex::new(Budget::new(40, Duration::from_secs(4))),
+            read_permits: Mutex::default(),
+            streams: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
+            sockets: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
+            in_flight: Places::new(usize::MAX, IN_FLIGHT_MAX),
+            responses: Places::new(ALL_RESPONSE_PARTS_MAX, RESPONSE_PARTS_MAX),
+        }
+    }
+
+    fn now(&self) -> crate::time::Instant {
+        crate::time::Instant::default() + self.start.elapsed()
+    }
+
+    /// Takes one unit, or fails with the time to wait.
+    fn take<K: Ord>(&self, budget: &Mutex<Budget<K>>, user: K) -> ApiResult<()> {
+        let taken = budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), user, 1);
+        taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
+    }
+
+    /// Counts a request.
+    pub(crate) fn request(&self, principal: Principal) -> ApiResult<()> {
+        match principal {
+            Principal::Address(addr) => self.take(&self.anonymous, addr),
+            Principal::Apps(_) | Principal::Browsers(_) => self.take(&self.users, principal),
+        }
+    }
+
+    /// Counts a request, which is in flight until the permit is dropped.
+    pub(crate) fn begin(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+        self.request(principal)?;
+        self.in_flight(principal)
+    }
+
+    /// Marks work as in flight without counting it as a request.
+    pub(crate) fn in_flight(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+        self.in_flight.take(principal).ok_or_else(|| ApiError::rate_limited(1))
+    }
+
+    /// Waits until a read may run. It counts as running until the permit is dropped.
+    pub(crate) async fn read_permit(&self, principal: Principal) -> Option<OwnedSemaphorePermit> {
+        let permits = {
+            let mut all = self.read_permits.lock().unwrap_or_else(PoisonError::into_inner);
+            all.get(&principal).and_then(Weak::upgrade).unwrap_or_else(|| {
+                all.retain(|_, permits| permits.strong_count() > 0);
+                let permits = Arc::new(Semaphore::new(CONCURRENT_READS_MAX));
+                all.insert(principal, Arc::downgrade(&permits));
+                permits
+            })
+        };
+        permits.acquire_owned().await.ok()
+    }
+
+    /// Waits until a stream may deliver another item. Streams share the connection that carries all responses.
+    pub(crate) async fn item(&self, principal: Principal) {
+        self.wait_for(&self.items, principal).await;
+    }
+
+    /// Waits until a stream may start at a cursor.
+    pub(crate) async fn catch_up(&self, principal: Principal) {
+        self.wait_for(&self.catch_ups, principal).await;
+    }
+
+    /// Waits for one unit. A caller that gives up has consumed nothing.
+    async fn wait_for(&self, budget: &Mutex<Budget<Principal>>, principal: Principal) {
+        let take = || budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), principal, 1);
+        while let Err(wait) = take() {
+            tokio::time::sleep(wait).await;
+        }
+    }
+
+    /// Counts a sign-up.
+    pub(crate) fn registration(&self, addr: IpAddr) -> ApiResult<()> {
+        self.take(&self.registrations, addr)?;
+        self.take(&self.all_new, ())
+    }
+
+    /// Counts an app registration.
+    pub(crate) fn app(&self, addr: IpAddr) -> ApiResult<()> {
+        self.take(&self.apps, addr)?;
+        self.take(&self.all_new, ())
+    }
+
+    /// Counts an attempt to log in with a password or a code.
+    pub(crate) fn login(&self, addr: IpAddr) -> ApiResult<()> {
+        self.take(&self.logins, addr)
+    }
+
+    /// Counts a check of the current password, made with the token that has this key.
+    pub(crate) fn new_password(&self, token: PublicKey) -> ApiResult<()> {
+        self.take(&self.new_passwords, token)
+    }
+
+    /// Wraps a response body so that it counts against this address until it has been sent.
+    pub(crate) fn response(&self, addr: IpAddr, bytes: Bytes) -> ApiResult<Bytes> {
+        let parts = (0..bytes.len() / RESPONSE_PART_BYTES).map(|_| self.responses.take(addr));
+        let _places = parts.collect::<Option<_>>().ok_or_else(|| ApiError::rate_limited(10))?;
+        Ok(Bytes::from_owner(Counted { bytes, _places }))
+    }
+
+    /// Admits a stream, which counts until the permit is dropped.
+    pub(crate) fn stream(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+        take_live(&self.streams, principal)
+    }
+
+    /// Admits a WebSocket. After the upgrade it no longer counts as an HTTP connection.
+    pub(crate) fn socket(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+        take_live(&self.sockets, principal)
+    }
+}
+
+/// Reserves half of the permits for logged-in users, because one client can have many addresses.
+fn take_live(places: &Arc<Places<Principal>>, principal: Principal) -> ApiResult<Place<Principal>> {
+    let is_reserved = matches!(principal, Principal::Address(_)) && places.free() <= limits::DOOR_FEEDS_MAX / 2;
+    places.take(principal).filter(|_| !is_reserved).ok_or_else(|| ApiError::rate_limited(60))
+}
+
+/// A response body with its permits.
+struct Counted {
+    bytes: Bytes,
+    _places: Vec<Place<IpAddr>>,
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// The client's address. `X-Forwarded-For` is trusted only behind a declared proxy, and only its last entry.
+pub(crate) fn address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -> IpAddr {
+    let peer = extensions.get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(addr)| addr.ip());
+    let named = || {
+        headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
+    };
+    let addr = if web.behind_proxy { named().or(peer) } else { peer };
+    convert::network(addr.unwrap_or(IpAddr::from([0, 0, 0, 0])))
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_rate_limit_applies_to_one_address_only() {
+        let rate_limits = RateLimits::new(300);
+        let addr = |last| IpAddr::from([10, 0, 0, last]);
+        let taken = (0..2_000).take_while(|_| rate_limits.request(Principal::Address(addr(1))).is_ok()).count();
+        assert!(taken >= 1_000, "{taken}");
+        assert!(rate_limits.request(Principal::Address(addr(2))).is_ok());
+        assert!((0..100_000).any(|_| rate_limits.request(Principal::Apps(UserId([1; 16]))).is_err()));
+        assert!(rate_limits.request(Principal::Browsers(UserId([1; 16]))).is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_heavy_reader_delays_nobody_else() {
+        let (rate_limits, [ann, bob]) = (RateLimits::new(300), [1, 2].map(|byte| Principal::Apps(UserId([byte; 16]))));
+        let mut turns: Vec<_> = (0..100).map_while(|_| rate_limits.read_permit(ann).now_or_never()).collect();
+        assert_eq!(turns.len(), CONCURRENT_READS_MAX);
+        assert!(rate_limits.read_permit(bob).now_or_never().is_some());
+        turns.pop();
+        assert!(rate_limits.read_permit(ann).now_or_never().is_some());
+
+        let opened = (0..10_000).filter_map(|_| rate_limits.catch_up(ann).now_or_never()).count();
+        assert!((40..1_000).contains(&opened), "{opened}");
+        assert!(rate_limits.catch_up(bob).now_or_never().is_some());
+        tokio::time::timeout(Duration::from_secs(60), rate_limits.catch_up(ann)).await.expect("no debts");
+    }
+
+    #[test]
+    fn many_addresses_register_only_as_much_as_a_few() {
+        let rate_limits = RateLimits::new(2);
+        let addresses = (0..100).map(|last| IpAddr::from([10, 0, 0, last]));
+        let taken =
+            addresses.flat_map(|addr| [rate_limits.app(addr), rate_limits.registration(addr)]).flatten().count();
+        assert_eq!(taken, 8);
+    }
+
+    /// The client library would queue the extra stream, and its app would receive nothing.
+    #[test]
+    fn streams_beyond_the_limit_are_rejected() {
+        let rate_limits = RateLimits::new(300);
+        let take_all = |principal: fn([u8; 16]) -> Principal| -> Vec<_> {
+            (0..10_000_u128).map_while(|number| rate_limits.stream(principal(number.to_be_bytes())).ok()).collect()
+        };
+        let anonymous = take_all(|bytes| Principal::Address(bytes.into()));
+        let members = take_all(|bytes| Principal::Apps(UserId(bytes)));
+        assert_eq!([anonymous.len(), members.len()], [limits::DOOR_FEEDS_MAX / 2; 2]);
+    }
+
+    #[test]
+    fn large_responses_count_until_they_are_sent() {
+        let (rate_limits, large) = (RateLimits::new(300), Bytes::from(vec![0; 10 << 20]));
+        let answer = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), large.clone());
+        let mut unread: Vec<_> = (0..10).map_while(|_| answer(1).ok()).collect();
+        assert_eq!((unread.len(), answer(2).is_ok()), (3, true));
+        unread.pop();
+        assert!(answer(1).is_ok());
+    }
+
+    #[test]
+    fn only_a_proxy_names_another_address() {
+        let mut headers = HeaderMap::new();
+        headers.insert("x-forwarded-for", "1.1.1.1, 2.2.2.2".parse().unwrap());
+        let mut extensions = Extensions::new();
+        extensions.insert(ConnectInfo(SocketAddr::from(([127, 0, 0, 1], 9))));
+        assert_eq!(address(&extensions, &headers, &Web::default()), IpAddr::from([127, 0, 0, 1]));
+        assert_eq!(
+            address(&extensions, &headers, &Web { behind_proxy: true, ..Web::default() }),
+            IpAddr::from([2, 2, 2, 2])
+        );
+    }
+}

@@ -1,0 +1,217 @@
+//! The state that all requests of a gateway share: its connection to the cluster, and short-lived caches.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use axum::Router;
+use axum::http::{HeaderMap, StatusCode, header};
+use tokio::time::Instant;
+use tokio_util::task::TaskTracker;
+
+use crate::client::{Client, ClientError, ErrorCode, HostStatus, Profile, Refusal};
+use crate::id::PublicKey;
+use crate::topology::Topology;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::account_cache::AccountCache;
+use crate::web::server::passwords::PasswordHasher;
+use crate::web::server::rate_limits::{Principal, RateLimits};
+use crate::web::token::Token;
+
+/// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
+/// every request made on the user's behalf.
+const TOKEN_TTL: Duration = Duration::from_secs(1);
+/// The most tokens in the cache. At the limit, the cache is cleared.
+const TOKENS_MAX: usize = 10_000;
+/// How long a host that has been down since this gateway started is assumed to hold tokens that no other host has.
+const UNHEARD_MAX: Duration = Duration::from_secs(3_600);
+
+/// Routes whose handlers can use the gateway's state.
+pub(crate) type Routes = Router<Arc<Gateway>>;
+
+/// The shared state of one gateway.
+pub(crate) struct Gateway {
+    client: Client,
+    pub(crate) topology: Topology,
+    started: Instant,
+    /// The base URLs under which this gateway may be addressed.
+    names: Vec<Arc<str>>,
+    pub(super) accounts: AccountCache,
+    pub(crate) rate_limits: RateLimits,
+    /// Background tasks. They end with the process.
+    pub(crate) tasks: TaskTracker,
+    tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
+    pub(crate) passwords: PasswordHasher,
+}
+
+impl Gateway {
+    pub(crate) fn new(client: Client, topology: Topology, addr: SocketAddr) -> Self {
+        let scheme = if topology.web.tls.is_some() { "https" } else { "http" };
+        let mut names = vec![format!("{scheme}://{addr}").into()];
+        if addr.ip().is_loopback() {
+            names.push(format!("{scheme}://localhost:{}", addr.port()).into());
+        }
+        names.extend(topology.web.url.as_deref().map(Into::into));
+        Self {
+            client,
+            tasks: TaskTracker::new(),
+            rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
+            passwords: PasswordHasher::new(&topology),
+            topology,
+            started: Instant::now(),
+            names,
+            accounts: AccountCache::default(),
+            tokens: Mutex::default(),
+        }
+    }
+
+    /// The base URL with this host name, if it is one of ours. Some apps omit the port.
+    pub(crate) fn base_of_host(&self, host: &str) -> Option<&Arc<str>> {
+        let is_host = |name: &str| name.eq_ignore_ascii_case(host) || without_port(name).eq_ignore_ascii_case(host);
+        self.names.iter().find(|name| name.split_once("://").is_some_and(|(_, name)| is_host(name)))
+    }
+
+    /// A client that acts as the gateway's process, which is an operator. Never use it to read posts.
+    pub(crate) fn client(&self) -> Client {
+        self.client.clone()
+    }
+
+    /// The base URL that a request was sent to. Unknown host names are rejected, to prevent DNS rebinding.
+    pub(crate) fn base(&self, headers: &HeaderMap) -> ApiResult<Arc<str>> {
+        // Many proxies rewrite the `Host` header.
+        if self.topology.web.behind_proxy
+            && let Some(url) = &self.topology.web.url
+        {
+            return Ok(url.as_str().into());
+        }
+        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+        self.base_of_host(host).cloned().ok_or_else(|| {
+            let message = match &self.topology.web.url {
+                Some(url) => format!("This server is at {url}, not at {host}"),
+                None => format!("Unknown host name {host}. To use it, set `url` under [web] in the topology file"),
+            };
+            ApiError::new(StatusCode::MISDIRECTED_REQUEST, message)
+        })
+    }
+
+    /// The error for an invalid token. Each guess counts against the rate limit of its address.
+    pub(crate) fn reject_token(&self, addr: IpAddr) -> ApiError {
+        self.rate_limits.request(Principal::Address(addr)).err().unwrap_or_else(ApiError::unauthorized)
+    }
+
+    /// The error for a token that the cluster does not know. Apps discard a token after a 401, so a host that is new,
+    /// lagging or partitioned returns 503 instead.
+    pub(crate) async fn reject_unknown_token(&self, addr: IpAddr) -> ApiError {
+        let error = self.reject_token(addr);
+        if !error.is_unauthorized() {
+            return error;
+        }
+        let hosts = self.client.status().await.map(|status| status.hosts).unwrap_or_default();
+        if know_all_tokens(&hosts, self.started.elapsed()) {
+            return error;
+        }
+        let message = "This host does not know the access token and cannot reach most other hosts. Try again later";
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
+    }
+
+    /// The profile of the user who owns a token.
+    pub(crate) async fn token_owner(&self, client: &Client, token: &Token) -> ApiResult<Arc<Profile>> {
+        let key = token.key();
+        let known = |tokens: &BTreeMap<PublicKey, (Instant, Arc<Profile>)>| {
+            tokens.get(&key).filter(|(at, _)| at.elapsed() < TOKEN_TTL).map(|(_, user)| Arc::clone(user))
+        };
+        let tokens = || self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(user) = known(&tokens()) {
+            return Ok(user);
+        }
+        let user = Arc::new(client.profile(None).await.map_err(|error| self.with_contact(error))?);
+        let mut tokens = tokens();
+        if tokens.len() >= TOKENS_MAX {
+            tokens.clear();
+        }
+        tokens.insert(key, (Instant::now(), Arc::clone(&user)));
+        Ok(user)
+    }
+
+    /// Adds the operators' contact to the error that a suspended user gets.
+    pub(crate) fn with_contact(&self, error: ClientError) -> ClientError {
+        match (error, &self.topology.web.contact) {
+            (ClientError::Refused(error), Some(contact)) if error.code == ErrorCode::Suspended => {
+                ClientError::Refused(Refusal::new(error.code, format!("{} ({contact})", error.message)))
+            }
+            (error, _) => error,
+        }
+    }
+
+    /// Drops a user from the caches, after a profile change or a revoked token.
+    pub(crate) fn forget(&self, name: &str) {
+        self.accounts.forget(name);
+        self.tokens.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, (_, user)| user.name != name);
+    }
+}
+
+/// Whether a token that these hosts do not know is certainly invalid, for a gateway with this uptime.
+fn know_all_tokens(hosts: &[HostStatus], uptime: Duration) -> bool {
+    let (reached, down): (Vec<&HostStatus>, Vec<&HostStatus>) = hosts.iter().partition(|host| host.up);
+    let are_heard = |hosts: &[&HostStatus]| hosts.iter().all(|host| host.entries > 0);
+    let are_most = match reached.len().cmp(&down.len()) {
+        Ordering::Less => false,
+        // One of two hosts may be down for days. If it was never heard, it may have issued tokens while this one was down.
+        Ordering::Equal => are_heard(&reached) && (are_heard(&down) || uptime > UNHEARD_MAX),
+        // Until a restored host is up, the other hosts are empty.
+        Ordering::Greater => down.is_empty() || are_heard(&reached),
+    };
+    // Any reachable host may have served the lookup, so all must be nearly up to date.
+    !hosts.is_empty() && are_most && reached.iter().all(|host| host.lag <= host.entries / 8)
+}
+
+fn without_port(name: &str) -> &str {
+    name.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(name, |(name, _)| name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::{Digest, Epoch, VersionVector};
+
+    /// A host that is up, with this many entries and this much lag.
+    fn host(entries: u64, lag: u64) -> HostStatus {
+        HostStatus {
+            name: "a".parse().unwrap(),
+            up: true,
+            serving: None,
+            relaying: None,
+            directing: None,
+            epoch: Epoch::ZERO,
+            sessions: 0,
+            vector: VersionVector::new(),
+            digest: Digest::default(),
+            entries,
+            lag,
+            disk_bytes: 0,
+            report: None,
+            processes: Vec::new(),
+        }
+    }
+
+    /// Apps discard a token that is reported as invalid.
+    #[test]
+    fn a_token_is_invalid_only_if_nobody_else_may_know_it() {
+        let (soon, later) = (Duration::from_secs(60), UNHEARD_MAX * 2);
+        let is_down = |host| HostStatus { up: false, ..host };
+        let (whole, down, unheard) = (host(80, 0), is_down(host(80, 0)), is_down(host(0, 80)));
+        let knows = |hosts: &[&HostStatus], open_for| {
+            know_all_tokens(&hosts.iter().copied().cloned().collect::<Vec<_>>(), open_for)
+        };
+        assert!(knows(&[&whole, &whole, &whole], soon));
+        assert!(knows(&[&whole, &whole, &unheard], soon));
+        assert!(!knows(&[&whole, &down, &down], later));
+        assert!(!knows(&[&whole, &host(70, 10)], later), "it lags by more than an eighth");
+        assert!(knows(&[&whole, &down], soon), "the down host has replicated its tokens");
+        assert!(!knows(&[&whole, &unheard], soon), "the down host may have issued tokens");
+        assert!(knows(&[&whole, &unheard], later), "and may never come back");
+        assert!(!knows(&[], soon), "the status is unavailable");
+    }
+}

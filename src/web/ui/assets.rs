@@ -1,0 +1,275 @@
+//! The web UI's files, embedded in the binary.
+//!
+//! Asset URLs contain a hash of all files together, so browsers cache them forever and never mix two versions. Only the
+//! HTML page is fetched every time. It is served at each of the UI's own paths, such as `/@ann` and `/tags/tea`.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::sync::LazyLock;
+
+use axum::Router;
+use axum::extract::Path;
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use maud::html;
+
+use crate::web::error::ApiError;
+use crate::web::server::browser::cookie;
+
+macro_rules! embed {
+    ($($name:literal),*) => {
+        &[$(($name, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/web/static/", $name)))),*]
+    };
+}
+
+/// The name and content of every asset under `src/web/static`. The list comes from `build.rs`.
+const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"));
+
+/// The paths that the web UI routes itself, apart from profiles, posts and hashtags.
+const UI_PATHS: &[&str] = &[
+    "/",
+    "/bookmarks",
+    "/conversations",
+    "/everybody",
+    "/favourites",
+    "/follow_requests",
+    "/mesh",
+    "/notifications",
+    "/search",
+    "/settings",
+    "/signup",
+];
+
+/// Files that also have a fixed URL, because browsers and apps refer to them by it.
+const FIXED_PATHS: &[&str] =
+    &["/favicon.ico", "/header.png", "/icon.png", "/icon.svg", "/manifest.webmanifest", "/page.css", "/service.js"];
+
+/// The placeholder in `index.html` for the hash of the assets.
+const VERSION_MARK: &str = "{version}";
+/// The placeholder for whether the browser has a session cookie, which saves the UI a request.
+const SESSION_MARK: &str = "{session}";
+/// The placeholder for preload links to all modules, which save a round trip for each level of imports.
+const MODULES_MARK: &str = "{modules}";
+
+/// The hash of all assets.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    let mut hasher = blake3::Hasher::new();
+    for (name, bytes) in FILES {
+        hasher.update(name.as_bytes()).update(&bytes.len().to_le_bytes()).update(bytes);
+    }
+    hasher.finalize().to_hex()[..12].to_owned()
+});
+
+/// `index.html`, with the placeholders filled in that are the same for every request.
+static PAGE: LazyLock<String> = LazyLock::new(|| {
+    let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
+    let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
+    let links = html! {
+        @for (name, _) in modules { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
+    };
+    text.replace(MODULES_MARK, &links.into_string()).replace(VERSION_MARK, &VERSION)
+});
+
+/// The text assets, compressed once. Assets are not rate limited, so serving one must be as cheap as rejecting a request.
+static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(bytes).and_then(|()| encoder.finish()).ok()
+    };
+    let texts = FILES.iter().filter(|(name, _)| !name.ends_with(".png"));
+    texts.filter_map(|(name, bytes)| Some((*name, gzip(bytes)?))).collect()
+});
+
+/// How long a browser may cache a file.
+enum Cache {
+    /// The URL changes with the content.
+    Forever,
+    /// For images at fixed URLs.
+    OneDay,
+    /// The browser must revalidate its copy before each use.
+    Revalidate,
+    /// Nothing is stored, because a restored tab would skip revalidation.
+    Never,
+}
+
+pub(super) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
+    let fixed = FIXED_PATHS.iter().fold(Router::new(), |routes, path| routes.route(path, get(named)));
+    // `/signup` has a POST route, so the fallback does not reach it.
+    fixed.route("/static/{version}/{*file}", get(versioned)).route("/signup", get(page)).fallback(page)
+}
+
+fn content_type(name: &str) -> &'static str {
+    match name.rsplit('.').next().unwrap_or_default() {
+        "css" => "text/css; charset=utf-8",
+        "html" => "text/html; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "png" => "image/png",
+        "svg" => "image/svg+xml",
+        "webmanifest" => "application/manifest+json",
+        _ => "application/octet-stream",
+    }
+}
+
+fn find(name: &str) -> Option<&'static [u8]> {
+    FILES.iter().find(|(known, _)| *known == name).map(|(_, bytes)| *bytes)
+}
+
+fn respond(name: &str, bytes: impl IntoResponse, cache: &Cache) -> Response {
+    let cache = match cache {
+        Cache::Forever => "public, max-age=31536000, immutable",
+        Cache::OneDay => "public, max-age=86400",
+        Cache::Revalidate => "no-cache",
+        Cache::Never => "no-store",
+    };
+    ([(header::CONTENT_TYPE, content_type(name)), (header::CACHE_CONTROL, cache)], bytes).into_response()
+}
+
+/// Serves a file, compressed if the client accepts gzip.
+fn file(name: &str, headers: &HeaderMap, cache: &Cache) -> Response {
+    let Some(bytes) = find(name) else { return ApiError::not_found().into_response() };
+    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|codings| codings.to_str().ok()).unwrap_or_default();
+    let takes_gzip = accepted.split(',').any(|coding| coding.trim() == "gzip");
+    match GZIPPED.get(name).filter(|_| takes_gzip) {
+        Some(gzipped) => {
+            let coding = [(header::CONTENT_ENCODING, "gzip"), (header::VARY, "accept-encoding")];
+            respond(name, (coding, gzipped.as_slice()), cache)
+        }
+        None => respond(name, bytes, cache),
+    }
+}
+
+/// `GET /static/:version/*file`
+async fn versioned(Path((version, name)): Path<(String, String)>, headers: HeaderMap) -> Response {
+    // During an upgrade, a page may load assets from a gateway with another version. Those must not be cached at this URL.
+    let cache = if version == *VERSION { Cache::Forever } else { Cache::Revalidate };
+    file(&name, &headers, &cache)
+}
+
+/// Serves one of [`FIXED_PATHS`].
+async fn named(uri: Uri, headers: HeaderMap) -> Response {
+    let name = match uri.path().trim_start_matches('/') {
+        // Browsers request it for pages that declare no icon.
+        "favicon.ico" => "icon.png",
+        name => name,
+    };
+    let cache = if content_type(name).starts_with("image/") { Cache::OneDay } else { Cache::Revalidate };
+    with_etag(&headers, || file(name, &headers, &cache))
+}
+
+/// Serves the UI at its own paths. Any other path is a 404: as the UI's error page for browsers, otherwise as JSON.
+async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Response {
+    let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
+    let wants_html = accepted.contains("text/html") && !uri.path().starts_with("/api/");
+    if !matches!(method, Method::GET | Method::HEAD) || !is_ui_path(uri.path()) && !wants_html {
+        return ApiError::not_found().into_response();
+    }
+    let session = if cookie(&headers).is_some() { "yes" } else { "no" };
+    let text = PAGE.replace(SESSION_MARK, session);
+    let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
+    (status, respond("index.html", text, &Cache::Never)).into_response()
+}
+
+fn is_ui_path(path: &str) -> bool {
+    // Feed readers probe these paths with `.rss` appended.
+    let is_list = ["/@", "/%40", "/tags/"].iter().any(|start| path.starts_with(start)) && !path.ends_with(".rss");
+    UI_PATHS.contains(&path) || is_list
+}
+
+/// Returns 304 to a browser that already has this version.
+fn with_etag(headers: &HeaderMap, make: impl FnOnce() -> Response) -> Response {
+    let tag = format!("\"{}\"", *VERSION);
+    let known = headers.get(header::IF_NONE_MATCH).and_then(|tags| tags.to_str().ok()).unwrap_or_default();
+    let mut response = if known.contains(&tag) { StatusCode::NOT_MODIFIED.into_response() } else { make() };
+    if let Ok(tag) = HeaderValue::from_str(&tag) {
+        response.headers_mut().insert(header::ETAG, tag);
+    }
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::{Body, to_bytes};
+    use axum::extract::Request;
+    use tower::util::ServiceExt;
+
+    use super::*;
+
+    async fn ask(path: &str, known: &str) -> (StatusCode, HeaderMap, String) {
+        let router = routes().layer(axum::middleware::from_fn(crate::web::server::middleware::security_headers));
+        let request = Request::get(path).header(header::IF_NONE_MATCH, known).body(Body::empty()).unwrap();
+        let response = router.oneshot(request).await.unwrap();
+        let (parts, body) = response.into_parts();
+        let body = to_bytes(body, 1 << 20).await.unwrap();
+        (parts.status, parts.headers, String::from_utf8_lossy(&body).into_owned())
+    }
+
+    #[tokio::test]
+    async fn the_ui_is_served_at_each_of_its_paths() {
+        for path in ["/", "/everybody", "/@ann", "/@ann/123", "/tags/tea"] {
+            let (status, headers, body) = ask(path, "").await;
+            assert_eq!(
+                (status, &headers[header::CONTENT_TYPE]),
+                (StatusCode::OK, &content_type("index.html").parse().unwrap())
+            );
+            assert!(
+                headers[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("default-src 'none'"),
+                "{path}"
+            );
+            assert!(body.contains(&format!("/static/{}/api.js\"", *VERSION)) && !body.contains(VERSION_MARK), "{path}");
+        }
+        for path in ["/wp-login.php", "/api/@ann", "/static/1/nothing.js"] {
+            let (status, _, body) = ask(path, "").await;
+            assert_eq!((status, body.starts_with('{')), (StatusCode::NOT_FOUND, true), "{path}");
+        }
+    }
+
+    #[tokio::test]
+    async fn browsers_keep_what_cannot_change() {
+        let cache = |headers: &HeaderMap| headers[header::CACHE_CONTROL].to_str().unwrap().to_owned();
+        let (_, headers, body) = ask(&format!("/static/{}/main.js", *VERSION), "").await;
+        assert!(cache(&headers).contains("immutable") && !body.is_empty());
+        assert_eq!(cache(&ask("/static/old/main.js", "").await.1), "no-cache");
+        // The page says whether a user is logged in, and a restored tab would not revalidate it.
+        assert_eq!(cache(&ask("/", "").await.1), "no-store");
+        let (_, headers, _) = ask("/icon.png", "").await;
+        let (status, _, body) = ask("/icon.png", headers[header::ETAG].to_str().unwrap()).await;
+        assert_eq!((status, body.as_str()), (StatusCode::NOT_MODIFIED, ""));
+        // The back button must not show the previous user's data.
+        assert_eq!(cache(&ask("/api/v1/bookmarks", "").await.1), "no-store");
+    }
+
+    #[tokio::test]
+    async fn a_file_is_compressed_if_the_client_accepts_gzip() {
+        let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static("deflate, gzip, br"))]);
+        let (parts, body) = file("page.css", &headers, &Cache::Revalidate).into_parts();
+        let body = to_bytes(body, 1 << 20).await.unwrap();
+        let text = std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])).unwrap();
+        assert_eq!(parts.headers[header::CONTENT_ENCODING], "gzip");
+        assert_eq!(parts.headers[header::CONTENT_TYPE], content_type("page.css"));
+        assert_eq!(text, ask("/static/old/page.css", "").await.2);
+    }
+
+    #[test]
+    fn the_ui_has_the_same_post_length_limit() {
+        let (_, editor) = FILES.iter().find(|(name, _)| *name == "compose.js").unwrap();
+        let line = format!("const CHARS_MAX = {};", crate::limits::POST_CHARS_MAX);
+        assert!(String::from_utf8_lossy(editor).contains(&line), "compose.js lacks `{line}`");
+    }
+
+    /// Otherwise a missing file would only be noticed in a browser.
+    #[test]
+    fn every_imported_file_is_embedded() {
+        for (file, bytes) in FILES.iter().filter(|(name, _)| !name.starts_with("vendor/")) {
+            let text = String::from_utf8_lossy(bytes);
+            for name in text.split("from \"./").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
+                assert!(find(name).is_some(), "{file} imports {name}");
+            }
+            for name in text.split("{version}/").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
+                assert!(find(name).is_some(), "{file} names {name}");
+            }
+        }
+    }
+}

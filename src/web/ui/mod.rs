@@ -1,0 +1,11 @@
+//! The web UI's files, and generated avatars. The UI itself is in `../static`, and uses the same API as any app.
+
+mod assets;
+mod avatars;
+
+use crate::web::server::state::Routes;
+
+/// The routes of the web UI, including the fallback for every unknown path.
+pub(crate) fn routes() -> Routes {
+    assets::routes().merge(avatars::routes())
+}
