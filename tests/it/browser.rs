@@ -554,7 +554,7 @@ fn check_link(ann: &Page, door: &str) {
     ann.wait_for("[data-action=confirm]");
     assert!(ann.text().as_str().unwrap().contains("You are logged in as @ann. Switch to @bob?"), "{}", ann.text());
     ann.click("[data-action=confirm]");
-    ann.wait_until("document.querySelector('.card h1')?.innerText === 'You are @bob'");
+    ann.wait_until("document.querySelector('.card h1')?.innerText === 'Log in as @bob'");
     ann.click(".card button");
     ann.wait_until("document.querySelector('.login [role=alert]')?.innerText.includes('expired or was already used')");
 }

@@ -82,7 +82,7 @@ fn check_app(ann: &Page, door: &str) {
     assert_eq!(ann.ask(is_whole), true);
     // An app may have registered with a service that was here before.
     ann.open(&format!("{door}/oauth/authorize?client_id=1"));
-    ann.wait_until("document.querySelector('h1')?.innerText === 'This app is not known here'");
+    ann.wait_until("document.querySelector('h1')?.innerText === 'Unknown app'");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
