@@ -5,10 +5,10 @@
 use serde::{Deserialize, Serialize};
 
 /// Why a post is not found.
-pub(crate) const WHY_MISSING: &str = "it was deleted, is too old to be kept, or is on a host that is down";
+pub(crate) const WHY_MISSING: &str = "it was deleted, has expired, or is on a host that is down";
 
 /// What to do about a host whose data is damaged or wrong. An empty folder where no other host has the data would lose it all.
-pub(crate) const REPLACE_DATA: &str = "if other hosts have its data, stop its processes, move its data folder away, and start them again. If none has or gets it, `gaggle backup restore` brings a backup back";
+pub(crate) const REPLACE_DATA: &str = "if other hosts have its data, stop its processes, move its data folder aside and restart them. Otherwise restore a backup with `gaggle backup restore`";
 
 /// What to do with a request that got an error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,13 +17,13 @@ pub enum Advice {
     Retry,
     /// Send it to another process or host, with the same id.
     Elsewhere,
-    /// Do not send it again: the answer would be the same.
+    /// Do not retry: the response would be the same.
     Never,
 }
 
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal, $text:literal, $advice:ident, $exit:literal;)*) => {
-        /// Why a request was refused.
+        /// Why a request was rejected.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[serde(try_from = "u16", into = "u16")]
         pub enum ErrorCode {
@@ -68,13 +68,13 @@ error_codes! {
     Busy = 3, "busy", Retry, 1;
     /// The disk is full: nothing was stored.
     DiskFull = 4, "disk-full", Elsewhere, 1;
-    /// Nobody has this name.
+    /// No account has this name.
     UnknownUser = 5, "unknown-user", Never, 3;
-    /// What is asked for is so already: joined, liked, muted.
+    /// The caller already follows, likes or mutes the target.
     AlreadyJoined = 6, "already-joined", Never, 4;
-    /// What is to be undone is not so: not joined, not liked, not muted.
+    /// The caller does not follow, like or mute the target, so there is nothing to undo.
     NotJoined = 7, "not-joined", Never, 4;
-    /// People cannot join, mute or block themselves.
+    /// Users cannot follow, mute or block themselves.
     Oneself = 8, "oneself", Never, 2;
     /// The name belongs to another key.
     NameTaken = 9, "name-taken", Never, 5;
@@ -90,7 +90,7 @@ error_codes! {
     BadRequest = 14, "bad-request", Never, 2;
     /// No process of the topology has this id.
     UnknownProcess = 16, "unknown-process", Never, 2;
-    /// The caller has proved no key.
+    /// The caller has not authenticated with a key.
     NotLoggedIn = 17, "not-logged-in", Never, 5;
     /// Only operators may do this.
     NotOperator = 18, "not-operator", Never, 5;
@@ -100,13 +100,13 @@ error_codes! {
     UnknownPost = 20, "unknown-post", Never, 3;
     /// Only the author of a post may do this.
     NotAuthor = 21, "not-author", Never, 5;
-    /// The other person has blocked the caller.
+    /// The other user has blocked the caller.
     Blocked = 22, "blocked", Never, 5;
-    /// The code by which a device would be added is not valid.
+    /// The code for adding a device is invalid.
     WrongCode = 23, "wrong-code", Never, 5;
-    /// The caller has used what one person or address may use. The message says when there is more.
+    /// The account or address has exceeded a rate limit or quota. The message says when to retry.
     OverBudget = 24, "over-budget", Never, 1;
-    /// Only who has an invite may register, or nobody.
+    /// Registration is closed, or requires an invite.
     NotInvited = 25, "not-invited", Never, 5;
     /// Operators have suspended the caller.
     Suspended = 26, "suspended", Never, 5;
@@ -138,18 +138,18 @@ impl From<ErrorCode> for u16 {
     }
 }
 
-/// A refused request: a code for programs and a message for people.
+/// The error response to a request: a code for programs and a message for users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Refusal {
-    /// For programs.
+    /// The stable error code.
     pub code: ErrorCode,
-    /// For people: what happened, and to what.
+    /// A description of the error, for users.
     pub message: String,
 }
 
 impl Refusal {
-    /// A refusal with its message.
+    /// Creates an error response.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }

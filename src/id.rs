@@ -15,6 +15,7 @@ use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use uuid::{Uuid, Variant};
 
+use crate::time::{Hlc, Wall};
 pub use vector::VersionVector;
 
 /// A text that is not allowed as a name of its kind.
@@ -75,7 +76,7 @@ macro_rules! short_name {
             pub fn from_bytes(bytes: [u8; 16]) -> Result<Self, InvalidName> {
                 let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
                 if bytes[end..].iter().any(|byte| *byte != 0) {
-                    return Err(InvalidName::new($what, Self::RULE, "bytes after the end"));
+                    return Err(InvalidName::new($what, Self::RULE, "trailing bytes"));
                 }
                 std::str::from_utf8(&bytes[..end]).unwrap_or("").parse()
             }
@@ -123,11 +124,11 @@ macro_rules! short_name {
 
 short_name!(
     /// A machine with one data folder, as the topology names it.
-    HostId, "a host's name"
+    HostId, "a host name"
 );
 short_name!(
     /// A process of the topology.
-    ProcessId, "a process's id"
+    ProcessId, "a process id"
 );
 
 /// Text checked by a rule, kept as it was written.
@@ -184,7 +185,7 @@ checked_text!(
     /// What a person is called, compared without case (see [`UserName::folded`]).
     UserName,
     "a name",
-    "1 to 32 letters a to z, digits, '_' or '-'",
+    "1 to 32 ASCII letters, digits, '_' or '-'",
     |text| !text.is_empty() && text.len() <= 32 && is_word(text)
 );
 checked_text!(
@@ -198,7 +199,7 @@ checked_text!(
     /// What a person says: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
     PostText,
     "a text",
-    "1 to 1,000 characters, without control characters but line breaks",
+    "1 to 1,000 characters, with no control characters except line breaks",
     |text| {
         let count = text.chars().take(crate::limits::POST_CHARS_MAX + 1).count();
         (1..=crate::limits::POST_CHARS_MAX).contains(&count) && !text.chars().any(|char| char.is_control() && char != '\n')
@@ -216,7 +217,7 @@ checked_text!(
     /// A hashtag, without `#` and in small letters.
     Hashtag,
     "a hashtag",
-    "1 to 100 letters, digits or '_', with a letter, in small letters",
+    "1 to 100 lowercase letters, digits or '_', including at least one letter",
     |text| {
         (1..=crate::limits::HASHTAG_CHARS_MAX).contains(&text.chars().count())
             && text.chars().all(Hashtag::may_hold)
@@ -327,7 +328,7 @@ impl FromStr for PublicKey {
 impl FromStr for UserId {
     type Err = InvalidName;
     fn from_str(text: &str) -> Result<Self, InvalidName> {
-        unhex(text, "a person's id", "32 hexadecimal digits").map(Self)
+        unhex(text, "an account id", "32 hexadecimal digits").map(Self)
     }
 }
 
@@ -378,6 +379,18 @@ impl Origin {
     /// An incarnation of the host that has this number.
     pub fn new(host: HostId, lane: u32, random: u32) -> Self {
         Self { host, incarnation: random - random % Self::LANES + lane % Self::LANES }
+    }
+}
+
+impl Hlc {
+    /// The timestamp of a new entry of this origin. Its lowest bits are the origin's [lane](Origin::lane), so no entry of
+    /// another host has the same timestamp, and the timestamp alone identifies the entry.
+    #[must_use]
+    pub fn tick_at(self, wall: Wall, origin: Origin) -> Self {
+        let lanes = u64::from(Origin::LANES);
+        let next = self.tick(wall).0;
+        let candidate = next & !(lanes - 1) | u64::from(origin.lane());
+        Self(if candidate < next { candidate.saturating_add(lanes) } else { candidate })
     }
 }
 
@@ -456,7 +469,7 @@ pub struct SessionToken {
     /// The entries seen.
     pub vector: VersionVector,
     /// In an answer, the time of the host. No host goes by what a client sends.
-    pub hlc: crate::time::Hlc,
+    pub hlc: Hlc,
 }
 
 impl SessionToken {
@@ -494,6 +507,20 @@ pub struct FeedId(pub u64);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn entries_of_two_hosts_never_have_the_same_clock() {
+        let origin = |incarnation| Origin { host: "h".parse().unwrap(), incarnation };
+        let (mut one, mut two) = (Hlc::ZERO, Hlc::ZERO);
+        let mut seen = std::collections::BTreeSet::new();
+        for round in 0..100 {
+            for (clock, origin) in [(&mut one, origin(0x70)), (&mut two, origin(0x3f))] {
+                let next = clock.tick_at(Wall(round / 30), origin);
+                assert!(next > *clock && seen.insert(next), "{next:?}");
+                *clock = next;
+            }
+        }
+    }
 
     #[test]
     fn a_hashtag_that_was_stored_in_another_form_can_be_read() {

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use crate::time::DAY;
+/// The unit of the longer limits, published as [`crate::time::DAY`].
+pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 // The cluster.
 

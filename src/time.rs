@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::Origin;
 use crate::limits;
 
 /// A day, without leap seconds.
-pub const DAY: Duration = Duration::from_secs(24 * 3_600);
+pub const DAY: Duration = limits::DAY;
 
 /// Whole microseconds. A duration of more than 584,000 years becomes the largest number.
 pub fn micros(duration: Duration) -> u64 {
@@ -176,8 +175,6 @@ pub struct Hlc(pub u64);
 
 /// The bits of the counter below the microseconds.
 const COUNTER_BITS: u32 = 12;
-/// Those of them that name the host of an entry.
-const LANE: u64 = Origin::LANES as u64 - 1;
 
 impl Hlc {
     /// Earlier than every timestamp.
@@ -193,16 +190,6 @@ impl Hlc {
     #[must_use]
     pub fn tick(self, wall: Wall) -> Self {
         Self(self.0.saturating_add(1)).max(Self::at(wall))
-    }
-
-    /// The clock of a new entry of this origin. No other host's entry has the same, because the lowest bits name the host: so
-    /// the clock alone names the entry, too.
-    #[must_use]
-    pub fn tick_at(self, wall: Wall, origin: Origin) -> Self {
-        let lane = u64::from(origin.lane());
-        let next = self.tick(wall).0;
-        let candidate = next & !LANE | lane;
-        Self(if candidate < next { candidate.saturating_add(LANE + 1) } else { candidate })
     }
 
     /// The time to show to people.
@@ -228,20 +215,6 @@ mod tests {
         assert!(second > first);
         assert_eq!(second.wall(), Wall(1_000));
         assert_eq!(second.tick(Wall(2_000)), Hlc::at(Wall(2_000)));
-    }
-
-    #[test]
-    fn entries_of_two_hosts_never_have_the_same_clock() {
-        let origin = |incarnation| Origin { host: "h".parse().unwrap(), incarnation };
-        let (mut one, mut two) = (Hlc::ZERO, Hlc::ZERO);
-        let mut seen = std::collections::BTreeSet::new();
-        for round in 0..100 {
-            for (clock, origin) in [(&mut one, origin(0x70)), (&mut two, origin(0x3f))] {
-                let next = clock.tick_at(Wall(round / 30), origin);
-                assert!(next > *clock && seen.insert(next), "{next:?}");
-                *clock = next;
-            }
-        }
     }
 
     #[test]

@@ -61,15 +61,15 @@ fn process_json(process: &ProcessStatus) -> Value {
 
 /// What the columns of the tables say, for `--help`.
 pub(crate) const LEGEND: &str = "\
-SERVES      the process that takes what people ask; 'down' if the host is
-RELAYS      the process that sends the host's changes to the other hosts
-DIRECTS     the process that tells people which host to use
-CLIENTS     connected people and programs
-ENTRIES     changes that the host holds
-LAG         changes of other hosts that it does not hold yet
-DISK        the size of its data
-DIGEST      a fingerprint of all data: equal on all hosts that hold the same
-What a host tells may be a second old. A narrow terminal shows fewer columns. --json has all, and more.";
+SERVES      the host's primary, which serves its clients; 'down' if the host is down
+RELAYS      the process that replicates the host's writes to the other hosts
+DIRECTS     the process that routes clients to hosts
+CLIENTS     connected clients
+ENTRIES     log entries that the host has applied
+LAG         entries from other hosts that it does not have yet
+DISK        the size of its store
+DIGEST      a checksum of its state; equal on hosts that have the same entries
+Values may be a second old. A narrow terminal shows fewer columns; --json shows everything.";
 
 /// The status for people. `source` names the cluster, and by which file it is known.
 pub(crate) fn status_text(output: Output, source: &str, status: &ClusterStatus) -> String {
@@ -92,7 +92,7 @@ fn text_within(columns: Option<usize>, output: Output, source: &str, status: &Cl
     text.push_str(&format!("\n{hosts}\n\n{processes}"));
     let trims = status.hosts.iter().filter_map(|host| host.report.as_ref()).map(|report| report.trimmed_before);
     if let Some(trim) = trims.max().filter(|trim| *trim > Hlc::ZERO) {
-        text.push_str(&format!("\n\nposts before {} are not kept", seconds_text(trim.wall())));
+        text.push_str(&format!("\n\nposts before {} have expired", seconds_text(trim.wall())));
     }
     text
 }

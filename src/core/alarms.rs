@@ -29,12 +29,12 @@ pub(crate) fn alarms(
         let view = cluster.hosts.iter().find(|view| view.record.host == host.name);
         host_alarms(host, view.map(|view| view.record.fitness), &mut alarms);
     }
-    let next = "`gaggle doctor` on both machines says why";
+    let next = "run `gaggle doctor` on both machines";
     alarms.extend(cut.iter().map(|(one, other)| format!("{one} and {other} cannot reach each other: {next}")));
     // Nobody can see from here what runs there.
     if !hosts.iter().any(is_hidden) {
         alarms.extend(masters_alarm(cluster.topology, hosts));
-        alarms.extend(doors_alarm(cluster.topology, hosts));
+        alarms.extend(gateways_alarm(cluster.topology, hosts));
     }
     topology_alarms(&files, &mut alarms);
     network_alarms(hosts, &files, &mut alarms);
@@ -45,7 +45,7 @@ pub(crate) fn alarms(
 }
 
 /// Processes that die start again by themselves, and others take over meanwhile.
-const IF_IT_LASTS: &str = "if that lasts for more than some seconds, `gaggle doctor` there says why";
+const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle doctor` on its machine";
 
 /// Links over which nothing comes at one end at least, though both hosts are up. A host that seems down here may be heard by
 /// others. One that has just come back hears nobody yet, and says nothing.
@@ -72,17 +72,17 @@ fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
     let mut processes = hosts.iter().flat_map(|host| &host.processes);
     let runs = processes.any(|process| process.role == Role::Master && process.life == Life::Up);
     (topology.has_masters() && !runs)
-        .then(|| "no master runs, so other processes tell people where to go: `gaggle up` starts the masters".into())
+        .then(|| "no master is running, so other processes route clients: start the masters with `gaggle up`".into())
 }
 
-/// Browsers and apps come in by the processes with `http`.
-fn doors_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
-    let doors = topology.processes().filter(|process| process.http.is_some());
-    let doors: Vec<ProcessId> = doors.map(|process| process.id).collect();
+/// Browsers and apps need a gateway: a process with `http`.
+fn gateways_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
+    let gateways = topology.processes().filter(|process| process.http.is_some());
+    let gateways: Vec<ProcessId> = gateways.map(|process| process.id).collect();
     let mut processes = hosts.iter().filter(|host| host.up).flat_map(|host| &host.processes);
-    let is_open = processes.any(|process| process.life == Life::Up && doors.contains(&process.id));
-    (!doors.is_empty() && !is_open).then(|| {
-        "browsers and apps cannot get in: no process with `http` runs. Start one, or give it to another host, too"
+    let is_open = processes.any(|process| process.life == Life::Up && gateways.contains(&process.id));
+    (!gateways.is_empty() && !is_open).then(|| {
+        "no gateway is running, so the web UI and the API are unavailable: start a process that has `http`, or add `http` on another host"
             .into()
     })
 }
@@ -90,15 +90,15 @@ fn doors_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
 fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<String>) {
     let name = host.name;
     if !host.up {
-        return alarms.push(format!("{name} is down or cannot be reached: `gaggle doctor` on its machine says why"));
+        return alarms.push(format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
     }
     let nothing = HostHealth::default();
     let health = host.report.as_ref().map_or(&nothing, |report| &report.health);
     if host.serving.is_none() {
-        alarms.push(format!("no process of {name} takes what people ask: {IF_IT_LASTS}"));
+        alarms.push(format!("{name} has no primary, so it serves no clients: {IF_IT_LASTS}"));
     }
     if host.relaying.is_none() {
-        alarms.push(format!("nothing that {name} holds reaches other hosts: {IF_IT_LASTS}"));
+        alarms.push(format!("{name} has no relay, so its writes do not reach other hosts: {IF_IT_LASTS}"));
     }
     alarms.extend(host.processes.iter().filter_map(|process| process_alarm(host, process, health)));
     let missing = health.missing.max(if host.lag > limits::LAG_ALARM { host.lag } else { 0 });
@@ -106,24 +106,23 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Str
     let lacks_most = host.lacks_most();
     if missing > 0 {
         alarms.push(format!(
-            "{name} lacks {missing} of the entries that other hosts hold: `gaggle status --watch` shows if they come, or how DISK grows on a host that fetches everything. If they do not, `gaggle doctor` on the other machines says why"
+            "{name} is missing {missing} of the entries that other hosts have: watch LAG in `gaggle status --watch`, or DISK if it is receiving a snapshot. If there is no progress, run `gaggle doctor` on the other machines"
         ));
     } else if (lacks_most || fitness == Some(Fitness::CatchingUp)) && host.serving.is_some() {
-        alarms.push(format!("{name} is catching up: `gaggle status --watch` shows how far it is"));
+        alarms.push(format!("{name} is catching up: `gaggle status --watch` shows its progress"));
     }
     if health.disk == DiskSpace::Full || fitness == Some(Fitness::DiskFull) {
         alarms.push(format!(
-            "the disk of {name} is full or damaged, and no posts are taken there: free some space if `df -h` shows none"
+            "the disk of {name} is full or damaged, so the host rejects writes: check `df -h`, and free some space"
         ));
     } else if health.disk == DiskSpace::Low {
         let free = health.disk_free >> 20;
-        alarms
-            .push(format!("the disk of {name} has only {free} MiB left: free some space before it is full (`df -h`)"));
+        alarms.push(format!("the disk of {name} has only {free} MiB left: free some space (see `df -h`)"));
     }
     if health.is_slow {
         let ms = health.commit_us / 1_000;
         alarms.push(format!(
-            "the disk of {name} is slow, a write takes {ms} ms: `iostat -x 1` there shows how busy it is, and `dmesg` if it fails"
+            "the disk of {name} is slow ({ms} ms per write): on its machine, check the load with `iostat -x 1` and look for errors in `dmesg`"
         ));
     }
 }
@@ -132,13 +131,17 @@ fn process_alarm(host: &HostStatus, process: &ProcessStatus, health: &HostHealth
     let (id, name) = (process.id, host.name);
     Some(match process.life {
         Life::Up if health.drained.contains(&id) => {
-            format!("{id} of {name} is drained, and works only if no other can: `gaggle restart` there ends that")
+            format!(
+                "{id} of {name} is drained, and takes duties only as a last resort: run `gaggle restart` on its machine to undo this"
+            )
         }
         Life::Up => return None,
-        Life::Stopped => format!("{id} of {name} is stopped: `kill -CONT PID` there lets it go on"),
+        Life::Stopped => format!("{id} of {name} is stopped: resume it with `kill -CONT PID` on its machine"),
         Life::Dead => format!("{id} of {name} is dead: {IF_IT_LASTS}"),
         Life::Left => {
-            format!("{id} of {name} has left: `systemctl start gaggle.target` there starts it, or a new `gaggle up`")
+            format!(
+                "{id} of {name} was shut down: start it with `systemctl start gaggle.target` or `gaggle up` on its machine"
+            )
         }
     })
 }
@@ -183,11 +186,11 @@ fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
 
 fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
     let hosts: Vec<HostId> = files.keys().copied().collect();
-    let next = "if that lasts for more than some seconds, compare what `gaggle config check` prints on each machine, and copy the right file to the others. If it is the same, a process could not use the new file, and its log says why";
+    let next = "if this lasts more than a few seconds, compare the output of `gaggle config check` on each machine, and copy the correct file to the others. If the files match, a process could not apply the new file; see its log";
     alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(
         |odd| match odd {
-            Odd::One(host) => format!("{host} runs with another topology file than the other hosts: {next}"),
-            Odd::Pair(one, other) => format!("{one} and {other} run with different topology files: {next}"),
+            Odd::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
+            Odd::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
         },
     ));
 }
@@ -207,15 +210,15 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
         let both = [heard.get(&(one, other)), heard.get(&(other, one))];
         both.into_iter().flatten().map(|heard| i64::from(heard.lost_percent)).max().filter(|lost| *lost > 0)
     };
-    let next = "`ip -s link` and `ping` show where";
+    let next = "locate the loss with `ip -s link` and `ping`";
     alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| match (odd, lost.abs()) {
         (Odd::One(host), lost) => {
-            let next = format!("{next}, unless a second machine runs with its keys");
+            let next = format!("{next}, and check that no second machine uses its keys");
             format!("the network of {host} loses {lost} % of all packets: {next}")
         }
         (Odd::Pair(one, other), lost) => format!("{lost} % of the packets between {one} and {other} are lost: {next}"),
     }));
-    let next = "`timedatectl` shows if a clock is kept right";
+    let next = "check time synchronization with `timedatectl`";
     alarms.extend(odd_ones(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(odd, us)| {
         let by = jiff::SignedDuration::from_secs(us.saturating_abs().saturating_add(500_000) / 1_000_000);
         let way = if us > 0 { "ahead" } else { "behind" };
@@ -252,14 +255,14 @@ fn date_alarm(hosts: &[HostView]) -> Option<String> {
     // If half of all clocks say that it is right, nobody knows.
     let (low, high) = (ahead.get(ahead.len().checked_sub(1)? / 2)?, ahead.get(ahead.len() / 2)?);
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
-    let (by, next) = (days.abs(), "`timedatectl` on each machine shows if its clock is right");
+    let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
     if days >= DATE_OFF_DAYS {
         Some(format!(
-            "new posts may be dated {by} days ahead of most clocks: {next}. If all are, one was wrong. If a new post has the right date, stop all machines together and start them again. Else that ends in {by} days, or in a new cluster, with `gaggle export` and `gaggle import`"
+            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. If a new post has the correct date, stop all machines at the same time, then start them. Otherwise wait {by} days, or move to a new cluster with `gaggle export` and `gaggle import`"
         ))
     } else if days <= -DATE_OFF_DAYS {
         Some(format!(
-            "new posts are dated {by} days behind most clocks: {next}. If it is, it is believed as soon as another host can be reached"
+            "new posts are dated {by} days behind most clocks: {next}. A correct clock is accepted as soon as another host is reachable"
         ))
     } else {
         None
@@ -271,7 +274,7 @@ fn origins_alarm(hosts: &[HostView]) -> Option<String> {
     let origins = hosts.iter().map(|view| view.record.vector.len()).max().unwrap_or(0);
     (origins >= limits::ORIGINS_ALARM).then(|| {
         format!(
-            "disks were lost or put back so often that {origins} logs have begun: with more than {} clients are refused",
+            "lost or restored disks have created {origins} origins: with more than {}, client requests are rejected",
             limits::TOKEN_ORIGINS_MAX
         )
     })
@@ -293,23 +296,23 @@ fn difference_alarms(
         } else {
             let block = format!("in the block that ends at {}", seq.0);
             alarms.push(format!(
-                "{one} and {other} hold different entries of {origin} {block}, and one is wrong: {KEEP_DATA}, and {REPLACE_DATA}"
+                "{one} and {other} hold different entries of {origin} {block}, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
             ));
         }
     }
     let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
     alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| match odd {
         Odd::One(host) => format!(
-            "{host} shows other posts than the other hosts, though it holds the same entries: {KEEP_DATA}, and {REPLACE_DATA}"
+            "{host} has diverged from the other hosts, although it holds the same entries: {KEEP_DATA}. Then, {REPLACE_DATA}"
         ),
         Odd::Pair(one, other) => format!(
-            "{one} and {other} hold the same entries and different state, and one is wrong: {KEEP_DATA}, and {REPLACE_DATA}"
+            "{one} and {other} hold the same entries but different state, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
         ),
     }));
 }
 
 /// What only the wrong host has goes with its data.
-const KEEP_DATA: &str = "`gaggle export --via HOST` keeps what a host has";
+const KEEP_DATA: &str = "save the wrong host's data with `gaggle export --via HOST`";
 
 #[cfg(test)]
 mod tests;

@@ -101,7 +101,7 @@ impl<'de> Deserialize<'de> for VersionVector {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let pairs = Vec::<(Origin, Seq)>::deserialize(from)?;
         if pairs.len() > limits::DECODED_ORIGINS_MAX {
-            return Err(de::Error::invalid_length(pairs.len(), &"as many origins as a cluster can have"));
+            return Err(de::Error::invalid_length(pairs.len(), &"no more origins than a cluster can have"));
         }
         let mut vector = Self::from(pairs);
         vector.0.shrink_to_fit();

@@ -34,15 +34,15 @@ pub enum CertError {
         source: io::Error,
     },
     /// A file has no key.
-    #[error("{path} has no public key of 64 hexadecimal digits; copy it again from the process's own machine")]
+    #[error("{path} does not contain a public key of 64 hexadecimal digits; copy it again from the process's machine")]
     Content {
         /// The file or folder.
         path: PathBuf,
     },
     /// The file of this process has another key.
     #[error(
-        "{path} has another key ({published}) than this process ({own}): if the process should have a new key, delete {path} on \
-         every machine and start it again; otherwise restore its private key"
+        "the key in {path} ({published}) does not match this process's key ({own}): to use the new key, delete {path} on \
+         every machine and restart the process; otherwise restore its private key"
     )]
     Conflict {
         /// The file or folder.
@@ -53,7 +53,7 @@ pub enum CertError {
         own: PublicKey,
     },
     /// Two files have the same key, and nobody knows whose it is.
-    #[error("{first} and {second} have the same key; copy both again from the processes' own machines")]
+    #[error("{first} and {second} have the same key; copy both again from their processes' machines")]
     Shared {
         /// One of them.
         first: PathBuf,
@@ -70,7 +70,7 @@ pub fn publish(folder: &Path, id: ProcessId, key: &PublicKey) -> Result<(), Cert
         return Ok(());
     }
     let text = format!(
-        "# The public key of process {id}. It is no secret, and every machine of the cluster needs this file.\n{key}\n"
+        "# The public key of process {id}. It is not secret, and every machine of the cluster needs this file.\n{key}\n"
     );
     match write_new(&path, text.as_bytes(), 0o644, 0o755) {
         Ok(()) => Ok(()),
@@ -204,7 +204,7 @@ impl Keyring {
     /// Logs what is wrong, once.
     fn note_faults(&mut self, faults: Vec<String>) {
         for fault in faults.iter().filter(|fault| !self.faults.contains(fault)) {
-            tracing::warn!("a public key is not used: {fault}");
+            tracing::warn!("ignoring a public key: {fault}");
         }
         self.faults = faults;
     }

@@ -36,7 +36,7 @@ close_codes! {
     /// The sender is done.
     Goodbye = 1, "goodbye";
     /// The other side belongs to another cluster.
-    WrongCluster = 2, "another cluster";
+    WrongCluster = 2, "wrong cluster";
     /// The key has no right to do this, or there is none.
     WrongIdentity = 3, "wrong identity";
     /// There is no common wire version.
@@ -70,7 +70,7 @@ pub enum CloseReason {
     #[error("closed by this process")]
     Local,
     /// The other side's application closed it.
-    #[error("closed by the other side: {}{}", code.map_or("unknown code", CloseCode::text), colon(reason))]
+    #[error("closed by the peer: {}{}", code.map_or("unknown code", CloseCode::text), colon(reason))]
     Peer {
         /// The code, if this version knows it.
         code: Option<CloseCode>,
@@ -78,13 +78,13 @@ pub enum CloseReason {
         reason: String,
     },
     /// The other side does not know the connection, because it was restarted.
-    #[error("reset: the other side was restarted")]
+    #[error("reset: the peer restarted")]
     Reset,
     /// Nothing arrived for too long.
     #[error("timed out")]
     Timeout,
     /// The QUIC or TLS of the other side closed it, for example because it refuses our key.
-    #[error("refused by the other side: {0}")]
+    #[error("refused by the peer: {0}")]
     Refused(String),
     /// The other side violated QUIC or TLS, or has an unexpected key.
     #[error("protocol error: {0}")]

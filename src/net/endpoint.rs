@@ -64,7 +64,7 @@ pub enum DialError {
         why: String,
     },
     /// The other side speaks another protocol or version.
-    #[error("{addr} speaks another protocol: {why}")]
+    #[error("{addr} uses an incompatible protocol: {why}")]
     Version {
         /// The address.
         addr: SocketAddr,
@@ -78,7 +78,7 @@ pub enum DialError {
         addr: SocketAddr,
     },
     /// The other side closed the connection during the handshake.
-    #[error("{addr} refused: {reason}")]
+    #[error("{addr} refused the connection: {reason}")]
     Refused {
         /// The address.
         addr: SocketAddr,
@@ -399,18 +399,18 @@ async fn shake_hands(incoming: Incoming, clients: Arc<Places<IpAddr>>, accepted:
     let addr = incoming.remote_address();
     let connecting = match incoming.accept() {
         Ok(connecting) => connecting,
-        Err(error) => return tracing::debug!(%addr, %error, "a bad first packet"),
+        Err(error) => return tracing::debug!(%addr, %error, "invalid initial packet"),
     };
     let connection = match timeout(limits::CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => connection,
-        Ok(Err(error)) => return tracing::debug!(%addr, %error, "a handshake failed"),
-        Err(_) => return tracing::debug!(%addr, "a handshake timed out"),
+        Ok(Err(error)) => return tracing::debug!(%addr, %error, "handshake failed"),
+        Err(_) => return tracing::debug!(%addr, "handshake timed out"),
     };
     let peer_key = proved_key(&connection);
     let refuse = |code: CloseCode, reason: &str| connection.close(code.into(), reason.as_bytes());
     let link = match agreed_alpn(&connection) {
         Some(Alpn::Peer) if peer_key.is_none() => {
-            return refuse(CloseCode::WrongIdentity, "a process must prove its key");
+            return refuse(CloseCode::WrongIdentity, "a process must authenticate with its key");
         }
         Some(Alpn::Peer) => Link::new(connection, Alpn::Peer, peer_key),
         Some(Alpn::Client) => match clients.take(convert::network(addr.ip())) {

@@ -39,7 +39,7 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// The file or its folder cannot be read or written.
-    #[error("cannot use the key file {path}: {source}; check who owns it, and its folder")]
+    #[error("cannot use the key file {path}: {source}; check the owner of the file and its folder")]
     File {
         /// The file.
         path: PathBuf,
@@ -47,7 +47,7 @@ pub enum IdentityError {
         source: io::Error,
     },
     /// Others may read the file.
-    #[error("the key file {path} has mode {mode:03o}, so others may have read the key; run: chmod 600 {path}")]
+    #[error("the key file {path} has mode {mode:03o}, so other users may have read the key; run: chmod 600 {path}")]
     Open {
         /// The file.
         path: PathBuf,
@@ -56,7 +56,7 @@ pub enum IdentityError {
     },
     /// The file has no Ed25519 key.
     #[error(
-        "{path} has no Ed25519 key in PKCS#8 PEM ({why}); restore it from a copy, or move it away to get a new key"
+        "{path} does not contain an Ed25519 key in PKCS#8 PEM format ({why}); restore it from a backup, or move it aside to generate a new key"
     )]
     Content {
         /// The file.
@@ -65,7 +65,7 @@ pub enum IdentityError {
         why: String,
     },
     /// The system has no randomness, or the key cannot sign.
-    #[error("cannot make a key or certificate: {0}")]
+    #[error("cannot generate a key or certificate: {0}")]
     Crypto(String),
 }
 
@@ -111,7 +111,7 @@ impl Identity {
         let content = |why: String| IdentityError::Content { path: path.to_owned(), why };
         let meta = fs::metadata(path).map_err(failed)?;
         if !meta.is_file() || meta.len() > FILE_BYTES_MAX {
-            return Err(content("not a file, or too long".to_owned()));
+            return Err(content("not a regular file, or too large".to_owned()));
         }
         let mode = meta.permissions().mode() & 0o777;
         if mode & 0o077 != 0 {

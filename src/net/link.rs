@@ -36,7 +36,7 @@ impl Alpn {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DatagramError {
     /// It is too long. That is our own mistake.
-    #[error("a datagram of {length} bytes is over the limit of {max}")]
+    #[error("a datagram of {length} bytes exceeds the limit of {max}")]
     TooLong {
         /// Its length in bytes.
         length: usize,
@@ -44,7 +44,7 @@ pub enum DatagramError {
         max: usize,
     },
     /// The other side does not accept datagrams.
-    #[error("the other side does not accept datagrams")]
+    #[error("the peer does not accept datagrams")]
     Unsupported,
     /// The connection is closed.
     #[error("the connection is closed: {0}")]

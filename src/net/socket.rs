@@ -16,14 +16,14 @@ use crate::limits;
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// Another process uses the address.
-    #[error("{addr} is in use; is this process running already? Stop it, or give it another address in the topology")]
+    #[error("{addr} is in use; stop this process if it is already running, or change its address in the topology")]
     InUse {
         /// The address.
         addr: SocketAddr,
     },
     /// This machine has no such address.
     #[error(
-        "{addr} is not an address of this machine; correct it in the topology, or start the process on its own machine"
+        "{addr} is not an address of this machine; fix it in the topology, or start the process on its own machine"
     )]
     NotHere {
         /// The address.
@@ -90,7 +90,11 @@ fn open(addr: SocketAddr) -> io::Result<UdpSocket> {
         .and_then(|()| socket.recv_buffer_size())
         .unwrap_or(0);
     if granted < limits::SOCKET_BUFFER_BYTES {
-        tracing::debug!(granted, wanted = limits::SOCKET_BUFFER_BYTES, "small socket buffers: raise net.core.rmem_max");
+        tracing::debug!(
+            granted,
+            wanted = limits::SOCKET_BUFFER_BYTES,
+            "the socket buffers are too small: raise net.core.rmem_max"
+        );
     }
     socket.bind(&addr.into())?;
     socket.set_nonblocking(true)?;

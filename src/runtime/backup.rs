@@ -64,13 +64,13 @@ impl BackupError {
     }
 
     fn interrupted() -> Self {
-        Self::new(Blame::Interrupted, "interrupted: nothing was done", "run it again")
+        Self::new(Blame::Interrupted, "interrupted: nothing was changed", "run the command again")
     }
 
     fn invalid(path: &Path, error: &InvalidBackup) -> Self {
         let hint = match error {
-            InvalidBackup::OtherFile => "give a file that was made by `gaggle backup create`",
-            InvalidBackup::Newer { .. } => "use a newer gaggle",
+            InvalidBackup::OtherFile => "pass a file created by `gaggle backup create`",
+            InvalidBackup::Newer { .. } => "use a newer version of gaggle",
             InvalidBackup::Truncated { .. } | InvalidBackup::Damaged { .. } => {
                 "use another copy of the file, or another backup"
             }
@@ -81,12 +81,12 @@ impl BackupError {
 
     fn store(place: &HostPlace, error: &StoreError) -> Self {
         let message = format!("{}: {error}", place.folder().display());
-        Self::machine(message, "the store is damaged: make a backup of another host")
+        Self::machine(message, "the store is damaged: back up another host")
     }
 
     fn io(path: &Path, error: &io::Error) -> Self {
         let hint = match error.kind() == ErrorKind::StorageFull {
-            true => "free some space, or choose another place",
+            true => "free some space, or choose another location",
             false => "check the path and its owner",
         };
         Self::machine(format!("{}: {error}", path.display()), hint)
@@ -110,7 +110,10 @@ pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken)
         return Err(taken(path));
     }
     let store = place.open_existing().map_err(|error| {
-        BackupError::machine(error.to_string(), "run this on the host's machine, as the user who runs the host")
+        BackupError::machine(
+            error.to_string(),
+            "run this command on the host's machine, as the user that runs its processes",
+        )
     })?;
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
@@ -147,7 +150,7 @@ fn write(
         CreateError::Io(error) => failed(error),
         CreateError::Store(error) => BackupError::store(place, &error),
         CreateError::Unfinished => {
-            BackupError::machine(error.to_string(), "wait until `gaggle status` says healthy, or use another host")
+            BackupError::machine(error.to_string(), "wait until `gaggle status` reports healthy, or use another host")
         }
         CreateError::Cancelled => BackupError::interrupted(),
     })
@@ -174,7 +177,7 @@ impl Write for SparingFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let (free, _) = disk_bytes(&self.folder)?;
         if free < self.spared {
-            let message = format!("the host's data needs the last {} MiB of this disk", self.spared >> 20);
+            let message = format!("the last {} MiB of this disk are reserved for the host's data", self.spared >> 20);
             return Err(io::Error::new(ErrorKind::StorageFull, message));
         }
         self.file.write(bytes)
@@ -190,7 +193,7 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 fn taken(path: &Path) -> BackupError {
-    BackupError::machine(format!("{} already exists", path.display()), "choose another name, or move it away")
+    BackupError::machine(format!("{} already exists", path.display()), "choose another name, or move the existing file")
 }
 
 fn parent(path: &Path) -> PathBuf {
@@ -219,7 +222,7 @@ fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<Backup
     }
     if reader.version() > VERSION {
         let message = format!("{}: {}", name.display(), too_old(reader.version(), VERSION));
-        return Err(BackupError::new(Blame::Request, message, "use the program of the cluster that it is from"));
+        return Err(BackupError::new(Blame::Request, message, "use the version of gaggle that created it"));
     }
     Ok(BackupSummary { head: reader.head().clone(), rows: reader.rows(), bytes: reader.bytes() })
 }
@@ -233,7 +236,7 @@ pub fn restore_backup(
     let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
     if found != wanted {
         let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
-        let hint = "on the machine of the backup's host, give that host and the topology file of its cluster; a host that was removed must be in it again";
+        let hint = "run this command on the machine of the backup's host, with that host's name and its cluster's topology file; if the host was removed, add it to the file again";
         return Err(BackupError::new(Blame::Request, message, hint));
     }
     check_stopped(place)?;
@@ -249,7 +252,7 @@ pub fn restore_backup(
         RestoreError::Open(error) => BackupError::machine(error.to_string(), "check the folder and its owner"),
         RestoreError::Store(error) => BackupError::machine(
             format!("{}: {error}", folder.display()),
-            "nothing was restored: free some space or repair the disk, and run it again",
+            "nothing was restored: free some space or repair the disk, then run the command again",
         ),
         RestoreError::Cancelled => BackupError::interrupted(),
     })?;
@@ -267,12 +270,12 @@ pub fn restore_backup(
 /// A running process would lose its writes, or find another store than the one it has open.
 fn check_stopped(place: &HostPlace) -> Result<(), BackupError> {
     let HostPlace { topology, base, host } = place;
-    let hint = "stop all processes of the host, and run it again";
+    let hint = "stop all processes of the host, then run the command again";
     let message = match occupied(topology, base, *host).map_err(|error| BackupError::io(&place.folder(), &error))? {
         None => return Ok(()),
         // Nobody would open the store here, and the cluster would begin empty.
         Some(Occupied::Elsewhere(id, addr)) => {
-            let message = format!("{addr}, the address of {id} of {host}, is not this machine's");
+            let message = format!("{addr}, the address of {id} of {host}, is not an address of this machine");
             return Err(BackupError::new(Blame::Request, message, format!("restore it on the machine of {host}")));
         }
         // Only the address in the mesh tells of a process of the host.
@@ -288,7 +291,7 @@ fn check_stopped(place: &HostPlace) -> Result<(), BackupError> {
 
 fn has_store(folder: &Path) -> BackupError {
     let message = format!("{} already has a store", folder.display());
-    BackupError::machine(message, format!("move it away first: mv {0} {0}.old", folder.display()))
+    BackupError::machine(message, format!("move it aside first: mv {0} {0}.old", folder.display()))
 }
 
 fn check_empty(place: &HostPlace) -> Result<(), BackupError> {

@@ -78,7 +78,7 @@ impl Readers {
 /// Reads the messages of one process on one connection.
 async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
     let Some(from) = link.peer_key().and_then(|key| shared.process_of(&key)) else {
-        tracing::debug!(addr = %link.remote_addr(), "refused: no process of the topology has this key");
+        tracing::debug!(addr = %link.remote_addr(), "rejected a connection: no process in the topology has its key");
         return link.close(CloseCode::WrongIdentity, "no process of this cluster has this key");
     };
     link.widen();
@@ -88,8 +88,8 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
     };
     let (hello, control) = match hello {
         Ok(Ok(hello)) => hello,
-        Ok(Err(reason)) => return tracing::debug!(peer = %from, reason, "refused"),
-        Err(_) => return link.close(CloseCode::BadFrame, "no hello"),
+        Ok(Err(reason)) => return tracing::debug!(peer = %from, reason, "rejected a connection"),
+        Err(_) => return link.close(CloseCode::BadFrame, "no Hello message"),
     };
     let reader = readers.replace(from);
     let _reading = reader.lock.lock().await;
@@ -158,7 +158,7 @@ async fn read_lane(shared: &Shared, from: ProcessId, mut lane: FrameReader<RecvS
         match lane.read::<PeerMessage>().await {
             // As an older build would, which does not know this message.
             Ok(Some(message)) if !shared.hello.versions.knows(message.since()) => {
-                return Some((CloseCode::BadFrame, "a message from a newer version than was agreed on".to_owned()));
+                return Some((CloseCode::BadFrame, "the message is newer than the negotiated version".to_owned()));
             }
             Ok(Some(message)) => shared.events.send(Event::Input(Input::Peer { from, message })).await.ok()?,
             // The sender is shutting down, but its other lane may still have messages.
@@ -174,7 +174,7 @@ async fn read_heartbeats(shared: &Shared, from: ProcessId, link: &Link) -> Ended
     loop {
         let bytes = link.read_datagram().await.ok()?;
         if bytes.len() > limits::HEARTBEAT_BYTES_MAX {
-            return Some((CloseCode::BadFrame, "a heartbeat over the limit".to_owned()));
+            return Some((CloseCode::BadFrame, "the heartbeat exceeds the size limit".to_owned()));
         }
         match frame::decode_body::<Heartbeat>(&bytes) {
             Ok(heartbeat) => shared.events.send(Event::Input(Input::Heartbeat { from, heartbeat })).await.ok()?,

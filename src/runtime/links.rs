@@ -13,12 +13,13 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use super::event::Event;
+pub(super) use super::lanes::Lanes;
 use super::shared::Shared;
 use crate::convert;
 use crate::core::io::Input;
 use crate::id::{ProcessId, VersionVector};
 use crate::limits;
-use crate::net::{CloseCode, CloseReason, DialError, FrameReader, FrameSender, FrameWriter, Link, SendError};
+use crate::net::{CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Link, SendError};
 use crate::wire::frame;
 use crate::wire::heartbeat::Heartbeat;
 use crate::wire::peer::{Lane, PeerHello, PeerMessage};
@@ -35,19 +36,6 @@ pub(super) const fn lane_byte(lane: Lane) -> u8 {
         Lane::Control => 0,
         Lane::Bulk => 1,
     }
-}
-
-/// The sending ends of a link that is up.
-#[derive(Debug)]
-pub(super) struct Lanes {
-    control: FrameSender,
-    bulk: FrameSender,
-    link: Link,
-    /// The newest version that both sides understand.
-    version: u16,
-    boot_id: u64,
-    /// Counts our links to this peer.
-    serial: u64,
 }
 
 /// What the driver knows of one peer.
@@ -81,7 +69,7 @@ impl Links {
         let lanes = peer.lanes.as_ref()?;
         if message.since() > lanes.version {
             debug_assert!(false, "{to} does not know {message:?}");
-            tracing::error!(peer = %to, ?message, "not sent: the peer's version does not know this message");
+            tracing::error!(peer = %to, ?message, "message dropped: the peer's version does not support it");
             return None;
         }
         let lane = match message.lane() {
@@ -92,11 +80,11 @@ impl Links {
             // The task of the link reports its end.
             Ok(()) | Err(SendError::Closed) => None,
             Err(SendError::Full) => {
-                tracing::warn!(peer = %to, "too many messages wait for a peer: reconnecting");
+                tracing::warn!(peer = %to, "the send queue for a peer is full: reconnecting");
                 self.close(to, CloseCode::TooSlow)
             }
             Err(SendError::Frame(error)) => {
-                tracing::error!(peer = %to, %error, "a message cannot be sent");
+                tracing::error!(peer = %to, %error, "cannot send a message");
                 None
             }
         }
@@ -110,10 +98,10 @@ impl Links {
         let (bytes, shortened) = encode_heartbeat(heartbeat);
         if shortened && !self.shortened_logged {
             self.shortened_logged = true;
-            tracing::warn!("heartbeats are too long for a datagram: parts of their status are left out");
+            tracing::warn!("heartbeats exceed the datagram size: omitting part of the status");
         }
         if let Err(error) = link.send_datagram(bytes) {
-            tracing::debug!(peer = %to, %error, "a heartbeat was not sent");
+            tracing::debug!(peer = %to, %error, "cannot send a heartbeat");
         }
     }
 
@@ -247,7 +235,7 @@ impl Connector {
                     pause = PAUSE;
                     self.last_error.clear();
                     if std::mem::take(&mut self.distrusted) {
-                        tracing::info!(peer = %self.id, "this process is believed again");
+                        tracing::info!(peer = %self.id, "peer authentication succeeded again");
                     }
                     if self.write(opened).await.is_err() {
                         return;
@@ -273,7 +261,7 @@ impl Connector {
         let reason = error.to_string();
         if is_distrust && pause >= PAUSE_MAX && !self.distrusted {
             self.distrusted = true;
-            tracing::warn!(peer = %self.id, reason, "no connection: one of the two processes does not believe the other");
+            tracing::warn!(peer = %self.id, reason, "cannot connect: peer authentication failed");
         } else if reason != self.last_error {
             tracing::debug!(peer = %self.id, reason, "not connected");
         }
@@ -287,7 +275,7 @@ impl Connector {
         let key = self.shared.key_of(self.id).ok_or_else(missing)?;
         let link = self.shared.endpoint.dial_peer(self.addr, key).await.map_err(|error| {
             if let DialError::WrongIdentity { addr, .. } = error {
-                OpenError::Distrust(format!("{addr} has another key than {file}: copy that file from its machine"))
+                OpenError::Distrust(format!("the key of {addr} does not match {file}: copy that file from its machine"))
             } else {
                 OpenError::Network(error.to_string())
             }
@@ -299,7 +287,7 @@ impl Connector {
         let hello: PeerHello = FrameReader::new(answer).read_within(limits::CONNECT_TIMEOUT).await.map_err(text)?;
         let version = check_hello(&hello, &self.shared.hello).map_err(|(code, reason)| {
             link.close(code, reason);
-            OpenError::Distrust(format!("{} belongs to {reason}", self.addr))
+            OpenError::Distrust(format!("{} is incompatible ({reason})", self.addr))
         })?;
         let bulk = open_lane(&link, Lane::Bulk, &[]).await?;
         let (control, control_writer) = FrameWriter::new(control, limits::PEER_FRAMES_WAITING_MAX);
@@ -322,7 +310,7 @@ impl Connector {
                 Ok(_) => { let _ = timeout(LINGER, link.closed()).await; }
                 Err(error) => tracing::debug!(%peer, %error, "cannot write to a peer"),
             },
-            end = link.closed() => tracing::debug!(%peer, %end, "a link ended"),
+            end = link.closed() => tracing::debug!(%peer, %end, "connection to a peer closed"),
         }
         link.close(CloseCode::Goodbye, "");
         self.shared.events.send(Event::LinkDown { peer, serial }).await.map_err(|_| ())
@@ -332,7 +320,7 @@ impl Connector {
 /// The version to speak, if the other side belongs to this cluster.
 pub(super) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (CloseCode, &'static str)> {
     if hello.cluster != ours.cluster {
-        return Err((CloseCode::WrongCluster, "another cluster"));
+        return Err((CloseCode::WrongCluster, "wrong cluster"));
     }
     ours.versions.common(hello.versions).ok_or((CloseCode::Version, "no common wire version"))
 }

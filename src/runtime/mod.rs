@@ -19,6 +19,7 @@ mod driver;
 pub mod embedded;
 mod event;
 mod inbound;
+mod lanes;
 mod links;
 mod monitoring;
 mod pids;

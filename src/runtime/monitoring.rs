@@ -1,7 +1,7 @@
 //! What other tools watch a process by: `/metrics` for Prometheus, `/livez` and `/readyz`, where the topology says so.
 //!
 //! Everything comes from the status that the process itself gives, so that it has no counters of its own and says nothing that
-//! `gaggle status` does not. `docs/monitoring.md` lists the metrics.
+//! `gaggle status` does not. `docs/reference/metrics.md` lists the metrics.
 
 use std::future::ready;
 use std::net::{SocketAddr, TcpListener};
@@ -85,7 +85,7 @@ impl Watched {
             status.await.ok()
         };
         let status = timeout(limits::STREAM_TIMEOUT, ask).await.ok().flatten();
-        status.ok_or_else(|| format!("{} does not answer", self.me))
+        status.ok_or_else(|| format!("{} does not respond", self.me))
     }
 
     async fn readiness(&self) -> Result<(), String> {
@@ -100,7 +100,7 @@ fn readiness(status: &ClusterStatus, me: ProcessId) -> Result<(), String> {
     if host.report.as_ref().is_some_and(|report| report.health.drained.contains(&me)) {
         return Err(format!("{me} is drained"));
     }
-    host.serving.map(|_| ()).ok_or_else(|| format!("no process of {} takes what people ask", host.name))
+    host.serving.map(|_| ()).ok_or_else(|| format!("{} has no primary", host.name))
 }
 
 type Labels = Vec<(&'static str, String)>;
@@ -114,7 +114,7 @@ fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
         }
         registry.register(name, help, family);
     };
-    add("alarms", "Things that are wrong, as gaggle status lists them", vec![(vec![], status.alarms.len() as f64)]);
+    add("alarms", "Number of alarms that gaggle status lists", vec![(vec![], status.alarms.len() as f64)]);
     let hosts = |value: &dyn Fn(&HostStatus) -> f64| {
         status.hosts.iter().map(|host| (vec![("host", host.name.to_string())], value(host))).collect()
     };
@@ -122,14 +122,22 @@ fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
         let reported = status.hosts.iter().filter_map(|host| Some((host, host.health()?)));
         reported.map(|(host, health)| (vec![("host", host.name.to_string())], value(health))).collect()
     };
-    add("host_up", "Whether the host is reached", hosts(&|host| f64::from(u8::from(host.up))));
-    add("host_clients", "Connected people and programs", hosts(&|host| f64::from(host.sessions)));
-    add("host_entries", "Changes that the host holds", hosts(&|host| host.entries as f64));
-    add("host_lag_entries", "Changes of other hosts that it does not hold yet", hosts(&|host| host.lag as f64));
-    add("host_epoch", "How often another process has begun to serve", hosts(&|host| host.epoch.0 as f64));
-    add("host_store_bytes", "Size of its data", hosts(&|host| host.disk_bytes as f64));
-    add("host_disk_free_bytes", "Free space on its disk", health(|health| health.disk_free as f64));
-    add("host_commit_seconds", "What most writes to its disk take", health(|health| health.commit_us as f64 / 1e6));
+    add("host_up", "Whether the host is reachable", hosts(&|host| f64::from(u8::from(host.up))));
+    add("host_clients", "Number of connected clients", hosts(&|host| f64::from(host.sessions)));
+    add("host_entries", "Number of entries that the host has", hosts(&|host| host.entries as f64));
+    add(
+        "host_lag_entries",
+        "Number of entries from other hosts that the host does not have yet",
+        hosts(&|host| host.lag as f64),
+    );
+    add("host_epoch", "The host's epoch, which increases with each new primary", hosts(&|host| host.epoch.0 as f64));
+    add("host_store_bytes", "Size of the host's store", hosts(&|host| host.disk_bytes as f64));
+    add("host_disk_free_bytes", "Free space on the host's disk", health(|health| health.disk_free as f64));
+    add(
+        "host_commit_seconds",
+        "Typical commit latency of the host's disk",
+        health(|health| health.commit_us as f64 / 1e6),
+    );
     let processes = status.hosts.iter().flat_map(|host| host.processes.iter().map(move |process| (host, process)));
     let processes = processes.map(|(host, process)| {
         (
@@ -137,17 +145,21 @@ fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
             f64::from(u8::from(process.life == Life::Up)),
         )
     });
-    add("process_up", "Whether the process runs", processes.collect());
+    add("process_up", "Whether the process is running", processes.collect());
     let heard = status.hosts.iter().flat_map(|host| {
         let heard = host.report.iter().flat_map(|report| &report.health.heard);
         heard.map(|other| (vec![("host", host.name.to_string()), ("from", other.host.to_string())], other))
     });
     let heard: Vec<_> = heard.collect();
     let lost = heard.iter().map(|(labels, heard)| (labels.clone(), f64::from(heard.lost_percent) / 100.0));
-    add("lost_ratio", "Packets lost from the other host; 0 below the alarm, 1 if none comes", lost.collect());
+    add(
+        "lost_ratio",
+        "Packet loss from the other host; 0 below the alarm threshold, 1 if no packets arrive",
+        lost.collect(),
+    );
     let clocks = heard.iter().filter(|(_, heard)| !heard.is_silent());
     let clocks = clocks.map(|(labels, heard)| (labels.clone(), heard.clock_us as f64 / 1e6));
-    add("clock_offset_seconds", "The other host's clock less that of the host", clocks.collect());
+    add("clock_offset_seconds", "The other host's clock minus this host's clock", clocks.collect());
     let mut out = String::new();
     text::encode(&mut out, &registry)?;
     Ok(out)

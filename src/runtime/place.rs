@@ -67,7 +67,7 @@ pub fn check_no_host_is_renamed(topology: &Topology, base: &Path) -> Result<(), 
         return Ok(());
     }
     Err(format!(
-        "the topology has no host for the data in {}: name the host as that folder again, or, to begin empty, move the folder elsewhere",
+        "the topology has no host for the data in {}: restore the host's old name, or move the folder aside to start without data",
         found.join(", ")
     ))
 }

@@ -66,7 +66,7 @@ impl NodeOptions {
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
     /// The topology has no such process.
-    #[error("the topology has no process {0}: `gaggle node` takes one of its ids")]
+    #[error("the topology has no process {0}: pass the id of one of its processes")]
     UnknownProcess(ProcessId),
     /// A process with this id is already running.
     #[error("{id} is already running as pid {pid}: stop it first")]
@@ -104,7 +104,7 @@ pub fn run_node(options: NodeOptions, file: PathBuf) -> Result<(), RunError> {
     match result? {
         Some(Successor::Itself(turn)) => Err(start_error(restart::become_successor(&program, turn))),
         Some(Successor::None) => {
-            tracing::warn!(id = %options.id, "the topology does not have this process any more");
+            tracing::warn!(id = %options.id, "this process was removed from the topology");
             tell_removed(options.id);
             Ok(())
         }
@@ -125,7 +125,7 @@ fn follow_parent() -> Result<(), RunError> {
     set_parent_process_death_signal(Some(Signal::KILL)).map_err(start_error)?;
     // If it died before the line above, no signal comes.
     let alive = getppid().is_some_and(|pid| pid.as_raw_nonzero().get().to_string() == parent);
-    if alive { Ok(()) } else { Err(RunError::Start("the supervisor is gone".to_owned())) }
+    if alive { Ok(()) } else { Err(RunError::Start("the supervisor has exited".to_owned())) }
 }
 
 pub(super) fn start_error(error: impl std::fmt::Display) -> RunError {
@@ -166,7 +166,7 @@ impl LocalProcess {
     /// Nobody starts it again.
     fn note_shutdown(&self) {
         if let Err(error) = pids::write_left(&self.pid_path) {
-            tracing::warn!(%error, "cannot note the shutdown in the pid file: this process may be started again");
+            tracing::warn!(%error, "cannot record the shutdown in the pid file: this process may be restarted");
         }
     }
 
@@ -252,11 +252,11 @@ async fn run(
         }
         Outcome::ShutDown if !is_free => {
             // Its slots in the store would remain taken. Whoever supervises this process starts it again.
-            Err(RunError::Failed("the store is still in use: start this process again".to_owned()))
+            Err(RunError::Failed("the store is still in use: restart this process".to_owned()))
         }
         Outcome::ShutDown => Ok(successor),
         Outcome::Failed(reason) => Err(RunError::Failed(reason)),
-        Outcome::Aborted => Err(RunError::Failed("ended by a second signal".to_owned())),
+        Outcome::Aborted => Err(RunError::Failed("aborted by a second signal".to_owned())),
     }
 }
 
@@ -268,7 +268,7 @@ async fn tell_systemd() {
     let mut states = &[NotifyState::Ready, NotifyState::Watchdog][..];
     loop {
         if let Err(error) = sd_notify::notify(states) {
-            tracing::warn!(%error, "systemd cannot be reached");
+            tracing::warn!(%error, "cannot notify systemd");
         }
         let Some(pause) = pause else { return };
         tokio::time::sleep(pause).await;
@@ -343,7 +343,7 @@ fn versions() -> Result<Versions, RunError> {
     let known = newest.parse().ok().filter(|newest| (VERSION_OLDEST..=VERSION).contains(newest));
     known.map(Versions::upto).ok_or_else(|| {
         RunError::Start(format!(
-            "{WIRE} is {newest:?}: this program speaks wire versions {VERSION_OLDEST} to {VERSION}"
+            "{WIRE} is {newest:?}: this binary supports wire versions {VERSION_OLDEST} to {VERSION}"
         ))
     })
 }

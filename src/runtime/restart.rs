@@ -138,8 +138,8 @@ impl Restart {
                     continue;
                 }
                 Ok(Change::KeepsFewer) if !asked => {
-                    "`[posts]` would remove posts for good at the next start (`gaggle config check` says which): \
-                     change it back, or confirm with `gaggle restart`"
+                    "`[posts]` would delete posts permanently at the next start (`gaggle config check` shows which): \
+                     revert the change, or confirm it with `gaggle restart`"
                         .to_owned()
                 }
                 Ok(change) => match self.try_turn(&last) {
@@ -167,7 +167,7 @@ impl Restart {
                 Err(reason) => reason,
             };
             if reason != refused {
-                tracing::warn!(file = %self.file.display(), reason, "does not start again: all stays as it was");
+                tracing::warn!(file = %self.file.display(), reason, "not restarting: the process keeps running unchanged");
                 let _ = is_changed.then(|| std::fs::write(outdated_path(&pid_path), &reason));
             }
             // It may be mended since.
@@ -204,7 +204,9 @@ impl Restart {
         }
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
         if fixed(&topology) != fixed(&self.topology) {
-            return Err("`cluster` cannot change; for `data` or `certs`, stop the whole host".to_owned());
+            return Err(
+                "`cluster` cannot be changed; to change `data` or `certs`, stop the whole host first".to_owned()
+            );
         }
         // Also another host: it would refuse the file, and go on alone.
         let runs = |host| self.topology.host(host).is_some();
@@ -263,7 +265,7 @@ impl Restart {
         let is_new = written.is_ok_and(|at| at.elapsed().is_ok_and(|age| age < SETTLE));
         match pids::read_pid_file(&path)? {
             PidFile::Process(found) if is_new || ProcessHandle::open(found)?.is_none() => {
-                Err(io::Error::other(format!("{last} has not come up since it started again: see its log")))
+                Err(io::Error::other(format!("{last} has not come up since its restart: see its log")))
             }
             PidFile::Process(_) | PidFile::Missing | PidFile::Left => Ok(()),
         }
@@ -285,7 +287,10 @@ async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), Str
             cannot(&format!("{} ({})", reason.trim(), output.status))
         }
         Ok(Err(error)) => cannot(&error),
-        Err(_) => Err(format!("{} has not answered within {PROGRAM_WAIT:?}: is the disk busy?", program.display())),
+        Err(_) => Err(format!(
+            "{} did not respond within {PROGRAM_WAIT:?}: check whether the disk is busy",
+            program.display()
+        )),
     }
 }
 
@@ -302,7 +307,7 @@ fn outdated_path(pid_path: &Path) -> PathBuf {
 /// Lets the next process of the host go, if this one has its standard input from its predecessor.
 fn release_turn() {
     if let Err(error) = File::open("/dev/null").and_then(|null| Ok(rustix::stdio::dup2_stdin(null)?)) {
-        tracing::warn!(%error, "other processes of this host cannot start again before this one ends");
+        tracing::warn!(%error, "cannot release the restart lock: the other processes of this host cannot restart until this one exits");
     }
 }
 
@@ -373,7 +378,7 @@ impl LocalNode {
                 looks_after_end += 1;
             }
             if looks_after_end > ENDED_LOOKS_MAX {
-                return Err(io::Error::other("it has ended, and nobody has started it again"));
+                return Err(io::Error::other("it exited and was not started again"));
             }
             // It may be there before the reason is in it.
             if let Some(reason) = std::fs::read_to_string(&refusal).ok().filter(|reason| !reason.is_empty()) {

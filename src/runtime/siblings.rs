@@ -137,7 +137,7 @@ impl SiblingWatcher {
         let Some(handle) = handle else { return };
         tracing::warn!(sibling = %id, pid = handle.process().pid, "killing a process that blocks the store");
         if let Err(error) = handle.signal(Signal::KILL) {
-            tracing::warn!(sibling = %id, %error, "cannot kill it");
+            tracing::warn!(sibling = %id, %error, "cannot kill the process");
         }
     }
 
@@ -161,7 +161,7 @@ impl Sibling {
             Ok(found) => found,
             // For example, no free descriptor. That does not mean that it is dead, so nothing is reported.
             Err(error) => {
-                tracing::debug!(sibling = %self.id, %error, "cannot tell whether it lives");
+                tracing::debug!(sibling = %self.id, %error, "cannot check whether the process is alive");
                 return None;
             }
         };

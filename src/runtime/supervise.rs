@@ -123,7 +123,7 @@ impl Supervisor {
     /// reach nobody else. If one of them has ended, the others get it all the same, and the result is an error.
     pub async fn signal(&self, ids: Vec<ProcessId>, signal: Signal) -> std::io::Result<()> {
         let (sent, done) = oneshot::channel();
-        let gone = || std::io::Error::other("the supervisor has ended");
+        let gone = || std::io::Error::other("the supervisor has exited");
         self.signals.send(SignalRequest { ids, signal, sent }).await.map_err(|_| gone())?;
         done.await.map_err(|_| gone())?
     }

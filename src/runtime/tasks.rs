@@ -140,7 +140,7 @@ impl Files {
             return vec![Event::Failed(error.to_string())];
         }
         if let Err(error) = pids::write_again_if_gone(&self.pid_file) {
-            tracing::debug!(%error, "the pid file cannot be written again");
+            tracing::debug!(%error, "cannot rewrite the pid file");
         }
         let space = disk_bytes(&self.folder).ok().map(|(free, size)| Input::DiskSpace { free, size });
         space

@@ -152,7 +152,7 @@ fn commit_error(error: StoreError) -> CommitError {
         StoreError::Fenced(fenced) => CommitError::Fenced(fenced),
         // A successor would meet the damaged row as well, and so would the next one.
         StoreError::Full(reason) | StoreError::Damaged(reason) => {
-            tracing::warn!(reason, "nothing was stored");
+            tracing::warn!(reason, "write failed: nothing was stored");
             CommitError::Full
         }
         StoreError::Failed(reason) => CommitError::Failed(reason),

@@ -189,7 +189,7 @@ impl Checker<'_> {
     fn topology(&mut self, raw: RawTopology) -> Result<Topology, TopologyError> {
         let cluster = raw.cluster.get_ref();
         if cluster.is_empty() || cluster.len() > 32 || !is_word(cluster) {
-            let reason = format!("a cluster's name must be 1 to 32 letters, digits, '_' or '-', not {cluster:?}");
+            let reason = format!("a cluster name must be 1 to 32 letters, digits, '_' or '-', not {cluster:?}");
             return Err(self.refuse(raw.cluster.span(), reason));
         }
         let kept = raw.log.kept.unwrap_or(LOG_ENTRIES_KEPT);
@@ -197,7 +197,7 @@ impl Checker<'_> {
         if let Some(stated) = &raw.log.max
             && max < kept
         {
-            let reason = format!("[log] max is {max}, and must be at least [log] kept, which is {kept}");
+            let reason = format!("[log] max is {max}, but must be at least [log] kept ({kept})");
             return Err(self.refuse(stated.span(), reason));
         }
         let posts = self.posts(&raw.posts)?;
@@ -242,7 +242,7 @@ impl Checker<'_> {
             (Some(cert), Some(key)) => Some((cert.get_ref().clone(), key.get_ref().clone())),
             (None, None) => None,
             (Some(one), None) | (None, Some(one)) => {
-                return Err(self.refuse(one.span(), "cert and key belong together: name both files"));
+                return Err(self.refuse(one.span(), "cert and key must be set together"));
             }
         };
         let url = raw.url.as_ref().map(|url| as_origin(url.get_ref()));
@@ -251,7 +251,7 @@ impl Checker<'_> {
 
     fn addr(&self, what: &str, example: &str, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
         let text = raw.get_ref();
-        let reason = || format!("{what} must be IP:PORT, such as {example}, not {text:?}; names are not looked up");
+        let reason = || format!("{what} must be IP:PORT, such as {example}, not {text:?}; DNS names are not supported");
         text.parse().map_err(|_| self.refuse(raw.span(), reason()))
     }
 
@@ -259,8 +259,8 @@ impl Checker<'_> {
         let (span, addr) = (raw.span(), self.addr("http", "127.0.0.1:6080", raw)?);
         if !addr.ip().is_loopback() && !self.is_http_safe {
             let reason = format!(
-                "{addr} can be reached from other machines: give [web] cert and key, or behind_proxy = true if a proxy \
-                 does the encryption"
+                "{addr} can be reached from other machines: set [web] cert and key, or behind_proxy = true if a proxy \
+                 terminates TLS"
             );
             return Err(self.refuse(span, reason));
         }
@@ -275,7 +275,7 @@ impl Checker<'_> {
     /// Refuses a second use of an address for HTTP.
     fn only(&mut self, addr: SocketAddr, span: Range<usize>) -> Result<SocketAddr, TopologyError> {
         match self.https.insert(addr, self.line(&span)) {
-            Some(line) => Err(self.refuse(span, format!("address {addr} is already used in line {line}"))),
+            Some(line) => Err(self.refuse(span, format!("address {addr} is already used on line {line}"))),
             None => Ok(addr),
         }
     }
@@ -292,7 +292,7 @@ impl Checker<'_> {
             }
         };
         if let Some(count) = raw.max_count.as_ref().filter(|count| *count.get_ref() == 0) {
-            return Err(self.refuse(count.span(), "max_count must be at least 1: with 0 nobody would see any post"));
+            return Err(self.refuse(count.span(), "max_count must be at least 1"));
         }
         Ok(PostsKept { max_age, max_count: raw.max_count.as_ref().map(|count| *count.get_ref()) })
     }
@@ -301,7 +301,7 @@ impl Checker<'_> {
         let span = raw.name.span();
         let id: HostId = raw.name.get_ref().parse().map_err(|error| self.refuse(span.clone(), format!("{error}")))?;
         if let Some(line) = self.hosts.insert(id, self.line(&span)) {
-            return Err(self.refuse(span, format!("host {id} is already defined in line {line}")));
+            return Err(self.refuse(span, format!("host {id} is already defined on line {line}")));
         }
         if raw.process.is_empty() {
             return Err(self.refuse(span, format!("host {id} has no process: add a [[host.process]]")));
@@ -318,29 +318,31 @@ impl Checker<'_> {
         let span = raw.id.span();
         let id: ProcessId = raw.id.get_ref().parse().map_err(|error| self.refuse(span.clone(), format!("{error}")))?;
         if let Some(line) = self.ids.insert(id, self.line(&span)) {
-            return Err(self.refuse(span, format!("process {id} is already defined in line {line}")));
+            return Err(self.refuse(span, format!("process {id} is already defined on line {line}")));
         }
         let (span, addr) = (raw.addr.span(), self.addr("an address", "127.0.0.1:6001", &raw.addr)?);
         if addr.port() == 0 || addr.ip().is_unspecified() {
             return Err(self.refuse(
                 span,
-                format!("other processes cannot connect to {addr}: give the address of the machine, and a port"),
+                format!("other processes cannot connect to {addr}: use the machine's IP address and a nonzero port"),
             ));
         }
         if let SocketAddr::V6(v6) = addr
             && v6.ip().is_unicast_link_local()
             && v6.scope_id() == 0
         {
-            let reason = format!("{addr} lacks the number of its network interface: [{}%2]:{}", v6.ip(), v6.port());
+            let reason =
+                format!("{addr} needs the index of its network interface, as in [{}%2]:{}", v6.ip(), v6.port());
             return Err(self.refuse(span, reason));
         }
         let is_v4 = |addr: &SocketAddr| addr.ip().to_canonical().is_ipv4();
         if let Some((other, line)) = self.addrs.iter().find(|(other, _)| is_v4(other) != is_v4(&addr)) {
-            let reason = format!("{addr} does not reach {other} of line {line}: all need IPv4 addresses, or all IPv6");
+            let reason =
+                format!("{addr} cannot reach {other} on line {line}: the addresses must be all IPv4 or all IPv6");
             return Err(self.refuse(span, reason));
         }
         if let Some(line) = self.addrs.insert(addr, self.line(&span)) {
-            return Err(self.refuse(span, format!("address {addr} is already used in line {line}")));
+            return Err(self.refuse(span, format!("address {addr} is already used on line {line}")));
         }
         let http = raw.http.as_ref().map(|http| self.http(http)).transpose()?;
         let metrics = raw.metrics.as_ref().map(|metrics| self.metrics(metrics)).transpose()?;
@@ -372,9 +374,9 @@ mod tests {
     #[test]
     fn addresses_that_do_not_reach_each_other_are_refused() {
         let second = |addr: &str| format!("{SMALL}{}", process("A2", 7002).replace("127.0.0.1:7002", addr));
-        assert!(refusal(&second("[::1]:7002")).contains("[::1]:7002 does not reach 127.0.0.1:7001 of line 7"));
+        assert!(refusal(&second("[::1]:7002")).contains("[::1]:7002 cannot reach 127.0.0.1:7001 on line 7"));
         assert!(refusal(&second("[fe80::1]:7002")).contains("[fe80::1%2]:7002"));
-        assert!(refusal(&second("a.example:7002")).contains("names are not looked up"));
+        assert!(refusal(&second("a.example:7002")).contains("DNS names are not supported"));
         assert!(Topology::parse(&second("[::ffff:127.0.0.1]:7002"), "t.toml").is_ok());
     }
 
@@ -427,15 +429,15 @@ mod tests {
     fn duplicates_are_refused_with_both_lines() {
         assert_eq!(
             refusal(&format!("{SMALL}{}", process("A1", 7002))),
-            "t.toml:9: process A1 is already defined in line 5"
+            "t.toml:9: process A1 is already defined on line 5"
         );
         assert_eq!(
             refusal(&format!("{SMALL}{}", process("A2", 7001))),
-            "t.toml:11: address 127.0.0.1:7001 is already used in line 7"
+            "t.toml:11: address 127.0.0.1:7001 is already used on line 7"
         );
         assert_eq!(
             refusal(&format!("{SMALL}[[host]]\nname = \"a\"\n{}", process("A2", 7002))),
-            "t.toml:9: host a is already defined in line 3"
+            "t.toml:9: host a is already defined on line 3"
         );
     }
 
@@ -456,9 +458,9 @@ mod tests {
 
     #[test]
     fn bad_names_roles_and_addresses_are_refused() {
-        assert!(refusal(&SMALL.replace("\"A1\"", "\"A 1\"")).starts_with("t.toml:5: a process's id must be"));
-        assert!(refusal(&SMALL.replace("\"a\"", "\"\"")).starts_with("t.toml:3: a host's name must be"));
-        assert!(refusal(&SMALL.replace("\"c\"", "\"a/b\"")).starts_with("t.toml:1: a cluster's name must be"));
+        assert!(refusal(&SMALL.replace("\"A1\"", "\"A 1\"")).starts_with("t.toml:5: a process id must be"));
+        assert!(refusal(&SMALL.replace("\"a\"", "\"\"")).starts_with("t.toml:3: a host name must be"));
+        assert!(refusal(&SMALL.replace("\"c\"", "\"a/b\"")).starts_with("t.toml:1: a cluster name must be"));
         assert!(refusal(&SMALL.replace("worker", "king")).starts_with("t.toml:6: unknown variant `king`"));
         assert!(refusal(&SMALL.replace("127.0.0.1:7001", "here")).starts_with("t.toml:7: an address must be"));
         assert!(
@@ -502,7 +504,7 @@ mod tests {
         let metrics = |addr: &str| format!("{SMALL}http = \"127.0.0.1:6080\"\nmetrics = \"{addr}\"\n");
         let topology = Topology::parse(&metrics("127.0.0.1:6090"), "t.toml").unwrap();
         assert_eq!(topology.hosts[0].processes[0].metrics, Some("127.0.0.1:6090".parse().unwrap()));
-        assert!(refusal(&metrics("127.0.0.1:6080")).contains("already used in line 8"));
+        assert!(refusal(&metrics("127.0.0.1:6080")).contains("already used on line 8"));
         assert!(refusal(&web("127.0.0.1:1", "cert = \"a\"\n")).starts_with("t.toml:10: cert and key"));
         assert!(refusal(&web("127.0.0.1:1", "url = \"g.example\"\n")).starts_with("t.toml:10: url must be"));
     }

@@ -66,7 +66,7 @@ async fn every_host_tells_what_is_wrong_with_another_one() {
     let other = cluster.path("other.toml");
     fs::write(&other, cluster.lenss().replacen("public = true", "public = false", 1)).unwrap();
     cluster.start_host_with("lenss4", other);
-    wait_everywhere(&cluster, "lenss4 runs with another topology file").await;
+    wait_everywhere(&cluster, "lenss4 uses a different topology file").await;
 }
 
 /// After a dead battery a clock may stand decades back, and then nobody could write there, nor let anybody in.
@@ -212,7 +212,7 @@ async fn the_doctor_says_once_why_a_host_is_down() {
     let told = cluster.gaggle(&["doctor"]).await.out;
     frozen.iter().for_each(|pid| signal(*pid, Signal::CONT));
     assert!(told.contains("W5, W6, W7 of lenss3") && told.contains("no process of lenss4 is running"), "{told}");
-    for wrong in ["gaggle doctor", "cannot be reached", "every process"] {
+    for wrong in ["gaggle doctor", "is down or unreachable", "every process"] {
         assert!(!told.contains(wrong), "{wrong}: {told}");
     }
 }

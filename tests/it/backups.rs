@@ -99,6 +99,6 @@ async fn a_host_that_waits_for_its_data_makes_no_backup() {
     cluster.wait("alone", |status| status.host(HOST).up && !status.host("lenss4").up).await;
     for copy in [&["backup", "create", "file", "--host", HOST][..], &["export"]] {
         let made = cluster.gaggle(copy).await;
-        assert!(made.status == Some(1) && made.err.contains("lacks what other hosts"), "{made:?}");
+        assert!(made.status == Some(1) && made.err.contains("may be missing data that other hosts"), "{made:?}");
     }
 }

@@ -84,7 +84,7 @@ async fn a_lower_limit_is_an_alarm_until_it_is_confirmed_or_taken_back() {
     let cluster = Cluster::start(Ups::One).await;
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[posts]\nmax_count = 1\n").unwrap();
     cluster
-        .wait("an alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("would remove posts for good")))
+        .wait("an alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("would delete posts permanently")))
         .await;
     std::fs::write(cluster.topology(), cluster.lenss()).unwrap();
     cluster.wait("healthy", Status::is_healthy).await;

@@ -95,7 +95,7 @@ async fn one_command_restarts_all_processes_of_a_machine_and_nobody_sees_an_erro
         cli::run(restart.arg("restart").arg("--topology").arg(cluster.topology()).env("GAGGLE_HOME", newer.path()), "")
             .await;
     assert_eq!((ended.status, ended.out.lines().count()), (Some(0), 10), "{ended:?}");
-    assert!(ended.err.contains("not this program"), "{ended:?}");
+    assert!(ended.err.contains("not this binary"), "{ended:?}");
     for (host, before) in HOSTS.iter().zip(before) {
         assert!(starts(&cluster, host).iter().all(|(id, start)| before[id] != *start), "{host}");
     }
@@ -131,7 +131,7 @@ async fn processes_go_on_if_their_successors_could_not_start() {
     // Nothing foresees that it cannot write its pid file.
     let blocked = cluster.path("data/lenss1/run/M1.new");
     std::fs::create_dir(&blocked).unwrap();
-    refused("M1", "it has ended").await;
+    refused("M1", "it exited").await;
     refused("M2", "M1 has not come up").await;
     std::fs::remove_dir(blocked).unwrap();
     assert_eq!(cluster.pids_of("lenss1").await[1..], pids[1..]);

@@ -24,9 +24,9 @@ use crate::runtime::{
 /// How long a running cluster may take to say how its hosts are.
 const STATUS_WAIT: Duration = Duration::from_secs(3);
 
-const HELP: &str = "A backup holds the data of one host. Make it on the machine of that host, which may be running. It does not contain keys: save the folder `certs/private` as well.\n\nExamples:\n  gaggle backup create lenss3.backup --host lenss3\n  gaggle backup verify lenss3.backup\n  gaggle backup restore lenss3.backup --host lenss3";
+const HELP: &str = "A backup contains the data of one host. Create it on that host's machine; the host may be running. It contains no keys, so back up the folder `certs/private` as well.\n\nExamples:\n  gaggle backup create lenss3.backup --host lenss3\n  gaggle backup verify lenss3.backup\n  gaggle backup restore lenss3.backup --host lenss3";
 
-/// Save the data of a host to a file, check such a file, and restore it
+/// Create, verify or restore a backup of a host
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Backup {
@@ -36,27 +36,27 @@ pub(crate) struct Backup {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Save the data of a host to a new file; the host may be running
+    /// Save a host's data to a new file; the host may be running
     #[command(after_help = "Example:\n  gaggle backup create lenss3.backup --host lenss3")]
     Create {
-        /// The new file
+        /// The backup file to create
         file: PathBuf,
         /// The host; needed only if several hosts have their data on this machine
         #[arg(long, value_name = "NAME")]
         host: Option<HostId>,
     },
-    /// Check every byte of a backup, and show what it contains
+    /// Verify a backup's checksums, and show what it contains
     #[command(after_help = "Example:\n  gaggle backup verify lenss3.backup")]
     Verify {
-        /// The file
+        /// The backup file
         file: PathBuf,
     },
     /// Restore a host that is stopped and has no data
     #[command(after_help = "Example:\n  gaggle backup restore lenss3.backup --host lenss3")]
     Restore {
-        /// The file
+        /// The backup file
         file: PathBuf,
-        /// The host; the backup must be of the same one
+        /// The host to restore; it must be the one that was backed up
         #[arg(long, value_name = "NAME")]
         host: HostId,
     },
@@ -144,11 +144,11 @@ fn local_host_place(file: &TopologyFile, named: Option<HostId>) -> Result<HostPl
         [] => {
             let data = file.base().join(&file.topology.data);
             Err(Failure::usage(format!("no host of {} has its store in {}", file.topology.cluster, data.display()))
-                .hint("run this on the machine of a host, as the user who runs its processes, or name the topology file: --topology FILE"))
+                .hint("run this on the machine of a host, as the user that runs its processes, or specify the topology file with --topology FILE"))
         }
         [_, ..] => {
             let names = here.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-            let hint = format!("say which: --host {}", here[0]);
+            let hint = format!("choose one, for example --host {}", here[0]);
             Err(Failure::usage(format!("several hosts have their stores here: {names}")).hint(hint))
         }
     }
@@ -187,12 +187,12 @@ impl Work {
         let what =
             format!("host {host} of {cluster} at {made}: {entries} entries, {rows} rows, {bytes}, digest {digest:.12}");
         match self {
-            Self::Create(_, file) => format!("{}: holds {what}", escape(&file.to_string_lossy())),
-            Self::Verify(file) => format!("{}: sound, holds {what}", escape(&file.to_string_lossy())),
+            Self::Create(_, file) => format!("{}: saved {what}", escape(&file.to_string_lossy())),
+            Self::Verify(file) => format!("{}: valid backup of {what}", escape(&file.to_string_lossy())),
             Self::Restore(..) => {
                 format!(
-                    "restored {what}\nstart {host} now: it fetches what came later from every host that still has data\n\
-                     if none has, repeat all suspensions, removals, revocations and deletions since {made}"
+                    "restored {what}\nstart {host} now: it will fetch newer entries from any host that still has data\n\
+                     if no host does, repeat all suspensions, removals, revocations and deletions since {made}"
                 )
             }
         }

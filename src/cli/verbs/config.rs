@@ -9,7 +9,7 @@ use crate::cli::context::{Context, TopologyFile};
 use crate::cli::failure::Failure;
 use crate::cli::runner::Verb;
 
-/// Check configuration files
+/// Validate a topology file
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle config check topology/lenss.toml")]
 pub(crate) struct Config {
@@ -19,7 +19,7 @@ pub(crate) struct Config {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Check a topology file, and show its hash, which must be the same on all hosts
+    /// Validate a topology file and print its hash, which must match on all hosts
     #[command(after_help = "Example:\n  gaggle config check topology/lenss.toml")]
     Check {
         /// The topology file; by default, the one that other commands use
@@ -38,7 +38,7 @@ impl Verb for Config {
             json!({"cluster": cluster, "hosts": hosts, "processes": processes, "ack": ack.to_string(), "hash": hash});
         let (removals, file) = (file.retention_warnings(), file.shown());
         let text =
-            format!("{file}: right: cluster {cluster}, {hosts} hosts, {processes} processes, ack {ack}, hash {hash}");
+            format!("{file}: valid: cluster {cluster}, {hosts} hosts, {processes} processes, ack {ack}, hash {hash}");
         context.output.print(value, &[vec![text], removals].concat().join("\n"))
     }
 }

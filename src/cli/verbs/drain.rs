@@ -9,7 +9,7 @@ use crate::cli::runner::{Verb, as_operator};
 use crate::client::Life;
 use crate::id::ProcessId;
 
-/// Move the duties and clients of a process to others, for maintenance
+/// Move a process's duties and clients to other processes
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle drain W5")]
 pub(crate) struct Drain {
@@ -28,12 +28,15 @@ impl Verb for Drain {
             let status = session.client().status().await?;
             let mut processes = status.hosts.iter().filter(|host| host.up).flat_map(|host| &host.processes);
             if processes.any(|process| process.id == id && matches!(process.life, Life::Dead | Life::Left)) {
-                return Err(Failure::new(Kind::Unreachable, format!("{id} does not run: it has nothing to hand over")));
+                return Err(Failure::new(
+                    Kind::Unreachable,
+                    format!("{id} is not running, so there is nothing to drain"),
+                ));
             }
             session.client().drain(id).await?;
             context
                 .output
-                .print(json!({"draining": id.to_string()}), &format!("{id} hands its duties and clients over"))
+                .print(json!({"draining": id.to_string()}), &format!("{id} is handing over its duties and clients"))
         })
     }
 }

@@ -27,12 +27,12 @@ const FILES: u64 = 65_536;
 /// Run one process of the topology in the foreground
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example:\n  gaggle node W5 --topology topology/lenss.toml\n\nEnvironment:\n  GAGGLE_LOG_FORMAT  json: an object a line, for collectors"
+    after_help = "Example:\n  gaggle node W5 --topology topology/lenss.toml\n\nEnvironment:\n  GAGGLE_LOG_FORMAT  set to json to log one JSON object per line"
 )]
 pub(crate) struct Node {
     /// The id of the process in the topology file
     id: ProcessId,
-    /// Only say whether it could start again with what is here
+    /// Only check that the process could start with the current files and data
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -114,7 +114,7 @@ fn open_door(file: &TopologyFile, id: ProcessId) -> Result<(), Failure> {
     let Some((options, addr)) = door_of(file, id) else { return Ok(()) };
     let door = thread::Builder::new().name("web".to_owned());
     let started = door.spawn(move || keep_door_open(&options, addr));
-    started.map(drop).map_err(|error| Failure::failed(format!("cannot serve browsers and apps: {error}")))
+    started.map(drop).map_err(|error| Failure::failed(format!("cannot start the gateway: {error}")))
 }
 
 /// Another program may have the address, and the certificate may be still to come. That must not keep the process from its other
@@ -124,7 +124,7 @@ fn keep_door_open(options: &DoorOptions, addr: SocketAddr) {
     while let Err(error) = web::run(options, addr) {
         let error = error.to_string();
         if error != told {
-            tracing::warn!(%addr, error, "browsers and apps are not served until this is mended");
+            tracing::warn!(%addr, error, "the gateway cannot start: retrying");
             told = error;
         }
         thread::sleep(DOOR_PAUSE);
@@ -138,7 +138,7 @@ fn allow_connections() {
     if limit.current.is_some_and(|current| current < wanted)
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit })
     {
-        tracing::warn!(%error, "connections may be refused for want of open files");
+        tracing::warn!(%error, "cannot raise the open file limit: connections may be refused");
     }
 }
 

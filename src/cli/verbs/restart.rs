@@ -10,9 +10,11 @@ use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::runtime::LocalNode;
 
-/// Restart the processes on this machine one after the other, for example with a new program
+/// Restart this machine's processes, one at a time
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  gaggle restart --topology topology/spread.toml")]
+#[command(
+    after_help = "Use it after installing a new binary.\n\nExample:\n  gaggle restart --topology topology/spread.toml"
+)]
 pub(crate) struct Restart {}
 
 impl Verb for Restart {
@@ -24,9 +26,9 @@ impl Verb for Restart {
 async fn restart(context: &Context) -> Result<(), Failure> {
     let file = context.topology()?;
     let nodes = LocalNode::all(&file.topology, &file.base())
-        .map_err(|error| Failure::failed(format!("cannot look for the processes of {}: {error}", file.cluster())))?;
+        .map_err(|error| Failure::failed(format!("cannot list the processes of {}: {error}", file.cluster())))?;
     if nodes.is_empty() {
-        return Err(Failure::failed(format!("no process of {} runs on this machine", file.cluster()))
+        return Err(Failure::failed(format!("no process of {} is running on this machine", file.cluster()))
             .hint(format!("start them: {}", file.start_command(&file.hosts_here()))));
     }
     file.retention_warnings().iter().for_each(|removal| context.output.notice("retention", removal));
@@ -35,10 +37,10 @@ async fn restart(context: &Context) -> Result<(), Failure> {
         let why = match restarted {
             Ok(Ok(())) => None,
             Ok(Err(error)) => Some(error.to_string()),
-            Err(_) => Some("it did not start again in time".to_owned()),
+            Err(_) => Some("it did not restart before the timeout".to_owned()),
         };
         if let Some(why) = why {
-            let hint = "its log says why; the processes after it still run as before";
+            let hint = "see its log; the remaining processes were not restarted";
             return Err(Failure::failed(format!("{} was not restarted: {why}", node.id)).hint(hint));
         }
         read_or_not(
@@ -48,7 +50,10 @@ async fn restart(context: &Context) -> Result<(), Failure> {
     // Each starts the file that it came from: it does not follow a link that leads elsewhere by now.
     let own = std::env::current_exe().ok();
     if let Some(other) = nodes.iter().filter_map(LocalNode::program).find(|program| Some(program) != own.as_ref()) {
-        let message = format!("they run {}, not this program: to upgrade, put the new one there", other.display());
+        let message = format!(
+            "the processes run {}, not this binary: to upgrade, install the new binary at that path",
+            other.display()
+        );
         context.output.notice("other-program", &message);
     }
     Ok(())

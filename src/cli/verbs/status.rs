@@ -20,9 +20,9 @@ const WATCH_EVERY: Duration = Duration::from_millis(500);
 /// After this, `--watch` says that nobody answers. The client goes on trying for much longer.
 const SILENT_WAIT: Duration = Duration::from_secs(2);
 
-/// Show the state of all hosts and processes; exit 8 if anything is degraded
+/// Show the state of all hosts and processes
 #[derive(Debug, Args)]
-#[command(after_help = format!("Columns:\n{LEGEND}\n\nExample:\n  gaggle status --watch"))]
+#[command(after_help = format!("It exits with status 8 if the cluster is degraded.\n\nColumns:\n{LEGEND}\n\nExample:\n  gaggle status --watch"))]
 pub(crate) struct Status {
     /// Refresh until interrupted
     #[arg(long)]
@@ -62,7 +62,7 @@ async fn watch(context: &Context, session: &Session, file: Option<&TopologyFile>
         let answer = if let Ok(answer) = timeout(SILENT_WAIT, &mut asked).await {
             answer
         } else {
-            screen.map_or(Ok(()), |screen| screen.draw("nobody answers: still trying", &[]))?;
+            screen.map_or(Ok(()), |screen| screen.draw("no process responds: retrying", &[]))?;
             asked.await
         };
         match (answer, screen) {

@@ -46,7 +46,7 @@ const START_USUAL: Duration = Duration::from_secs(3);
 /// Lines below the table, where there is room for them.
 const LINES_SHOWN: usize = 10;
 
-/// Start all processes of the topology, or of some hosts, and stop them when interrupted
+/// Run the cluster's processes until interrupted
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle up --topology topology/lenss.toml --host lenss3")]
 pub(crate) struct Up {
@@ -128,16 +128,16 @@ async fn check_free(file: &TopologyFile, hosts: &[HostId]) -> Result<(), Failure
         match found {
             None => return Ok(()),
             Some(Occupied::Elsewhere(id, addr)) => {
-                let message = format!("{addr}, the address of {id}, is not one of this machine");
+                let message = format!("{addr}, the address of {id}, is not an address of this machine");
                 let command = file.start_command(&file.hosts_here());
                 return Err(Failure::failed(message)
-                    .hint(format!("start what belongs here ({command}), or correct {}", file.shown())));
+                    .hint(format!("start only this machine's hosts ({command}), or fix {}", file.shown())));
             }
             Some(_) if now() < deadline => tokio::time::sleep(LOOK_AGAIN).await,
             Some(Occupied::Running(running)) => {
                 let first = running.first().map(|(id, pid)| format!(": {id} has pid {pid}")).unwrap_or_default();
                 let message = format!("{} is already running{first}", file.cluster());
-                return Err(Failure::failed(message).hint("`gaggle status` shows it"));
+                return Err(Failure::failed(message).hint("see `gaggle status`"));
             }
             Some(Occupied::InUse(id, addr)) => {
                 let message = format!("{addr}, the address of {id}, is in use by another program");
@@ -211,7 +211,7 @@ async fn watch(
                     view.event(&event)?;
                     view.look(&file.topology, hosts)?;
                 }
-                None => break Err(Failure::failed("all processes ended").hint("the lines above say why")),
+                None => break Err(Failure::failed("all processes exited").hint("see the log above")),
             },
             Some(status) = statuses.recv() => {
                 if let Some(mut status) = status {
@@ -242,7 +242,7 @@ fn cannot_start(id: ProcessId, status: Option<i32>, message: &str) -> Failure {
         return Failure::identity(message);
     }
     Failure::failed(message)
-        .hint("is this cluster already running (`gaggle status`)? Otherwise `gaggle doctor` looks for the reason")
+        .hint("check with `gaggle status` whether the cluster is already running; otherwise run `gaggle doctor`")
 }
 
 /// Asks for the status again and again, whatever process answers. Tells also if none does.
@@ -291,8 +291,8 @@ impl View {
                 return Ok(());
             }
             ChildEvent::Started { id, pid } => format!("{id} started as pid {pid}"),
-            ChildEvent::Died { id, how } => format!("{id} ended: {how}"),
-            ChildEvent::Restarting { id, after } => format!("{id} starts again in {} ms", after.as_millis()),
+            ChildEvent::Died { id, how } => format!("{id} exited: {how}"),
+            ChildEvent::Restarting { id, after } => format!("{id} restarts in {} ms", after.as_millis()),
             ChildEvent::Line { id, text } => format!("{id} | {text}"),
             ChildEvent::Failed { id, message, .. } => format!("{id} failed: {message}"),
         };
@@ -326,7 +326,7 @@ impl View {
         let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
         let mut line = failure.message.clone();
         if self.hosts_left(&file.topology, &[host]).is_empty() {
-            line = format!("{host} does not run, and the other hosts go on. {line}. It is tried again later");
+            line = format!("{host} is not running; the other hosts continue. {line}. It will be retried later");
             self.missing.insert(host, line.clone());
         }
         self.tell(&line)
@@ -366,7 +366,7 @@ impl View {
     fn draw(&self) -> Result<(), Failure> {
         let Some(screen) = self.screen else { return Ok(()) };
         let mut text = self.ready.clone().unwrap_or_else(|| format!("starting {} ...", self.cluster));
-        text.push_str("  (Ctrl-C stops all)\n");
+        text.push_str("  (Ctrl-C to stop)\n");
         if let Some(link) = &self.link {
             text.push_str(&format!("open {link}\n"));
         }
@@ -378,7 +378,7 @@ impl View {
         if self.ready.is_some() || now() > self.started + START_USUAL {
             match self.status.as_ref().filter(|_| now() < self.answered + SILENCE) {
                 Some(status) => text.push_str(&status_text(self.context.output, &self.cluster, status)),
-                None => text.push_str("nobody answers: still trying\n"),
+                None => text.push_str("no process responds: retrying\n"),
             }
         }
         screen.draw(&text, &self.lines)

@@ -68,11 +68,8 @@ fn each_trouble_of_a_host_has_a_line_that_names_a_command() {
     let well = HostHealth::default;
     only(&of(HostHealth { disk: DiskSpace::Full, ..well() }), "the disk of b is full");
     only(&of(HostHealth { disk: DiskSpace::Low, disk_free: 5 << 20, ..well() }), "the disk of b has only 5 MiB left");
-    only(
-        &of(HostHealth { is_slow: true, commit_us: 200_000, ..well() }),
-        "the disk of b is slow, a write takes 200 ms",
-    );
-    only(&of(HostHealth { missing: 3, ..well() }), "b lacks 3 of the entries");
+    only(&of(HostHealth { is_slow: true, commit_us: 200_000, ..well() }), "the disk of b is slow (200 ms per write)");
+    only(&of(HostHealth { missing: 3, ..well() }), "b is missing 3 of the entries");
     let empty = |lag| alarms_of(&[status("a", well()), HostStatus { lag, ..status("b", well()) }], &[7, 7]);
     only(&empty(4_000), "b is catching up");
     assert_eq!(empty(3), [""; 0], "a new cluster");
@@ -82,8 +79,8 @@ fn each_trouble_of_a_host_has_a_line_that_names_a_command() {
         host.processes[0].life = life;
         alarms_of(&[host], &[7])
     };
-    only(&lives(Life::Dead), "W1 of b is dead: if that lasts");
-    only(&lives(Life::Left), "W1 of b has left");
+    only(&lives(Life::Dead), "W1 of b is dead: if this lasts");
+    only(&lives(Life::Left), "W1 of b was shut down");
 }
 
 #[test]
@@ -101,7 +98,7 @@ fn browsers_that_find_no_door_are_told_of() {
     assert_eq!(alarms(&view, &[open], []), [""; 0]);
     closed.processes[0].life = Life::Stopped;
     let found = alarms(&view, &[closed], []);
-    assert!(found.iter().any(|alarm| alarm.starts_with("browsers and apps cannot get in")), "{found:?}");
+    assert!(found.iter().any(|alarm| alarm.starts_with("no gateway is running")), "{found:?}");
 }
 
 #[test]
@@ -122,15 +119,15 @@ fn a_host_with_another_state_is_told_from_two_of_which_nobody_knows() {
     let differing = |pairs: &[(&str, &str)]| {
         alarms(&view, &hosts, pairs.iter().map(|(one, other)| (host(one), host(other), state)))
     };
-    only(&differing(&[("a", "c"), ("b", "c")]), "c shows other posts than the other hosts");
-    only(&differing(&[("a", "c")]), "a and c hold the same entries and different state");
+    only(&differing(&[("a", "c"), ("b", "c")]), "c has diverged from the other hosts");
+    only(&differing(&[("a", "c")]), "a and c hold the same entries but different state");
 }
 
 #[test]
 fn the_host_that_differs_from_most_others_is_named() {
     let well = || ["a", "b", "c"].map(|name| status(name, HostHealth::default()));
-    only(&alarms_of(&well(), &[7, 8, 7]), "b runs with another topology file");
-    only(&alarms_of(&well()[..2], &[7, 8]), "a and b run with different topology files");
+    only(&alarms_of(&well(), &[7, 8, 7]), "b uses a different topology file");
+    only(&alarms_of(&well()[..2], &[7, 8]), "a and b use different topology files");
     let day = 86_400_000_000;
     // Packets need 2 s to c, and none to come back.
     let clocks = [
@@ -174,7 +171,7 @@ fn a_host_that_loses_packets_is_told_from_a_broken_link() {
     only(&alarms_of(&host_c, &[7; 3]), "the network of c loses 31 %");
     let link = [status("a", heard(&[("c", 0, 28)])), status("b", heard(&[])), status("c", heard(&[]))];
     only(&alarms_of(&link, &[7; 3]), "28 % of the packets between a and c");
-    only(&alarms_of(&link, &[8, 7, 7]), "a runs with another topology file");
+    only(&alarms_of(&link, &[8, 7, 7]), "a uses a different topology file");
 }
 
 #[test]

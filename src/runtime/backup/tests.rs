@@ -50,7 +50,7 @@ fn a_host_is_restored_only_on_its_machine() {
     create_backup(&place, &file, &never()).unwrap();
     fs::remove_dir_all(place.folder()).unwrap();
     place.topology.hosts[0].processes[0].addr = "192.0.2.1:6001".parse().unwrap();
-    assert!(refusal(restore_backup(&place, &file, &never())).1.ends_with("is not this machine's"));
+    assert!(refusal(restore_backup(&place, &file, &never())).1.ends_with("is not an address of this machine"));
     assert!(!place.folder().exists());
 }
 

@@ -326,7 +326,7 @@ impl Children {
             let handle = self.children.get(id).and_then(|state| state.handle.as_ref());
             let sent = match handle {
                 Some(handle) => handle.signal(signal),
-                None => Err(std::io::Error::other(format!("{id} does not run"))),
+                None => Err(std::io::Error::other(format!("{id} is not running"))),
             };
             result = result.and(sent);
         }
@@ -337,7 +337,7 @@ impl Children {
         for (id, state) in &self.children {
             if let Some(Err(error)) = state.handle.as_ref().map(|handle| handle.signal(signal)) {
                 // Probably it has just ended by itself.
-                tracing::debug!(child = %id, %error, "a signal did not arrive");
+                tracing::debug!(child = %id, %error, "cannot send a signal");
             }
         }
     }

@@ -34,7 +34,7 @@ impl ChildMessage {
         let mut stdout = std::io::stdout().lock();
         let sent = serde_json::to_writer(&mut stdout, self).map_err(std::io::Error::from);
         if let Err(error) = sent.and_then(|()| writeln!(stdout)).and_then(|()| stdout.flush()) {
-            tracing::warn!(%error, "the supervisor cannot be reached");
+            tracing::warn!(%error, "cannot notify the supervisor");
         }
     }
 

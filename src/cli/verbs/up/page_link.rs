@@ -23,7 +23,7 @@ pub(crate) async fn page_link(context: &Context, file: &TopologyFile, hosts: &[H
 async fn login(context: &Context, file: &TopologyFile) -> Result<(String, String), Failure> {
     let profile = context.profile()?;
     if profile.file.cluster != file.topology.cluster {
-        return Err(Failure::usage("the current profile is of another cluster"));
+        return Err(Failure::usage("the current profile belongs to another cluster"));
     }
     let target = Context::target_of_file(file.clone())?;
     let credentials = Credentials::Profile(Context::identity(&profile)?, profile);
