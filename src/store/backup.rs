@@ -20,8 +20,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::lmdb::FORMAT;
-use super::{LmdbStore, OpenError, Store, StoreError, StoreIdentity};
+use super::interface::{OpenError, Store, StoreError};
+use super::lmdb::{FORMAT, LmdbStore, StoreIdentity};
 use crate::convert::{self, to_usize};
 use crate::id::{Digest, HostId, VersionVector};
 use crate::limits;
@@ -527,10 +527,13 @@ pub fn restore_rows<R: Read>(
     store.read(&mut |rows| {
         is_equal = reader.head().describes(&commit::store_state(rows)) && digest_of(rows) == digest
     })?;
-    match is_equal {
-        true => Ok(()),
-        false => Err(StoreError::Failed("the restored rows differ from those in the backup".to_owned()).into()),
+    if !is_equal {
+        return Err(StoreError::Failed("the restored rows differ from those in the backup".to_owned()).into());
     }
+    // A backup of the early layout has the same header, so only its rows identify it. Opening the store migrates them.
+    drop(store);
+    LmdbStore::open(folder, &reader.head().identity())?;
+    Ok(())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 use std::sync::{PoisonError, RwLock};
 
-use super::{Store, StoreError};
+use super::interface::{Store, StoreError};
 use crate::id::Epoch;
 use crate::service::commit::{self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriterMark};
 use crate::service::rows::{Rows, RowsMut};

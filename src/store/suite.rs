@@ -1,7 +1,8 @@
 //! The tests that every store must pass. `on_disk.rs` has those that need a disk, `formats.rs` those of the disk
-//! format, `cache.rs` those of the cache.
+//! format, `early.rs` those of the migration, `cache.rs` those of the cache.
 
 mod cache;
+mod early;
 mod formats;
 mod on_disk;
 
@@ -12,12 +13,13 @@ use proptest::prelude::*;
 
 use super::lmdb::Options;
 use super::*;
-use crate::id::{HostId, Origin, ProcessId, PublicKey, UserId};
+use crate::id::{Epoch, HostId, Origin, ProcessId, PublicKey, UserId};
 use crate::service::admission::{WriteOp, WriteRequest};
-use crate::service::commit::{self, StoreDisk, WriteOutcome};
+use crate::service::commit::{self, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark};
 use crate::service::post::PostId;
-use crate::service::rows::{RowsMut, Table, Walk};
+use crate::service::rows::{Rows, RowsMut, Table, Walk};
 use crate::service::set::{Set, Setting, Subject, Value};
+use crate::time::Wall;
 
 /// Direct access to the rows of a store.
 trait RowStore: Store {

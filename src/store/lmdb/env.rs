@@ -13,17 +13,16 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use heed::types::Bytes;
-use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, RoTxn, WithoutTls};
+use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, MdbError, RoTxn, WithoutTls};
 use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
-use super::explain;
 use super::journal::{JOURNAL, Journal, SYNCED};
 use super::rows::{Db, Dbs};
 use crate::error::REPLACE_DATA;
 use crate::id::HostId;
 use crate::limits;
 use crate::service::rows::Table;
-use crate::store::OpenError;
+use crate::store::interface::OpenError;
 
 /// The disk format that this version writes, and the newest that it reads.
 pub(in crate::store) const FORMAT: u32 = 1;
@@ -125,6 +124,23 @@ pub(super) struct Opened {
     pub(super) files: Files,
 }
 
+/// The message for an LMDB error, with advice if it means that the data is damaged.
+pub(super) fn explain(error: &heed::Error) -> String {
+    let is_damage = matches!(
+        error,
+        heed::Error::Mdb(MdbError::Corrupted | MdbError::Invalid | MdbError::PageNotFound | MdbError::VersionMismatch)
+    );
+    if is_damage { format!("{error}: {REPLACE_DATA}") } else { error.to_string() }
+}
+
+/// What a data folder contains.
+pub(super) enum Found {
+    /// A store with the current tables.
+    Current(Box<Opened>),
+    /// A store with the tables of the [early layout](crate::store::early). Nothing was written to it.
+    Early(StoreEnv),
+}
+
 /// Why databases cannot be opened.
 enum DatabaseError {
     Lmdb(heed::Error),
@@ -195,7 +211,7 @@ pub(super) fn open(
     identity: &StoreIdentity,
     options: Options,
     if_missing: IfMissing,
-) -> Result<Opened, OpenError> {
+) -> Result<Found, OpenError> {
     let opener = Opener { folder, identity, journal_bytes: options.journal, if_missing };
     let place = folder.join(SUBFOLDER);
     // LMDB would begin anew.
@@ -219,6 +235,7 @@ pub(super) fn open(
         DatabaseError::Lmdb(error) => opener.unusable(explain(&error)),
         DatabaseError::Refused(error) => error,
     })?;
+    let Some(dbs) = dbs else { return Ok(Found::Early(env)) };
     // As readers see it: LMDB's own count runs ahead of them while another process syncs a transaction.
     let last = env.read_txn().map_err(|error| opener.unusable(explain(&error)))?.id();
     let journal =
@@ -229,7 +246,7 @@ pub(super) fn open(
         .try_for_each(|named| File::open(named)?.sync_all())
         .map_err(|error| opener.unusable(error))?;
     let files = Files::find(place).map_err(|error| opener.unusable(error))?;
-    Ok(Opened { env, dbs, journal, journal_since: options.journal_since, files })
+    Ok(Found::Current(Box::new(Opened { env, dbs, journal, journal_since: options.journal_since, files })))
 }
 
 /// Makes sure that `lock.mdb` has all its blocks on disk. LMDB would create a sparse file, and on a full disk a read
@@ -279,8 +296,8 @@ impl Opener<'_> {
         OpenError::Unusable { path: self.path(), reason: reason.to_string() }
     }
 
-    /// Opens the databases. Only a new folder needs a write transaction, which creates them.
-    fn databases(&self, env: &StoreEnv) -> Result<Dbs, DatabaseError> {
+    /// Opens the databases. Only a new folder needs a write transaction, which creates them. None: the early layout.
+    fn databases(&self, env: &StoreEnv) -> Result<Option<Dbs>, DatabaseError> {
         let found = env.open_databases_and_commit(env.read_txn()?, |opener, txn| {
             let Some(identity) = opener.open_database::<Bytes, Bytes>(txn, Some(IDENTITY))? else {
                 return Ok(CommitOrAbort::Abort(()));
@@ -293,9 +310,10 @@ impl Opener<'_> {
             self.open_tables(opener, txn).map(CommitOrAbort::Commit)
         })?;
         match found {
-            CommitOrAbort::Commit(dbs) => Ok(dbs),
+            CommitOrAbort::Commit(dbs) => Ok(Some(dbs)),
+            CommitOrAbort::Abort(()) if early_tables(env)?.is_some() => Ok(None),
             CommitOrAbort::Abort(()) => match self.if_missing {
-                IfMissing::Create => self.create(env),
+                IfMissing::Create => self.create(env).map(Some),
                 IfMissing::Fail => {
                     Err(DatabaseError::Refused(self.unusable("it has no whole store yet: start its processes first")))
                 }
@@ -381,6 +399,50 @@ fn name(table: Table) -> &'static str {
         Table::Settings => "settings",
         Table::SettingsBySubject => "settings_by_subject",
     }
+}
+
+/// The name on disk of the early layout's table with the same number. It has one table fewer.
+fn early_name(table: Table) -> &'static str {
+    match table {
+        Table::Topics => "edges",
+        Table::Settings | Table::SettingsBySubject => "joined_by",
+        Table::Meta | Table::Log | Table::Users | Table::Names | Table::Requests | Table::Posts => name(table),
+    }
+}
+
+/// The tables of the early layout, if the environment has them.
+pub(super) fn early_tables(env: &StoreEnv) -> heed::Result<Option<Dbs>> {
+    let found = env.open_databases_and_commit(env.read_txn()?, |opener, txn| -> heed::Result<_> {
+        let mut dbs = Vec::with_capacity(Table::ALL.len());
+        for table in Table::ALL {
+            dbs.extend(opener.open_database::<Bytes, Bytes>(txn, Some(early_name(table)))?);
+        }
+        Ok(<[Db<'_>; Table::ALL.len()]>::try_from(dbs).map_or(CommitOrAbort::Abort(()), CommitOrAbort::Commit))
+    })?;
+    Ok(match found {
+        CommitOrAbort::Commit(dbs) => Some(dbs),
+        CommitOrAbort::Abort(()) => None,
+    })
+}
+
+/// Creates a store of the early layout from rows that have their checksums.
+#[cfg(test)]
+pub(in crate::store) fn create_early(folder: &Path, identity: &StoreIdentity, rows: &[(Table, Vec<u8>, Vec<u8>)]) {
+    let place = folder.join(SUBFOLDER);
+    std::fs::create_dir_all(&place).unwrap();
+    let env = open_environment(&place, 1 << 24).unwrap();
+    let done = env.create_databases_and_commit(env.write_txn().unwrap(), |opener, txn| -> heed::Result<_> {
+        for table in Table::ALL {
+            let db = opener.create_database::<Bytes, Bytes>(txn, Some(early_name(table)))?;
+            rows.iter().filter(|row| row.0 == table).try_for_each(|(_, key, value)| db.put(txn, key, value))?;
+        }
+        let db = opener.create_database::<Bytes, Bytes>(txn, Some(IDENTITY))?;
+        db.put(txn, KEY_FORMAT, &1_u32.to_be_bytes())?;
+        db.put(txn, KEY_CLUSTER, identity.cluster.as_bytes())?;
+        db.put(txn, KEY_HOST, identity.host.to_string().as_bytes())?;
+        Ok(CommitOrAbort::<_, ()>::Commit(db))
+    });
+    done.unwrap();
 }
 
 /// Changes the disk format that a folder claims to have.

@@ -28,9 +28,12 @@ use crate::store::{LmdbStore, Store, StoreIdentity};
 use crate::time::{DAY, Hlc, Wall, micros};
 use crate::topology::Readers;
 
-fn open(folder: &Path) -> LmdbStore {
-    let identity = StoreIdentity { cluster: "lenss".into(), host: "lenss3".parse().unwrap() };
-    LmdbStore::open(folder, &identity).unwrap()
+pub(super) fn open(folder: &Path) -> LmdbStore {
+    LmdbStore::open(folder, &identity()).unwrap()
+}
+
+pub(super) fn identity() -> StoreIdentity {
+    StoreIdentity { cluster: "lenss".into(), host: "lenss3".parse().unwrap() }
 }
 
 fn key(number: u8) -> PublicKey {
@@ -41,17 +44,17 @@ fn origin(host: &str) -> Origin {
     Origin { host: host.parse().unwrap(), incarnation: 7 }
 }
 
-fn mark() -> WriterMark {
+pub(super) fn mark() -> WriterMark {
     WriterMark { process: "W5".parse().unwrap(), pid: 5, version: 1 }
 }
 
-fn commit(store: &LmdbStore, epoch: Epoch, wall: u64, write: Write) {
+pub(super) fn commit(store: &LmdbStore, epoch: Epoch, wall: u64, write: Write) {
     let committed = store.commit(epoch, Wall(wall), vec![(WriteId(1), write)]).unwrap();
     let (_, wrote) = &committed.outcomes[0];
     assert!(matches!(wrote, WriteOutcome::Done | WriteOutcome::Request(Ok(_))), "{wrote:?}");
 }
 
-fn ask(number: u8, id: &str, op: WriteOp) -> Write {
+pub(super) fn ask(number: u8, id: &str, op: WriteOp) -> Write {
     Write::Request(WriteRequest { key: key(number), id: id.parse().unwrap(), op, rules: Default::default() })
 }
 
@@ -102,7 +105,7 @@ fn fill(store: &LmdbStore) {
 }
 
 /// What people see, as lines of text.
-fn shown(store: &LmdbStore) -> Vec<String> {
+pub(super) fn shown(store: &LmdbStore) -> Vec<String> {
     let mut lines = Vec::new();
     let reader = &mut |rows: &dyn Rows| {
         let store_state = commit::store_state(rows);
@@ -133,7 +136,7 @@ fn shown(store: &LmdbStore) -> Vec<String> {
 }
 
 /// All rows, with their checksums.
-type Dump = Vec<(Table, Vec<u8>, Vec<u8>)>;
+pub(super) type Dump = Vec<(Table, Vec<u8>, Vec<u8>)>;
 
 fn to_text(shown: &[String], dump: &Dump) -> String {
     let mut text = String::new();
@@ -146,7 +149,7 @@ fn to_text(shown: &[String], dump: &Dump) -> String {
     text
 }
 
-fn from_text(text: &str) -> (Vec<String>, Dump) {
+pub(super) fn from_text(text: &str) -> (Vec<String>, Dump) {
     let (mut shown, mut dump) = (Vec::new(), Dump::new());
     for line in text.lines() {
         if let Some(line) = line.strip_prefix("# ") {
