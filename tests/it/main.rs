@@ -25,6 +25,7 @@ mod intruders;
 mod kills;
 mod operators;
 mod refusals;
+mod released;
 mod retention;
 mod snapshots;
 mod systemd;

@@ -1,0 +1,210 @@
+//! Data folders, backups and exports that earlier versions wrote, opened by a running cluster of this version.
+//!
+//! `tests/release/record` made the fixtures, and lists what happened in each. The expected values are what the program
+//! that wrote a fixture shows for it.
+
+use std::fs::{self, DirBuilder, OpenOptions};
+use std::io::Write as _;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
+
+use data_encoding::{BASE64, HEXLOWER};
+use serde_json::{Value, json};
+
+use crate::harness::app::text;
+use crate::harness::{App, Cluster, HOSTS, Status, Ups, cli};
+
+const PASSWORD: &str = "correct horse battery";
+
+/// A cluster that is not started yet, with the files of a fixture in its folder.
+pub(crate) fn unpack(fixture: &str) -> Cluster {
+    let cluster = Cluster::prepare(Ups::One);
+    let recorded = fs::read_to_string(format!("{}/tests/formats/{fixture}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let mut lines = recorded.lines().filter(|line| !line.starts_with('#')).peekable();
+    while let Some(header) = lines.next() {
+        let words: Vec<&str> = header.split(' ').collect();
+        let path = cluster.path(words[1]);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        let mut file = fs::File::create(path).unwrap();
+        let content = std::iter::from_fn(|| lines.next_if(|line| line.starts_with(' '))).map(str::trim_start);
+        if words[0] == "text" {
+            content.for_each(|line| writeln!(file, "{line}").unwrap());
+            continue;
+        }
+        file.set_len(words[2].parse().unwrap()).unwrap();
+        for (offset, hex) in content.map(|line| line.split_once(' ').unwrap()) {
+            file.write_all_at(&HEXLOWER.decode(hex.as_bytes()).unwrap(), offset.parse().unwrap()).unwrap();
+        }
+    }
+    cluster
+}
+
+/// Removes the fixture's data folder, so that its backup or export is the only source.
+fn without_store(cluster: Cluster) -> Cluster {
+    fs::remove_dir_all(cluster.path("data")).unwrap();
+    cluster
+}
+
+async fn restore(cluster: &Cluster) {
+    cluster.gaggle(&["backup", "restore", "backup", "--host", "lenss4", "--json"]).await.json();
+}
+
+/// Starts the cluster, and waits until all hosts have the same data.
+pub(crate) async fn start(cluster: &mut Cluster) {
+    cluster.start_again().await;
+    cluster.wait("converged", |status: &Status| status.is_healthy() && status.is_converged()).await;
+}
+
+/// Runs a command with the profiles in `home`.
+async fn run_at(cluster: &Cluster, home: &str, arguments: &[&str], input: &str) -> cli::Ended {
+    cli::run(cluster.command(arguments).arg("--json").env("GAGGLE_HOME", cluster.path(home)), input).await
+}
+
+/// Logs in with the key that the recorder derived from `seed`.
+async fn login_with(cluster: &Cluster, home: &str, name: &str, seed: &str) -> cli::Ended {
+    let folder = cluster.path(&format!("{home}/profiles/{name}"));
+    DirBuilder::new().recursive(true).mode(0o700).create(&folder).unwrap();
+    let pkcs8 = [HEXLOWER.decode(b"302e020100300506032b657004220420").unwrap(), format!("{seed:32}").into()].concat();
+    let mut key = OpenOptions::new().write(true).create_new(true).mode(0o600).open(folder.join("key")).unwrap();
+    writeln!(key, "-----BEGIN PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----", BASE64.encode(&pkcs8)).unwrap();
+    run_at(cluster, home, &["login", name], "").await
+}
+
+pub(crate) async fn login(cluster: &Cluster, names: &[&str]) {
+    for name in names {
+        assert_eq!(login_with(cluster, "home", name, name).await.json()["name"], *name);
+    }
+}
+
+/// The JSON lines of a command that succeeded, each reduced to the values of some keys.
+pub(crate) fn columns(ended: &cli::Ended, keys: &[&str]) -> Value {
+    assert_eq!(ended.status, Some(0), "{ended:?}");
+    let lines = ended.out.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    lines.map(|line| keys.iter().map(|key| line[key].clone()).collect::<Value>()).collect()
+}
+
+/// Runs a command whose arguments are separated by spaces, and returns [`columns`] of its output.
+pub(crate) async fn read(cluster: &Cluster, command: &str, keys: &[&str]) -> Value {
+    columns(&run_at(cluster, "home", &command.split(' ').collect::<Vec<_>>(), "").await, keys)
+}
+
+/// The posts of `host-262ff237.txt`, in ann's timeline.
+pub(crate) fn early_posts() -> [Value; 3] {
+    [
+        json!(["b1", "bob", "2026-12-27T09:46:31.745499Z", "first, from bob: é #geese"]),
+        json!(["a1", "ann", "2026-12-27T09:46:31.859216Z", "second, from ann"]),
+        json!(["b2", "bob", "2026-12-27T09:46:31.979268Z", "third, after the backup"]),
+    ]
+}
+
+/// Both users still have their keys, every host shows these posts, and new posts reach every host.
+pub(crate) async fn check_early(cluster: &Cluster, posts: &[Value]) {
+    login(cluster, &["ann", "bob"]).await;
+    for host in HOSTS {
+        let timeline = read(cluster, &format!("timeline --as ann --via {host}"), &["id", "author", "at", "text"]).await;
+        assert_eq!(timeline, json!(posts), "{host}");
+    }
+    assert_eq!(read(cluster, "list --as bob", &["joined", "joined_by"]).await, json!([[[], ["ann"]]]));
+    assert_eq!(read(cluster, "search #geese", &["id"]).await, json!([["b1"]]));
+    read(cluster, "post new --as bob --via lenss4 --ack all", &[]).await;
+    read(cluster, "like bob/b1 --as ann --via lenss3", &[]).await;
+    assert_eq!(read(cluster, "timeline -n 1 --as ann --via lenss3", &["text"]).await, json!([["new"]]));
+    cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
+}
+
+/// Three processes of lenss3 find its early store at once. The backup of lenss4 lags, and lenss1 is empty.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_early_cluster_is_migrated_and_converges() {
+    let mut cluster = unpack("host-262ff237.txt");
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_early(&cluster, &early_posts()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_early_backup_is_migrated() {
+    let mut cluster = without_store(unpack("host-262ff237.txt"));
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_early(&cluster, &early_posts()[..2]).await;
+}
+
+/// Checks what the scenario `version-3` wrote, as far as an export contains it.
+async fn check_content(cluster: &Cluster) {
+    login(cluster, &["eve", "bob", "ann"]).await;
+    let keys = ["id", "author", "text", "reply_to", "likes", "boosts", "replies", "warning"];
+    let home = json!([
+        ["b1", "bob", "hello #geese", null, 1, 1, 1, null],
+        ["a1", "ann", "hello, @bob", "b1", 0, 0, 0, null],
+        ["b2", "bob", "a typo", null, 0, 0, 0, "spelling"],
+    ]);
+    assert_eq!(read(cluster, "timeline", &keys).await, home);
+    assert_eq!(read(cluster, "thread bob/b1", &["id"]).await, json!([["b1"], ["a1"]]));
+    assert_eq!(read(cluster, "timeline --bookmarks", &["id"]).await, json!([["b1"]]));
+    let lists = read(cluster, "list", &["users", "joined", "joined_by", "blocked"]).await;
+    assert_eq!(lists, json!([[["ann", "bob", "dan", "eve"], ["bob"], ["bob"], ["eve"]]]));
+    assert_eq!(read(cluster, "profile", &["display_name", "about"]).await, json!([["Ann B.", "I like geese"]]));
+    let notifications = read(cluster, "notifications --all --as bob", &["kind", "by"]).await;
+    let expected = json!([["join", "ann"], ["reply", "ann"], ["like", "ann"], ["boost", "ann"]]);
+    assert_eq!(notifications, expected);
+    assert_eq!(read(cluster, "suspend", &["name"]).await, json!([["sam"]]));
+    assert!(login_with(cluster, "home", "sam", "sam").await.err.contains(r#""error":"suspended""#));
+    assert!(run_at(cluster, "home", &["join", "ann", "--as", "eve"], "").await.err.contains(r#""error":"blocked""#));
+
+    let app = App::at(cluster.doors().into(), "");
+    let statuses = |name: &str, query: &str| {
+        let id = text(&app.get(&format!("/api/v1/accounts/lookup?acct={name}"))["id"]);
+        app.get(&format!("/api/v1/accounts/{id}/statuses{query}"))
+    };
+    let unlisted = &statuses("dan", "")[0];
+    assert_eq!((&unlisted["content"], &unlisted["visibility"]), (&json!("<p>not listed</p>"), &json!("unlisted")));
+    assert!(text(&statuses("bob", "?pinned=true")[0]["content"]).contains("geese"));
+    let history = app.get(&format!("/api/v1/statuses/{}/history", text(&statuses("bob", "")[0]["id"])));
+    assert_eq!((&history[0]["content"], &history[1]["content"]), (&json!("<p>a tpyo</p>"), &json!("<p>a typo</p>")));
+}
+
+/// Checks what only stores and backups contain: credentials, and the ids of requests that were already done.
+async fn check_credentials(cluster: &Cluster) {
+    assert_eq!(read(cluster, "device list", &["this"]).await, json!([[true], [false]]));
+    assert_eq!(login_with(cluster, "phone", "ann", "ann-phone").await.json()["name"], "ann");
+    for name in ["ann", "dan"] {
+        let ended = run_at(cluster, "laptop", &["login", name, "--password"], PASSWORD).await;
+        assert_eq!(ended.json()["name"], name);
+    }
+    cluster.gaggle(&["post", "hello #geese", "--id", "b1", "--as", "bob", "--json"]).await.json();
+    assert_eq!(read(cluster, "search #geese", &["id"]).await, json!([["b1"]]), "a retry has no second effect");
+}
+
+/// The times of two posts of `host-2f6f3f83.txt`.
+async fn check_release_times(cluster: &Cluster) {
+    let times =
+        json!([["2026-12-27T09:46:36.184399Z", null], ["2026-12-27T09:46:36.525092Z", "2026-12-27T09:46:36.646582Z"]]);
+    assert_eq!(read(cluster, "timeline --user bob", &["at", "edited"]).await, times);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_the_release_opens_whole() {
+    let mut cluster = unpack("host-2f6f3f83.txt");
+    start(&mut cluster).await;
+    check_content(&cluster).await;
+    check_release_times(&cluster).await;
+    check_credentials(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_of_the_release_is_restored_whole() {
+    let mut cluster = without_store(unpack("host-2f6f3f83.txt"));
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_content(&cluster).await;
+    check_release_times(&cluster).await;
+    check_credentials(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_the_release_is_imported_whole() {
+    let mut cluster = without_store(unpack("host-2f6f3f83.txt"));
+    start(&mut cluster).await;
+    read(&cluster, "import export.jsonl", &[]).await;
+    cluster.wait("converged", Status::is_converged).await;
+    check_content(&cluster).await;
+}
