@@ -90,7 +90,7 @@ impl BackupHead {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidBackup {
     /// It is another kind of file.
-    #[error("it is not a backup made by gaggle")]
+    #[error("it is not a Gaggle backup")]
     OtherFile,
     /// A newer version made it.
     #[error("it has {what} {found}, and this version reads up to {newest}")]
@@ -103,13 +103,13 @@ pub enum InvalidBackup {
         newest: u32,
     },
     /// Its end is missing.
-    #[error("it is truncated: the part that begins at byte {at} is incomplete")]
+    #[error("it is truncated: the frame at byte {at} is incomplete")]
     Truncated {
         /// Where that part begins.
         at: u64,
     },
     /// It was changed, or written wrongly.
-    #[error("it is damaged in the part that begins at byte {at}: {what}")]
+    #[error("it is damaged in the frame at byte {at}: {what}")]
     Damaged {
         /// Where that part begins.
         at: u64,
@@ -136,7 +136,7 @@ pub enum CreateError {
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The host has a part of a snapshot: nobody could complete a backup of it.
-    #[error("this host is still fetching what others hold")]
+    #[error("this host is still receiving a snapshot from another host")]
     Unfinished,
     /// The caller cancelled it.
     #[error("interrupted")]
@@ -198,7 +198,8 @@ impl<W: Write> Writer<W> {
 
     fn frame(&mut self, body: &[u8]) -> io::Result<()> {
         let length = u32::try_from(body.len()).ok().filter(|_| body.len() <= limits::BACKUP_FRAME_BYTES_MAX);
-        let length = length.ok_or_else(|| io::Error::other("a row is larger than a backup may hold"))?.to_be_bytes();
+        let length =
+            length.ok_or_else(|| io::Error::other("a row exceeds the size limit of a backup frame"))?.to_be_bytes();
         self.sum = next_sum(&self.sum, length, body);
         self.out.write_all(&length)?;
         self.out.write_all(body)?;
@@ -383,7 +384,7 @@ impl<R: Read> BackupReader<R> {
         frames.next()?;
         let head: BackupHead = match frames.body.split_first() {
             Some((&HEAD, rest)) => convert::decode(rest).map_err(|why| damaged(at, why))?,
-            Some(_) | None => return Err(damaged(at, "it is no header")),
+            Some(_) | None => return Err(damaged(at, "expected a header")),
         };
         if head.disk_format > FORMAT {
             return Err(InvalidBackup::Newer { what: "disk format", found: head.disk_format, newest: FORMAT });
@@ -426,14 +427,14 @@ impl<R: Read> BackupReader<R> {
         let next = match body.split_first() {
             Some((&ROWS, rest)) => self.chunk(at, rest, visit).map(|()| Progress::More),
             Some((&END, rest)) => self.end(at, rest).map(|()| Progress::Done),
-            Some(_) | None => Err(damaged(at, "it is neither rows nor an end")),
+            Some(_) | None => Err(damaged(at, "expected rows or the end marker")),
         };
         self.frames.body = body;
         next
     }
 
     fn chunk(&mut self, at: u64, bytes: &[u8], visit: &mut Visit<'_>) -> Result<(), InvalidBackup> {
-        let (&number, mut rest) = bytes.split_first().ok_or_else(|| damaged(at, "it names no table"))?;
+        let (&number, mut rest) = bytes.split_first().ok_or_else(|| damaged(at, "the table number is missing"))?;
         let table = Table::ALL.into_iter().find(|table| *table as u8 == number);
         let table = table.ok_or_else(|| damaged(at, format!("there is no table {number}")))?;
         while !rest.is_empty() {
@@ -450,7 +451,7 @@ impl<R: Read> BackupReader<R> {
             if table == Table::Meta {
                 self.meta.replace(table, key, Some(value.to_vec()));
                 if self.meta.bytes() > limits::BACKUP_META_BYTES_MAX {
-                    return Err(damaged(at, "the host's own state is too large"));
+                    return Err(damaged(at, "the host's metadata is too large"));
                 }
             }
             visit(table, key, value);
@@ -459,7 +460,7 @@ impl<R: Read> BackupReader<R> {
     }
 
     fn end(&mut self, at: u64, bytes: &[u8]) -> Result<(), InvalidBackup> {
-        let claimed = bytes.try_into().map(u64::from_be_bytes).map_err(|_| damaged(at, "it is no valid end"))?;
+        let claimed = bytes.try_into().map(u64::from_be_bytes).map_err(|_| damaged(at, "the end marker is invalid"))?;
         if claimed != self.rows {
             return Err(damaged(at, format!("there are {} rows, not {claimed}", self.rows)));
         }

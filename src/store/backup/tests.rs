@@ -162,10 +162,7 @@ fn a_length_over_the_limit_is_refused() {
     let bytes = backup(&store(1, 3));
     let huge = [&bytes[..16], &u32::MAX.to_be_bytes(), &bytes[20..]].concat();
     let fault = read(&huge).unwrap_err().to_string();
-    assert_eq!(
-        fault,
-        "it is damaged in the part that begins at byte 16: its length of 4294967295 bytes is over the limit"
-    );
+    assert_eq!(fault, "it is damaged in the frame at byte 16: its length of 4294967295 bytes is over the limit");
 }
 
 /// The error for a file with these rows and valid checksums.

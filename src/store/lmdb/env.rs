@@ -103,7 +103,7 @@ impl Files {
         let (found, bytes) = Self::look(&self.folder).map_err(|error| replaced(error.to_string()))?;
         match found == self.opened {
             true => Ok(bytes),
-            false => Err(replaced(format!("{} has other files now", self.folder.display()))),
+            false => Err(replaced(format!("the files in {} have changed", self.folder.display()))),
         }
     }
 }
@@ -216,7 +216,7 @@ pub(super) fn open(
     let place = folder.join(SUBFOLDER);
     // LMDB would begin anew.
     if has_lost_tables(&place) {
-        return Err(opener.unusable(format!("{} is gone: {REPLACE_DATA}", Files::DATA)));
+        return Err(opener.unusable(format!("{} is missing: {REPLACE_DATA}", Files::DATA)));
     }
     match if_missing {
         IfMissing::Create => {
@@ -229,7 +229,7 @@ pub(super) fn open(
     }
     let env = open_environment(&place, options.map).map_err(|error| opener.unusable(explain(&error)))?;
     if is_cut_short(&env).map_err(|error| opener.unusable(error))? {
-        return Err(opener.unusable(format!("{} is cut short: {REPLACE_DATA}", Files::DATA)));
+        return Err(opener.unusable(format!("{} is truncated: {REPLACE_DATA}", Files::DATA)));
     }
     let dbs = opener.databases(&env).map_err(|error| match error {
         DatabaseError::Lmdb(error) => opener.unusable(explain(&error)),
@@ -314,9 +314,9 @@ impl Opener<'_> {
             CommitOrAbort::Abort(()) if early_tables(env)?.is_some() => Ok(None),
             CommitOrAbort::Abort(()) => match self.if_missing {
                 IfMissing::Create => self.create(env).map(Some),
-                IfMissing::Fail => {
-                    Err(DatabaseError::Refused(self.unusable("it has no whole store yet: start its processes first")))
-                }
+                IfMissing::Fail => Err(DatabaseError::Refused(
+                    self.unusable("its store is not initialised yet: start its processes first"),
+                )),
             },
         }
     }
@@ -372,7 +372,7 @@ impl Opener<'_> {
         };
         let format = db.get(txn, KEY_FORMAT)?.unwrap_or_default();
         let Ok(format) = format.try_into().map(u32::from_be_bytes) else {
-            return Err(DatabaseError::Refused(self.unusable("its disk format is not readable")));
+            return Err(DatabaseError::Refused(self.unusable("its disk format number is invalid")));
         };
         if format > FORMAT {
             return Err(DatabaseError::Refused(OpenError::Newer { path: self.path(), found: format, newest: FORMAT }));

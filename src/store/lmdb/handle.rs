@@ -76,7 +76,7 @@ impl LmdbStore {
             }
             is_whole = sum.digest() == commit::store_state(rows).digest;
         })?;
-        if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or too old: {REPLACE_DATA}"))) }
+        if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or outdated: {REPLACE_DATA}"))) }
     }
 
     pub(super) fn of(env::Opened { env, dbs, journal, journal_since, files }: env::Opened) -> Self {
@@ -189,7 +189,7 @@ impl LmdbStore {
         if !note.exists() {
             tracing::error!("{what}");
             if let Err(error) = std::fs::write(note, &what) {
-                tracing::warn!(%error, "`gaggle status` cannot tell of this damage");
+                tracing::warn!(%error, "cannot record the damage, so `gaggle status` will not report it");
             }
         }
         StoreError::Damaged(what)

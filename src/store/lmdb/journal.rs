@@ -179,7 +179,7 @@ impl Journal {
     /// what it wrote last: that is written again. So it must not end its successor, too.
     pub(super) fn forget_failure(&self) {
         if let Err(error) = self.file.sync_data() {
-            tracing::warn!(%error, "the disk has failed for the process that served before");
+            tracing::warn!(%error, "the previous primary had a disk error");
         }
     }
 

@@ -285,7 +285,7 @@ fn a_store_that_is_cut_short_is_refused() {
     file.set_len(file.metadata().unwrap().len() / 2).unwrap();
     for outcome in [LmdbStore::open(folder.path(), &identity()), LmdbStore::open_existing(folder.path(), &identity())] {
         let Err(OpenError::Unusable { reason, .. }) = outcome else { panic!("{outcome:?}") };
-        assert!(reason.contains("cut short"), "{reason}");
+        assert!(reason.contains("is truncated"), "{reason}");
     }
 }
 
@@ -295,7 +295,10 @@ fn a_store_without_its_tables_is_refused() {
     lmdb(folder.path()).put(Table::Posts, &[(b"a", b"1")]).unwrap();
     std::fs::write(folder.path().join("store/data.mdb"), "").unwrap();
     let outcome = LmdbStore::open(folder.path(), &identity());
-    assert!(matches!(&outcome, Err(OpenError::Unusable { reason, .. }) if reason.contains("is gone")), "{outcome:?}");
+    assert!(
+        matches!(&outcome, Err(OpenError::Unusable { reason, .. }) if reason.contains("data.mdb is missing")),
+        "{outcome:?}"
+    );
     std::fs::remove_file(folder.path().join("store/data.mdb")).unwrap();
     assert!(LmdbStore::exists(folder.path()), "or `doctor` would say that there is no data yet");
 }
