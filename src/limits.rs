@@ -12,6 +12,10 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 /// Hashtags and mentions of a post by which it is found. Each is a row.
 pub const POST_TOPICS_MAX: usize = 32;
+/// Recipients of a private or direct post. Each is up to two index rows. More is rejected.
+pub const POST_RECIPIENTS_MAX: usize = 32;
+/// Bytes of the value of a typed record. More is rejected.
+pub const RECORD_BYTES_MAX: usize = 4 << 10;
 /// Characters of a hashtag. What is longer is text: a key of the store has room for 511 bytes.
 pub const HASHTAG_CHARS_MAX: usize = 100;
 /// Edits of one post. All are kept as long as the post.
@@ -434,7 +438,10 @@ const _: () = assert!(BACKUP_CHUNK_BYTES * 2 + ENTRY_BYTES_MAX < BACKUP_FRAME_BY
 const _: () = assert!(LOG_BLOCK_ENTRIES * LOG_BLOCKS_KEPT > 2 * LAG_ALARM);
 const _: () = assert!(LOG_DIGESTS_MAX as u64 == LOG_DIGESTS_ORIGINS_MAX as u64 * LOG_BLOCKS_KEPT);
 const _: () = assert!(SNAPSHOT_PARTS_IN_FLIGHT_MAX < PEER_FRAMES_WAITING_MAX);
-const _: () = assert!(POST_CHARS_MAX * 4 + 512 + TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX < ENTRY_BYTES_MAX);
+const _: () = assert!(RECORD_BYTES_MAX + 1_024 + TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX < ENTRY_BYTES_MAX);
+const _: () = assert!(
+    POST_CHARS_MAX * 4 + POST_RECIPIENTS_MAX * 17 + 512 + TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX < ENTRY_BYTES_MAX
+);
 const _: () = assert!(2 * TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX + ENTRY_BYTES_MAX < CLIENT_FRAME_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (POST_CHARS_MAX * 4 + 1_024) < FRAME_BYTES_MAX);

@@ -282,7 +282,7 @@ impl Driver {
         };
         let left: Vec<_> = self.conns.iter().filter(|(_, task)| is_left(task)).map(|(conn, _)| *conn).collect();
         for conn in left {
-            self.break_off(conn, CloseCode::Goodbye, TroubleKind::Identity, "its key counts no more".into());
+            self.break_off(conn, CloseCode::Goodbye, TroubleKind::Identity, "its key is no longer trusted".into());
         }
     }
 

@@ -16,14 +16,14 @@ pub enum ClientError {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// The network, or a cluster that is down: no server answered in time. Try again later.
-    #[error("no process answered in time: {why}")]
+    #[error("no process responded in time: {why}")]
     Unreachable {
         /// The last failure.
         why: String,
     },
     /// The network: a write was sent and not answered in time. It may take effect, now or later. Repeat it with the same
     /// id: it takes effect once, however often it is sent.
-    #[error("no answer to the request {id} in time: its outcome is unknown ({why})")]
+    #[error("no response to the request {id} in time: its outcome is unknown ({why})")]
     OutcomeUnknown {
         /// The idempotency key to repeat the write with.
         id: RequestId,
@@ -40,12 +40,12 @@ pub enum ClientError {
         why: String,
     },
     /// A server sent something that this version does not understand. Use the same version on both sides.
-    #[error("the server's answer is not understood: {0}")]
+    #[error("the server's response is not understood: {0}")]
     Protocol(String),
     /// This machine: no socket could be opened.
     #[error("{0}")]
     Socket(String),
     /// The client was closed before the answer came.
-    #[error("the client was closed before an answer came")]
+    #[error("the client was closed before a response arrived")]
     Closed,
 }

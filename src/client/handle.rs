@@ -135,21 +135,18 @@ impl Client {
         take: impl FnOnce(Response) -> Option<T>,
     ) -> Result<T, ClientError> {
         if convert::encode(&body).len() > limits::CLIENT_BODY_BYTES_MAX {
-            return Err(ClientError::Invalid("this is too long to be asked at once".to_owned()));
+            return Err(ClientError::Invalid("the request is too large".to_owned()));
         }
         let permit = timeout_at(deadline, Arc::clone(&self.session.permits).acquire_owned()).await;
-        let busy = |_| ClientError::Unreachable { why: "too many other calls wait for an answer".to_owned() };
+        let busy = |_| ClientError::Unreachable { why: "too many other calls are waiting for a response".to_owned() };
         let permit = permit.map_err(busy)?.map_err(|_| ClientError::Closed)?;
         let (reply, answer) = oneshot::channel();
-        let write = match &body {
-            RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => Some(id.clone()),
-            RequestBody::Ask(_) | RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => None,
-        };
+        let write = body.write_id().cloned();
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
         let response = answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))??;
-        take(response).ok_or_else(|| ClientError::Protocol("it answers another question".into()))
+        take(response).ok_or_else(|| ClientError::Protocol("it is the response to another request".into()))
     }
 }

@@ -11,9 +11,9 @@ use crate::client::options::ServerAddr;
 use crate::client::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
 use crate::id::{HostId, ProcessId, SessionToken, VersionVector};
 use crate::net::{FrameSender, Link};
-use crate::service::query::FeedItem;
+use crate::social::model::response::StreamEvent;
 use crate::time::Wall;
-use crate::wire::client::{Followed, Response};
+use crate::wire::client::{Response, StreamRequest};
 
 /// Notices kept for a slow reader; older ones are dropped.
 const NOTICES_MAX: usize = 64;
@@ -31,7 +31,7 @@ pub(super) enum Command {
     },
     Follow {
         feed: FeedKey,
-        list: Followed,
+        list: StreamRequest,
         since: VersionVector,
         batches: mpsc::Sender<FeedBatch>,
         stop: CancellationToken,
@@ -42,7 +42,7 @@ pub(super) enum Command {
 /// From the driver to a feed's reader.
 #[derive(Debug)]
 pub(super) enum FeedBatch {
-    Items { items: Vec<FeedItem>, cursor: VersionVector },
+    Items { items: Vec<StreamEvent>, cursor: VersionVector },
     Refused(ClientError),
 }
 

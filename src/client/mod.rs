@@ -12,7 +12,7 @@
 //! client.join("bob").await?;
 //! client.post("Hello, world!").await?;
 //!
-//! // The last 20 posts of those whom ann has joined, and then each new one as it comes.
+//! // The last 20 posts of the accounts that ann follows, and then each new one as it comes.
 //! let page = client.timeline().await?;
 //! for post in &page.posts {
 //!     println!("{}: {}", post.author, post.text);
@@ -30,13 +30,13 @@
 //!
 //! # What you can rely on
 //!
-//! - **A write takes effect once.** The client repeats it until it is answered, at another server if need be, always with
+//! - **A write takes effect once.** The client repeats it until it gets a response, at another server if need be, always with
 //!   the same idempotency key. Choose the key yourself with [`WriteRequest::id`], and a write takes effect once even if your
 //!   program is restarted in between.
 //! - **You see your own writes, and time never runs backwards,** whichever server answers. Hand the [`Client::token`] to the
 //!   next session, and this holds across sessions.
 //! - **Failovers are pauses, not errors.** When a process or a host dies, calls under way wait for the next server. A
-//!   [`Feed`] continues without a gap or a duplicate. [`Client::notices`] tells you about it, if you want to know.
+//!   [`Feed`] continues without a gap or a duplicate. [`Client::notices`] reports it, if you want to know.
 //! - **Servers are proven.** The client accepts a server only if it proves the key that your options name.
 //!
 //! # The types you need
@@ -44,13 +44,14 @@
 //! | type | what it is |
 //! |---|---|
 //! | [`ClientOptions`] | where to connect: a topology file, or addresses and keys ([`ServerAddr`]); and as whom |
-//! | [`Identity`] | a person's private key: generated, saved, loaded |
+//! | [`Identity`] | an account's private key: generated, saved, loaded |
 //! | [`Client`] | a session; tasks can share it |
 //! | [`WriteRequest`], [`TimelineRequest`] | what [`Client::post`] or [`Client::timeline`] return: refine, then `await` |
 //! | [`Feed`] | posts, edits, deletes and notifications as they come |
 //! | [`ClientError`] | whose fault it was, and what to do |
 //!
-//! `examples/greeter.rs` is a complete bot.
+//! `examples/greeter.rs` is a complete bot. This client reads and writes only public and unlisted posts. For private posts,
+//! direct messages and locked accounts, use [`v2::Client`].
 //!
 //! # Inside
 //!
@@ -70,6 +71,7 @@ mod session;
 mod streams;
 #[cfg(test)]
 mod tests;
+pub mod v2;
 mod write;
 
 pub use code::read_code;
@@ -78,10 +80,10 @@ pub use feed::{Feed, Notices};
 pub use handle::Client;
 pub use options::{ClientOptions, ServerAddr, Standby};
 pub use password::{PASSWORD_CHARS_MIN, stretch_password};
-pub(crate) use read::first_of;
-pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
+pub use read::{Account, TimelinePage, TimelineRequest};
 pub use session::Notice;
-pub use write::WriteRequest;
+pub(crate) use v2::first_of;
+pub use v2::{PageOf, WriteRequest};
 
 // The types that the methods above take and return.
 pub use crate::error::{Advice, ErrorCode, Refusal};

@@ -288,7 +288,7 @@ impl Session {
         if trouble.kind == TroubleKind::Identity {
             self.wrong_key = Some(process);
         } else if let Some(other) = self.wrong_key {
-            trouble.why += &format!(", and {other} has another key than the one that is here ({other}.pub)");
+            trouble.why += &format!(", and {other} does not have the key that this machine has for it ({other}.pub)");
         }
         self.trouble = Some((process, trouble));
     }
@@ -436,8 +436,10 @@ impl Session {
                 self.calls.recall(id);
             }
             Ok(response) if is_answer(body, &response) => {
-                if let (RequestBody::Write { id, op, .. }, Response::Written(written)) = (body, &response) {
-                    self.seen.note_written((*asker, id, op), written, &token.vector);
+                if let (Some(id), Response::Written(written)) =
+                    (body.write_id().filter(|_| !body.is_import()), &response)
+                {
+                    self.seen.note_written((*asker, id, body), written, &token.vector);
                 }
                 self.seen.merge(&token);
                 self.seen.on_satisfied();
@@ -445,7 +447,7 @@ impl Session {
                 self.calls.finish(&mut self.cx, key, Ok(response));
             }
             Ok(_) => {
-                let why = format!("{process} answered another question");
+                let why = format!("{process} responded to another request");
                 self.calls.finish(&mut self.cx, key, Err(ClientError::Protocol(why)));
             }
             Err(refusal) => {
@@ -519,11 +521,9 @@ impl Session {
     fn go_on_without(&mut self, gaps: Vec<(EntryId, EntryId)>) {
         let news = self.seen.forget(&gaps);
         for lost in self.seen.doubtful_in(&gaps) {
-            let is_same =
-                |ask: &Ask| ask.key == lost.key && matches!(&ask.body, RequestBody::Write { id, .. } if *id == lost.id);
+            let is_same = |ask: &Ask| ask.key == lost.key && ask.body.write_id() == Some(&lost.id);
             if !self.calls.asks().any(is_same) {
-                let body = RequestBody::Write { id: lost.id, op: lost.op, ack: Some(lost.ack) };
-                self.begin_own(Ask { key: lost.key, body });
+                self.begin_own(Ask { key: lost.key, body: lost.body });
             }
         }
         if news == Gaps::New {
@@ -534,14 +534,14 @@ impl Session {
     fn on_feed_frame(&mut self, key: FeedKey, stream: StreamId, frame: FeedFrame) {
         let Some(id) = self.feeds.conn_of(key, stream) else { return };
         self.cx.connections.on_heard(self.cx.at, id);
-        match frame {
-            FeedFrame::Items { items, cursor, token } => {
-                self.seen.merge(&token);
-                self.seen.note_told(&items);
-                self.feeds.on_items(&mut self.cx, key, items, &cursor);
-            }
-            FeedFrame::Ended(refusal) => self.on_feed_ended(key, id, refusal),
-        }
+        let (events, cursor, token) = match frame {
+            FeedFrame::Events { events, cursor, token } => (events, cursor, token),
+            FeedFrame::Items { items, cursor, token } => (items.into_iter().map(Into::into).collect(), cursor, token),
+            FeedFrame::Ended(refusal) => return self.on_feed_ended(key, id, refusal),
+        };
+        self.seen.merge(&token);
+        self.seen.note_told(&events);
+        self.feeds.on_items(&mut self.cx, key, events, &cursor);
     }
 
     fn on_feed_ended(&mut self, key: FeedKey, id: ConnId, refusal: Refusal) {

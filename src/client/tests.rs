@@ -74,6 +74,12 @@ impl World {
 
     fn answer(&self, body: RequestBody) -> Response {
         match body {
+            RequestBody::Execute { .. }
+            | RequestBody::Replay { .. }
+            | RequestBody::Query(_)
+            | RequestBody::Unsupported => {
+                panic!("the version 1 client sent {body:?}")
+            }
             RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => {
                 let entry = EntryId { origin: origin(), seq: Seq(self.write(id)) };
                 let user = UserId([0; 16]);
@@ -154,6 +160,7 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: TaskTracker)
                     ClientFrame::Hello { .. } => {
                         ServerFrame::Hello { versions: Versions::OURS, process: id, host: host("h") }
                     }
+                    ClientFrame::Subscribe { .. } => panic!("the version 1 client sent {frame:?}"),
                     ClientFrame::Request(request) => {
                         if world.is_slow.load(Ordering::Relaxed) && request.body != RequestBody::PROBE {
                             tokio::time::sleep(SLOW).await;

@@ -16,11 +16,12 @@ use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVector};
 use crate::limits;
-use crate::service::feed::{FeedStep, Subscription};
-use crate::service::query::LiveList;
+use crate::service::feed::{StreamStep, StreamSubscription};
+use crate::social::model::query::Scope;
+use crate::social::model::response::StreamEvent;
 use crate::time::Instant;
 use crate::topology::Readers;
-use crate::wire::client::FeedFrame;
+use crate::wire::client::{FeedFrame, StreamRequest};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -33,7 +34,7 @@ enum State {
 struct Feed {
     client: ClientId,
     share: Share,
-    subscription: Subscription,
+    subscription: StreamSubscription,
     cursor: VersionVector,
     state: State,
     /// How many entries were shown at its last read. It is read at first and whenever there are more, also if its cursor lacks nothing:
@@ -87,7 +88,7 @@ impl Feeds {
     pub(crate) fn open(
         &mut self,
         now: Instant,
-        (feed, list): (FeedId, LiveList),
+        (feed, StreamRequest { kind, scope, .. }): (FeedId, StreamRequest),
         (client, user, share): (ClientId, UserId, Share),
         token: VersionVector,
         since: VersionVector,
@@ -95,8 +96,8 @@ impl Feeds {
         let mut seen = token;
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
-        let person = if let Share::Person(person) = share { Some(person) } else { None };
-        let subscription = Subscription { feed, user, person, list, readers };
+        let account = if let Share::Person(person) = share { Some(person) } else { None };
+        let subscription = StreamSubscription { feed, user, account, kind, readers, scope };
         self.feeds.insert(
             feed,
             Feed { client, share, subscription, cursor: since, state: State::Idle, read_at: None, awaits: Some(seen) },
@@ -146,18 +147,18 @@ impl Feeds {
         out: &mut Outputs,
     ) {
         let shown = Some(high_watermark.iter().fold(0, |sum: u64, (_, seq)| sum.wrapping_add(seq.0)));
-        let mut groups: BTreeMap<&VersionVector, Vec<Subscription>> = BTreeMap::new();
+        let mut groups: BTreeMap<(&VersionVector, Scope), Vec<StreamSubscription>> = BTreeMap::new();
         for (_, feed) in self.feeds.range_mut(which) {
             feed.awaits.take_if(|seen| high_watermark.covers(seen));
             let is_due = feed.state == State::Idle && (feed.read_at != shown || !feed.cursor.covers(high_watermark));
             if is_due && feed.awaits.is_none() {
                 feed.read_at = shown;
-                groups.entry(&feed.cursor).or_default().push(feed.subscription.clone());
+                groups.entry((&feed.cursor, feed.subscription.scope)).or_default().push(feed.subscription.clone());
             }
         }
-        let groups: Vec<(VersionVector, Vec<Subscription>)> =
-            groups.into_iter().map(|(cursor, feeds)| (cursor.clone(), feeds)).collect();
-        for (from, feeds) in groups {
+        let groups: Vec<_> =
+            groups.into_iter().map(|((cursor, scope), feeds)| (cursor.clone(), scope, feeds)).collect();
+        for (from, scope, feeds) in groups {
             self.last_read += 1;
             let read = ReadId(self.last_read);
             for of in &feeds {
@@ -165,7 +166,14 @@ impl Feeds {
                     feed.state = State::Reading(read);
                 }
             }
-            out.push(Output::ReadFeeds { read, from, high_watermark: high_watermark.clone(), feeds });
+            let high_watermark = high_watermark.clone();
+            out.push(match scope {
+                Scope::All => Output::ReadStreams { read, from, high_watermark, streams: feeds },
+                Scope::Unrestricted => {
+                    let feeds = feeds.into_iter().filter_map(StreamSubscription::into_v1).collect();
+                    Output::ReadFeeds { read, from, high_watermark, feeds }
+                }
+            });
         }
     }
 
@@ -173,7 +181,7 @@ impl Feeds {
     pub(crate) fn on_read(
         &mut self,
         read: ReadId,
-        result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
+        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
         seen: &SessionToken,
         out: &mut Outputs,
     ) {
@@ -187,16 +195,17 @@ impl Feeds {
             }
         };
         let mut ended = Vec::new();
-        let mut steps: BTreeMap<FeedId, FeedStep> = steps.into_iter().map(|step| (step.feed, step)).collect();
+        let mut steps: BTreeMap<FeedId, StreamStep> = steps.into_iter().map(|step| (step.feed, step)).collect();
         for (id, feed) in self.feeds.iter_mut().filter(|(_, feed)| feed.state == State::Reading(read)) {
             feed.cursor = cursor.clone();
             feed.state = State::Idle;
             let Some(step) = steps.remove(id) else { continue };
-            let items = match step.items {
-                Ok(items) => items,
+            let events = match step.events {
+                Ok(events) => events,
                 Err(mut refusal) => {
                     if refusal.code == ErrorCode::NotRegistered && feed.subscription.readers != self.readers {
-                        refusal = Refusal::new(ErrorCode::Busy, "too many read along at this host: try again later");
+                        refusal =
+                            Refusal::new(ErrorCode::Busy, "this host has too many anonymous streams: try again later");
                     }
                     ended.push(*id);
                     out.push(Output::Feed { feed: *id, frame: FeedFrame::Ended(refusal) });
@@ -206,7 +215,15 @@ impl Feeds {
             feed.state = State::Writing;
             // The client has seen what this feed has shown, not what else is shown by now, nor what only its cursor names.
             let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
-            let frame = FeedFrame::Items { items, cursor: cursor.clone(), token };
+            let cursor = cursor.clone();
+            let frame = match feed.subscription.scope {
+                Scope::All => FeedFrame::Events { events, cursor, token },
+                Scope::Unrestricted => FeedFrame::Items {
+                    items: events.into_iter().filter_map(StreamEvent::into_v1).collect(),
+                    cursor,
+                    token,
+                },
+            };
             out.push(Output::Feed { feed: *id, frame });
         }
         self.feeds.retain(|id, _| !ended.contains(id));

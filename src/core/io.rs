@@ -5,11 +5,14 @@ use std::net::IpAddr;
 use crate::core::share::Share;
 use crate::error::Refusal;
 use crate::id::{ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, VersionVector};
+use crate::service::answer::QueryRequest;
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
-use crate::service::feed::{FeedStep, Subscription};
+use crate::service::feed::{FeedStep, StreamStep, StreamSubscription, Subscription};
 use crate::service::log_digest::{Compared, LogDigest};
 use crate::service::query::{Query, QueryResult};
 use crate::service::snapshot::Chunk;
+use crate::social::model::query::StreamKind;
+use crate::social::model::response::QueryResponse;
 use crate::time::ClockBounds;
 use crate::topology::Readers;
 use crate::wire::client::{FeedFrame, Followed, Request, ServerFrame};
@@ -248,6 +251,41 @@ pub enum Input {
     Damaged,
     /// SIGTERM: hand the duties over and leave.
     Terminate,
+    /// A client opened a version 2 stream.
+    StreamOpened {
+        /// The client.
+        client: ClientId,
+        /// The stream, numbered by the shell.
+        feed: FeedId,
+        /// The key to act with, if not the connection's own.
+        key: Option<PublicKey>,
+        /// What the stream delivers.
+        kind: StreamKind,
+        /// What the client has seen.
+        token: SessionToken,
+        /// Where the stream begins.
+        since: VersionVector,
+    },
+    /// The result of `Evaluate`.
+    Evaluated {
+        /// The client.
+        client: ClientId,
+        /// The request's number.
+        number: u64,
+        /// The epoch in the transaction that evaluated it.
+        epoch: Epoch,
+        /// The response.
+        result: Result<QueryResponse, Refusal>,
+    },
+    /// The result of `ReadStreams`.
+    StreamsRead {
+        /// The read.
+        read: ReadId,
+        /// The epoch in the transaction that read them.
+        epoch: Epoch,
+        /// The step of each stream and the cursor reached, or why all of them end.
+        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
+    },
 }
 
 /// What a node wants done, in order.
@@ -366,6 +404,28 @@ pub enum Output {
     Exit {
         /// Why, if something is wrong.
         failure: Option<String>,
+    },
+    /// Evaluate a version 2 query; followed by `Evaluated`.
+    Evaluate {
+        /// The client.
+        client: ClientId,
+        /// The request's number.
+        number: u64,
+        /// The query.
+        request: QueryRequest,
+        /// The queue that it waits in.
+        length: Length,
+    },
+    /// Advance version 2 streams; followed by `StreamsRead`.
+    ReadStreams {
+        /// The read.
+        read: ReadId,
+        /// The cursor of all these streams.
+        from: VersionVector,
+        /// How far they may advance.
+        high_watermark: VersionVector,
+        /// The streams.
+        streams: Vec<StreamSubscription>,
     },
 }
 

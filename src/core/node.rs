@@ -34,10 +34,12 @@ use crate::core::sessions::Sessions;
 use crate::id::{Epoch, HostId, ProcessId};
 use crate::limits;
 use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
+use crate::service::step_from_v1;
+use crate::social::model::query::Scope;
 use crate::time::{Hlc, Instant, Now};
 use crate::topology::{Role, Topology};
 use crate::wire::Versions;
-use crate::wire::client::ServerFrame;
+use crate::wire::client::{Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::peer::PeerMessage;
 
@@ -257,7 +259,10 @@ impl Node {
             Input::ClientIdentified { client, share } => self.sessions.on_identified(client, share),
             Input::Client { client, request } => self.on_request(now, client, request, out),
             Input::FeedOpened { client, feed, list, token, since } => {
-                self.on_feed(now, client, (feed, list), (token, since), out);
+                self.on_feed(now, client, (feed, list.into()), (token, since), out)
+            }
+            Input::StreamOpened { client, feed, key, kind, token, since } => {
+                self.on_feed(now, client, (feed, StreamRequest { key, kind, scope: Scope::All }), (token, since), out);
             }
             Input::FeedWritten { feed } => {
                 if let Some(primary) = self.serving.primary_mut() {
@@ -288,15 +293,15 @@ impl Node {
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),
             Input::QueryDone { client, number, epoch, result } => {
-                self.on_query_done(now, client, number, (epoch, result), out);
+                self.on_query_done(now, client, number, (epoch, result.map(Response::Answer)), out);
+            }
+            Input::Evaluated { client, number, epoch, result } => {
+                self.on_query_done(now, client, number, (epoch, result.map(Response::Queried)), out);
             }
             Input::FeedsRead { read, epoch, result } => {
-                if self.serving.is_deposed_by(epoch) {
-                    self.on_deposed(now, epoch, out);
-                } else if let Some(primary) = self.serving.primary_mut() {
-                    primary.on_feeds_read(read, result, out);
-                }
+                self.on_streams_read(now, read, (epoch, result.map(step_from_v1)), out)
             }
+            Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, (epoch, result), out),
             Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
             Input::Damaged => self.reports.on_damaged(),
             Input::Terminate => self.on_terminate(now, out),

@@ -33,7 +33,7 @@ impl PersonBudget {
         self.in_debt.retain(|_, until| *until > now);
         let Some(until) = self.refused.get(key) else { return Ok(()) };
         let message = format!(
-            "you have written as much as one person may in a day: try again in {} s, or ask who runs this cluster for more",
+            "you have used up your daily quota of writes: try again in {} s, or ask an operator for more",
             until.since(now).as_secs() + 1
         );
         Err(Refusal::new(ErrorCode::OverBudget, message))

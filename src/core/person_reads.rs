@@ -9,7 +9,7 @@ use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::ClientId;
 use crate::limits;
-use crate::service::query::Question;
+use crate::social::model::query::Query;
 
 /// Who reads, and whether that may take long.
 type Reader = (Share, bool);
@@ -23,19 +23,14 @@ pub(crate) struct PersonReads {
 
 impl PersonReads {
     /// Another one waits, or there are too many of this person.
-    pub(crate) fn add(
-        &mut self,
-        request: (ClientId, u64),
-        share: Share,
-        question: &Question,
-    ) -> Result<Length, Refusal> {
-        let reader = (share, question.is_long());
+    pub(crate) fn add(&mut self, request: (ClientId, u64), share: Share, query: &Query) -> Result<Length, Refusal> {
+        let reader = (share, query.is_long());
         let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
         // A probe is answered at once, however many others wait.
-        let count = if *question == Question::WhoAmI { 0 } else { self.counts.of(&reader) };
+        let count = if *query == Query::WhoAmI { 0 } else { self.counts.of(&reader) };
         // Our clients use no number twice. The answer to the second would end the count of the first.
         if count >= max || self.requests.contains_key(&request) {
-            let message = "too many questions of yours wait: try again in a moment";
+            let message = "too many of your queries are waiting: try again in a moment";
             return Err(Refusal::new(ErrorCode::Busy, message));
         }
         self.counts.add(reader);

@@ -8,13 +8,13 @@
 //! exactly once. What a primary holds in memory it has learnt in its own epoch: promotion starts from the store.
 
 mod feeds;
+mod requests;
 mod settings;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::budget::Counts;
-use crate::convert;
 use crate::core::feeds::Feeds;
 use crate::core::io::{Output, Outputs, WriteSequencer};
 use crate::core::pending_acks::{PendingAck, PendingAcks};
@@ -26,14 +26,13 @@ use crate::core::retention::{Agreement, Trimming};
 use crate::core::share::Share;
 use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
-use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, UserId, VersionVector};
+use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use crate::limits;
-use crate::service::admission::{AdmissionResult, AdmissionRules, Source, WriteRequest};
+use crate::service::admission::AdmissionResult;
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
-use crate::service::query::Query;
 use crate::time::{Instant, Now};
 use crate::topology::AckLevel;
-use crate::wire::client::{Request, RequestBody, Response, ServerFrame, Written};
+use crate::wire::client::{Response, ServerFrame, Written};
 use crate::wire::peer::SenderMessage;
 
 pub(crate) use settings::PrimarySettings;
@@ -171,89 +170,6 @@ impl Primary {
         self.beginning.is_none()
     }
 
-    /// A person asks.
-    pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
-        let (client, number) = (request.client, request.request.number);
-        let is_write = matches!(request.request.body, RequestBody::Write { .. } | RequestBody::Import { .. });
-        // A probe skips the queue. Otherwise the client would take this server for dead.
-        let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
-        if !is_write && !is_probe {
-            // Until the other hosts have said what they hold, hardly anything is shown. Nobody must take that for all there is.
-            request.request.token.vector.merge(&self.unshown);
-        }
-        let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
-        let is_counted = matches!(&request.request.body, RequestBody::Write { op, .. } if !op.revokes());
-        let within_budget = if is_counted { self.budget.check(now.mono, &request.key) } else { Ok(()) };
-        if let Err(refusal) = within_budget {
-            self.refuse(client, number, refusal, out);
-        } else if !self.is_writable() && self.needs_room(&request.request.body) {
-            self.refuse(client, number, self.disk_full(), out);
-        } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
-            self.perform(request, out);
-        } else if !self.waiting.has_room(request.share) {
-            let refusal = Refusal::new(ErrorCode::Busy, "too many requests wait at this host: try again in a moment");
-            self.refuse(client, number, refusal, out);
-        } else {
-            self.waiting.push(now.mono, request);
-        }
-    }
-
-    /// Whether this is a write for which the reserve is not meant.
-    fn needs_room(&self, body: &RequestBody) -> bool {
-        let (RequestBody::Write { op, .. } | RequestBody::Import { op, .. }) = body else { return false };
-        !op.makes_room() || self.room != Room::Reserve || !self.has_begun()
-    }
-
-    fn perform(&mut self, request: ClientRequest, out: &mut Outputs) {
-        let ClientRequest { client, key, share, is_cut_off, request: Request { number, key: named, body, .. } } =
-            request;
-        let question = match body {
-            RequestBody::Write { id, op, ack } => {
-                let level = op.ack_level(ack.unwrap_or(self.settings.level));
-                let cost = || limits::ENTRY_COST + u64::try_from(convert::encode(&op).len()).unwrap_or(u64::MAX);
-                let bytes = (!op.revokes()).then(cost);
-                let source = if named.is_some() { Source::Door } else { Source::Person };
-                let rules = AdmissionRules {
-                    source,
-                    is_cut_off,
-                    in_debt: self.budget.in_debt(),
-                    ..self.settings.admission.clone()
-                };
-                let write = WriteRequest { key, id, op, rules };
-                return self.write(AtStore { client, number, level, key, share, bytes }, write, out);
-            }
-            RequestBody::Import { id, op } => {
-                let level = op.ack_level(self.settings.level);
-                let write = WriteRequest { key, id, op, rules: AdmissionRules::of_import() };
-                return self.write(AtStore { client, number, level, key, share, bytes: None }, write, out);
-            }
-            RequestBody::Ask(question) => question,
-            RequestBody::Assign | RequestBody::Status | RequestBody::Drain { .. } => {
-                debug_assert!(false, "answered by the node");
-                return;
-            }
-        };
-        let length = match self.reads.add((client, number), share, &question) {
-            Ok(length) => length,
-            Err(refusal) => return self.refuse(client, number, refusal, out),
-        };
-        let query = Query { user: UserId::of(&key), question };
-        let (high_watermark, readers) = (self.progress.high_watermark().clone(), self.settings.readers);
-        out.push(Output::Query { client, number, high_watermark, readers, query, length });
-    }
-
-    fn write(&mut self, request: AtStore, write: WriteRequest, out: &mut Outputs) {
-        let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
-        let is_over_share = self.writers.of(&request.share) >= limits::PERSON_REQUESTS_MAX;
-        if is_full || (is_over_share && write.rules.source != Source::Import) {
-            let refusal = Refusal::new(ErrorCode::Busy, "too many writes wait at this host: try again in a moment");
-            return self.refuse(request.client, request.number, refusal, out);
-        }
-        let id = self.writer.persist(Write::Request(write), out);
-        self.at_store.insert(id, request);
-        self.writers.add(request.share);
-    }
-
     /// The store has done a write, or could not: the request, if it was one.
     fn back_from_store(&mut self, id: WriteId) -> Option<AtStore> {
         self.at_store.remove(&id).inspect(|request| self.writers.remove(&request.share))
@@ -332,7 +248,7 @@ impl Primary {
     /// Every process of the cluster understands this version: entries of its kinds may be made from now on.
     pub(crate) fn raise_version(&mut self, version: u16, out: &mut Outputs) {
         if version > self.store_state.version {
-            tracing::info!(version, "every process of the cluster understands this version");
+            tracing::info!(version, "cluster version raised");
             self.writer.persist(Write::RaiseVersion(version), out);
         }
     }
@@ -477,7 +393,7 @@ impl Primary {
 
     /// What a client is told that has seen more than this host holds.
     fn behind(&self) -> Refusal {
-        let message = format!("{} is behind what you have seen: ask another host", self.settings.host);
+        let message = format!("{} is behind what you have seen: try another host", self.settings.host);
         Refusal::new(ErrorCode::Behind, message)
     }
 

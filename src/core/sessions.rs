@@ -10,7 +10,7 @@ use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, PublicKey, UserId};
 use crate::limits;
-use crate::service::operators;
+use crate::social::model::record::operator_key;
 use crate::time::Instant;
 use crate::topology::Budgets;
 use crate::wire::client::ServerFrame;
@@ -107,7 +107,7 @@ impl Sessions {
         *asked_at = now;
         let key = named.unwrap_or_else(|| match rank {
             Rank::Person => *own,
-            Rank::Operator => operators::key(),
+            Rank::Operator => operator_key(),
         });
         Ok((key, share.unwrap_or_else(|| Share::Key(UserId::of(&key)))))
     }

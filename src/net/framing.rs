@@ -60,18 +60,21 @@ pub enum SendError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
     /// The other side reads nothing: close with [`crate::net::CloseCode::TooSlow`].
-    #[error("the other side has read nothing for {0:?}")]
+    #[error("the peer has read nothing for {0:?}")]
     Timeout(Duration),
     /// The sender gave the stream up.
-    #[error("the other side reads too slowly")]
+    #[error("the peer reads too slowly")]
     GivenUp,
     /// The other side has stopped this stream.
-    #[error("the other side stopped the stream")]
+    #[error("the peer stopped the stream")]
     Stopped,
     /// The connection is closed.
     #[error("the connection is closed: {0}")]
     Closed(CloseReason),
 }
+
+/// Decodes the body of a frame.
+type Decoder<T> = fn(&[u8]) -> Result<T, FrameError>;
 
 /// Reads frames from a stream.
 #[derive(Debug)]
@@ -101,12 +104,18 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// As [`Self::read`]. `on_part` is called whenever a part of the frame is there, and the rest is waited for.
-    pub async fn read_in_parts<T: DeserializeOwned>(
+    pub async fn read_in_parts<T: DeserializeOwned>(&mut self, on_part: impl FnMut()) -> Result<Option<T>, ReadError> {
+        self.read_with(frame::decode_body, on_part).await
+    }
+
+    /// As [`Self::read_in_parts`], with another decoder.
+    pub(crate) async fn read_with<T>(
         &mut self,
+        decode: Decoder<T>,
         mut on_part: impl FnMut(),
     ) -> Result<Option<T>, ReadError> {
         loop {
-            if let Some(message) = self.take()? {
+            if let Some(message) = self.take(decode)? {
                 return Ok(Some(message));
             }
             if !self.undecoded().is_empty() {
@@ -137,11 +146,11 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// Decodes the first frame, if it is complete.
-    fn take<T: DeserializeOwned>(&mut self) -> Result<Option<T>, ReadError> {
+    fn take<T>(&mut self, decode: Decoder<T>) -> Result<Option<T>, ReadError> {
         let Some((prefix, rest)) = self.undecoded().split_first_chunk::<PREFIX_BYTES>() else { return Ok(None) };
         let length = frame::body_length(*prefix, self.max)?;
         let Some(body) = rest.get(..length) else { return Ok(None) };
-        let message = frame::decode_body(body)?;
+        let message = decode(body)?;
         self.start += PREFIX_BYTES + length;
         Ok(Some(message))
     }

@@ -19,8 +19,10 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId};
 use crate::limits;
 use crate::net::{CloseCode, FrameReader, FrameWriter, Link, ReadError};
-use crate::wire::client::{ClientFrame, FeedFrame};
-use crate::wire::frame;
+use crate::social::model::query::Scope;
+use crate::wire::TAGGED_SINCE;
+use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, StreamRequest};
+use crate::wire::frame::{self, FrameError};
 
 /// Frames that may wait for a feed: one item, and the news that the feed has ended.
 const FEED_FRAMES_WAITING_MAX: usize = 2;
@@ -40,6 +42,13 @@ pub(super) async fn serve(shared: &Arc<Shared>, link: &Link) {
 /// Why a connection is closed, for programs and for people.
 type Ended = (CloseCode, String);
 
+/// A client, and the wire version that its connection uses.
+#[derive(Debug, Clone, Copy)]
+struct Caller {
+    client: ClientId,
+    version: u16,
+}
+
 /// A code that needs no explanation.
 const fn end(code: CloseCode) -> Ended {
     (code, String::new())
@@ -51,14 +60,14 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         return (CloseCode::BadFrame, "no stream for requests was opened".to_owned());
     };
     let mut reader = FrameReader::with_max(recv, limits::CLIENT_FRAME_BYTES_MAX);
-    match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
-        Ok(ClientFrame::Hello { versions }) if shared.hello.versions.common(versions).is_some() => {}
-        Ok(ClientFrame::Hello { .. }) => return end(CloseCode::Version),
-        Ok(ClientFrame::Request(_) | ClientFrame::Follow { .. }) => {
+    let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
+        Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
+        Ok(ClientFrame::Request(_) | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. }) => {
             return (CloseCode::BadFrame, "the first frame must be Hello".to_owned());
         }
         Err(error) => return (CloseCode::BadFrame, error.to_string()),
-    }
+    };
+    let Some(version) = version else { return end(CloseCode::Version) };
     let (frames, writer) = FrameWriter::with_wait(send, limits::CLIENT_FRAMES_WAITING_MAX, limits::CLIENT_IDLE_TIMEOUT);
     if frames.try_send(&shared.greeting()).is_err() {
         return end(CloseCode::Busy);
@@ -75,8 +84,8 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         return end(CloseCode::Goodbye);
     }
     let ended = tokio::select! {
-        ended = read_requests(shared, client, reader) => ended,
-        code = accept_feeds(shared, client, link) => end(code),
+        ended = read_requests(shared, Caller { client, version }, reader) => ended,
+        code = accept_feeds(shared, Caller { client, version }, link) => end(code),
         written = writer.run() => match written {
             // The driver has ended the connection, and all is written. Wait until the client has it.
             Ok(()) => {
@@ -95,18 +104,25 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     ended
 }
 
-async fn read_requests(shared: &Shared, client: ClientId, mut reader: FrameReader<RecvStream>) -> Ended {
+async fn read_requests(
+    shared: &Shared,
+    Caller { client, version }: Caller,
+    mut reader: FrameReader<RecvStream>,
+) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
     loop {
-        match reader.read::<ClientFrame>().await {
-            Ok(Some(ClientFrame::Request(request))) => {
+        match reader.read_with(ClientFrame::decode, || ()).await {
+            Ok(Some(ClientFrame::Request(mut request))) => {
+                if request.body.is_tagged() && version < TAGGED_SINCE {
+                    request.body = RequestBody::Unsupported;
+                }
                 let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
                 if shared.client_events.send(Event::Request { client, request, permit }).await.is_err() {
                     return end(CloseCode::Goodbye);
                 }
             }
-            Ok(Some(ClientFrame::Hello { .. } | ClientFrame::Follow { .. })) => {
-                return (CloseCode::BadFrame, "a frame that is no request".to_owned());
+            Ok(Some(ClientFrame::Hello { .. } | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. })) => {
+                return (CloseCode::BadFrame, "a frame that is not a request".to_owned());
             }
             Err(ReadError::Frame(error)) => return (CloseCode::BadFrame, error.to_string()),
             // The client has no more requests, but may still wait for answers.
@@ -116,7 +132,7 @@ async fn read_requests(shared: &Shared, client: ClientId, mut reader: FrameReade
     }
 }
 
-async fn accept_feeds(shared: &Arc<Shared>, client: ClientId, link: &Link) -> CloseCode {
+async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> CloseCode {
     let feeds_max = match shared.rank_of(link.peer_key().as_ref()) {
         Rank::Operator => {
             link.allow_streams(limits::DOOR_FEEDS_MAX);
@@ -132,7 +148,7 @@ async fn accept_feeds(shared: &Arc<Shared>, client: ClientId, link: &Link) -> Cl
         drop(shared.tasks.clone().spawn(async move {
             tokio::select! {
                 () = cancel.cancelled() => {}
-                () = serve_feed(&shared, client, permit, (send, recv)) => {}
+                () = serve_feed(&shared, caller, permit, (send, recv)) => {}
             }
         }));
     }
@@ -141,20 +157,35 @@ async fn accept_feeds(shared: &Arc<Shared>, client: ClientId, link: &Link) -> Cl
 /// Serves one live feed until it ends.
 async fn serve_feed(
     shared: &Shared,
-    client: ClientId,
+    Caller { client, version }: Caller,
     permit: Option<OwnedSemaphorePermit>,
     (mut send, mut recv): (SendStream, RecvStream),
 ) {
     let Some(_permit) = permit else {
         // Unread: what it asks for would be kept for as long as the client does not take the refusal.
         drop(recv);
-        let refusal = Refusal::new(ErrorCode::Busy, "too many live feeds on one connection: close one");
+        let refusal = Refusal::new(ErrorCode::Busy, "too many streams on one connection: close one");
         let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
         return;
     };
     let first =
         FrameReader::with_max(&mut recv, limits::CLIENT_FRAME_BYTES_MAX).read_within(limits::CONNECT_TIMEOUT).await;
-    let Ok(ClientFrame::Follow { list, token, since }) = first else { return };
+    let (list, token, since) = match first {
+        Ok(ClientFrame::Follow { list, token, since }) => (list.into(), token, since),
+        Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
+            (StreamRequest { key, kind, scope: Scope::All }, token, since)
+        }
+        Ok(_) | Err(ReadError::Frame(FrameError::Malformed(_))) => {
+            drop(recv);
+            let refusal = Refusal::new(
+                ErrorCode::BadRequest,
+                "this stream is invalid, or needs a newer release of Gaggle on the server",
+            );
+            let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
+            return;
+        }
+        Err(_) => return,
+    };
     let (frames, mut waiting) = mpsc::channel(FEED_FRAMES_WAITING_MAX);
     let feed = shared.next_feed();
     if shared.client_events.send(Event::FeedOpened { client, feed, list, token, since, frames }).await.is_err() {

@@ -26,14 +26,14 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
 use crate::limits;
 use crate::net::FrameSender;
+use crate::service::answer::QueryRequest;
 use crate::service::cache::Cache;
-use crate::service::query::{Query, Question};
 use crate::service::rows::{Limited, Rows};
-use crate::service::{answer, commit, device, feed, log, log_digest, snapshot};
+use crate::service::{commit, device, feed, log, log_digest, snapshot};
+use crate::social::model::query::{Query, Scope};
 use crate::store::Store;
 use crate::time::{Instant, Now, micros};
-use crate::topology::Readers;
-use crate::wire::client::{FeedFrame, RequestBody, ServerFrame};
+use crate::wire::client::{FeedFrame, Followed, RequestBody, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Life;
 
 /// Events taken from the queue at once. Timeouts are checked in between.
@@ -257,7 +257,13 @@ impl Driver {
             }
             Event::Request { client, request, permit } => {
                 drop(permit);
-                if matches!(request.body, RequestBody::Ask(_) | RequestBody::Write { .. }) {
+                if matches!(
+                    request.body,
+                    RequestBody::Ask(_)
+                        | RequestBody::Write { .. }
+                        | RequestBody::Query(_)
+                        | RequestBody::Execute { .. }
+                ) {
                     self.identify(client);
                 }
                 self.on_input(Input::Client { client, request });
@@ -266,7 +272,17 @@ impl Driver {
                 if self.clients.contains_key(&client) {
                     self.identify(client);
                     self.feeds.insert(feed, (client, frames));
-                    self.next.push_back(Input::FeedOpened { client, feed, list, token, since });
+                    let StreamRequest { key, kind, scope } = list;
+                    self.next.extend(match scope {
+                        Scope::All => Some(Input::StreamOpened { client, feed, key, kind, token, since }),
+                        Scope::Unrestricted => kind.into_v1().map(|list| Input::FeedOpened {
+                            client,
+                            feed,
+                            list: Followed { key, list },
+                            token,
+                            since,
+                        }),
+                    });
                 }
             }
             // Who does not wait any more needs no answer.
@@ -314,7 +330,7 @@ impl Driver {
         if client.unanswered <= limits::CLIENT_REQUESTS_MAX {
             return true;
         }
-        let refusal = Refusal::new(ErrorCode::Busy, "too many requests wait on one connection: try again in a moment");
+        let refusal = Refusal::new(ErrorCode::Busy, "too many pending requests on one connection: retry in a moment");
         self.reply(id, &ServerFrame::Response { number, token: SessionToken::default(), result: Err(refusal) });
         false
     }
@@ -361,30 +377,25 @@ impl Driver {
                 self.read(|rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) })
             }
             Output::Query { client, number, high_watermark, readers, query, length } => {
-                self.ask((client, number), high_watermark, readers, query, length);
+                self.evaluate(client, number, QueryRequest::of_v1(query, high_watermark, readers), length);
             }
+            Output::Evaluate { client, number, request, length } => self.evaluate(client, number, request, length),
             Output::ReadFeeds { read, from, high_watermark, feeds } => {
-                let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
-                let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
-                if is_short {
-                    // If the store fails here, it fails in the read, too.
-                    let _ =
-                        self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
-                }
-                let reader = move |rows: &dyn Rows| {
-                    let result = Ok(feed::advance(rows, &from, &high_watermark, &feeds));
-                    Input::FeedsRead { read, epoch: commit::epoch(rows), result }
-                };
-                // From the tables, a step reads whole lists. And whoever is far behind takes many steps, which are not to delay timelines.
-                let length = if is_short { Length::Short } else { Length::Long };
-                // A feed that is not read would stand still for ever.
-                if let Err(read) = self.channels.readers.read(length, Box::new(reader)) {
-                    self.read(read);
-                }
+                self.read_streams(from, high_watermark, move |rows, from, upto| Input::FeedsRead {
+                    read,
+                    epoch: commit::epoch(rows),
+                    result: Ok(feed::advance(rows, from, upto, &feeds)),
+                });
+            }
+            Output::ReadStreams { read, from, high_watermark, streams } => {
+                self.read_streams(from, high_watermark, move |rows, from, upto| {
+                    let result = Ok(feed::advance_streams(rows, from, upto, &streams));
+                    Input::StreamsRead { read, epoch: commit::epoch(rows), result }
+                });
             }
             Output::Kill { process } => {
                 if self.channels.watcher.try_send(Command::Kill(process)).is_err() {
-                    tracing::warn!(%process, "not killed: the queue of the watcher is full");
+                    tracing::warn!(%process, "cannot kill the process: the watcher's queue is full");
                 }
             }
             Output::Exit { failure } => {
@@ -402,7 +413,7 @@ impl Driver {
                 WriteCommand::TakeEpoch => Input::EpochTaken(Err(CommitError::Full)),
                 WriteCommand::Persist(id, ..) => Input::Persisted { writes: vec![id], result: Err(CommitError::Full) },
             }),
-            Err(TrySendError::Closed(_)) => self.fail("the writer thread has ended"),
+            Err(TrySendError::Closed(_)) => self.fail("the writer thread has exited"),
         }
     }
 
@@ -430,13 +441,13 @@ impl Driver {
         }
         if let Some((id, _)) = people().max_by_key(|(_, client)| (of_shares[&client.share()], client.frames.waiting()))
         {
-            self.give_up(*id, "too much waits for all clients, and most of it for this one");
+            self.give_up(*id, "the send buffers are full, and this client has the largest backlog");
         }
     }
 
     /// Closes the connection of a client that reads too slowly, or is gone.
     fn give_up(&mut self, id: ClientId, reason: &str) {
-        tracing::debug!(client = id.0, reason, "closing the connection of a client");
+        tracing::debug!(client = id.0, reason, "closing a client connection");
         if let Some(client) = self.clients.get(&id) {
             client.frames.give_up();
         }
@@ -452,38 +463,56 @@ impl Driver {
         }
     }
 
-    /// Has a person's question answered. To wake another thread takes longer than most timelines, so those are tried here first.
-    fn ask(
-        &mut self,
-        (client, number): (ClientId, u64),
-        shown: VersionVector,
-        readers: Readers,
-        query: Query,
-        length: Length,
-    ) {
-        // By the first one clients learn whether this process lives.
-        let (is_probe, is_page) = (query.question == Question::WhoAmI, query.question.is_page());
-        let done =
-            move |rows: &dyn Rows, result| Input::QueryDone { client, number, epoch: commit::epoch(rows), result };
-        if is_page {
+    /// Evaluates a query. Waking another thread takes longer than most timelines, so those are tried here first.
+    fn evaluate(&mut self, client: ClientId, number: u64, request: QueryRequest, length: Length) {
+        let scope = request.scope;
+        let done = move |epoch, result| match scope {
+            Scope::All => Input::Evaluated { client, number, epoch, result },
+            Scope::Unrestricted => Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) },
+        };
+        if request.query.is_home_page() {
             let mut quick = None;
             let read = self.channels.store.read(&mut |rows| {
                 let few = Limited::new(rows, QUICK_ROWS);
-                let result = self.cache.answer(&few, &shown, readers, &query);
-                quick = (!few.is_spent()).then(|| done(rows, result));
+                let result = request.evaluate_cached(&few, &mut self.cache);
+                quick = (!few.is_spent()).then(|| done(commit::epoch(rows), result));
             });
-            // If the store fails here, the answer is wrong. It fails in the other thread, too, and there somebody cares.
-            if let Some(answer) = quick.filter(|_| read.is_ok()) {
-                return self.next.push_back(answer);
+            // If the store fails here, the result is wrong. It fails in the other thread too, which reports it.
+            if let Some(input) = quick.filter(|_| read.is_ok()) {
+                return self.next.push_back(input);
             }
         }
-        let reader = move |rows: &dyn Rows| done(rows, answer::answer(rows, &shown, readers, &query));
+        // Clients learn from the probe whether this process is alive.
+        let is_probe = request.query == Query::WhoAmI;
+        let reader = move |rows: &dyn Rows| done(commit::epoch(rows), request.evaluate(rows));
         if is_probe {
             self.read(reader);
         } else if self.channels.readers.read(length, Box::new(reader)).is_err() {
-            let refusal = Refusal::new(ErrorCode::Busy, "too many questions wait here: try again in a moment");
-            // Through the node, which counts what waits.
-            self.next.push_back(Input::QueryDone { client, number, epoch: Epoch::ZERO, result: Err(refusal) });
+            let refusal = Refusal::new(ErrorCode::Busy, "too many pending queries on this process: retry in a moment");
+            // It goes through the node, which counts the pending queries.
+            self.next.push_back(done(Epoch::ZERO, Err(refusal)));
+        }
+    }
+
+    /// Advances streams from a cursor towards the high watermark, on a reader thread.
+    fn read_streams(
+        &mut self,
+        from: VersionVector,
+        high_watermark: VersionVector,
+        step: impl Fn(&dyn Rows, &VersionVector, &VersionVector) -> Input + Send + 'static,
+    ) {
+        let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
+        let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
+        if is_short {
+            // If the store fails here, it fails in the read too.
+            let _ = self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
+        }
+        // A step from the tables reads whole lists, and a stream that is far behind takes many steps. Neither may delay timelines.
+        let length = if is_short { Length::Short } else { Length::Long };
+        // A stream that is not read would stall for ever.
+        if let Err(read) = self.channels.readers.read(length, Box::new(move |rows| step(rows, &from, &high_watermark)))
+        {
+            self.read(read);
         }
     }
 

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
-use super::links::Lanes;
+use super::lanes::Lanes;
 use crate::core::io::{Input, Rank};
 use crate::id::{ClientId, FeedId, ProcessId, PublicKey, SessionToken, VersionVector};
 use crate::net::FrameSender;
-use crate::wire::client::{ClusterStatus, FeedFrame, Followed, Request};
+use crate::wire::client::{ClusterStatus, FeedFrame, Request, StreamRequest};
 use crate::wire::peer::PeerHello;
 
 /// An event for the driver. Each task uses one channel, so its events arrive in order.
@@ -68,7 +68,7 @@ pub(super) enum Event {
         /// The feed.
         feed: FeedId,
         /// What it tells.
-        list: Followed,
+        list: StreamRequest,
         /// What the client has seen.
         token: SessionToken,
         /// Where it begins.

@@ -100,6 +100,12 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
         (Err(StoreError::Damaged(row)), Some(Input::FeedsRead { read, epoch, .. })) => {
             Event::Input(Input::FeedsRead { read, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
         }
+        (Err(StoreError::Damaged(row)), Some(Input::Evaluated { client, number, epoch, .. })) => {
+            Event::Input(Input::Evaluated { client, number, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
+        }
+        (Err(StoreError::Damaged(row)), Some(Input::StreamsRead { read, epoch, .. })) => {
+            Event::Input(Input::StreamsRead { read, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
+        }
         // Another relay of this host would meet the same damaged row.
         (Err(StoreError::Damaged(_)), Some(Input::LogRead { read, .. } | Input::SnapshotRead { read, .. })) => {
             Event::Input(Input::ReadFailed { read })

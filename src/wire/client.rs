@@ -3,20 +3,31 @@
 //! A client opens one bidirectional stream for its requests: `ClientFrame`s one way, `ServerFrame`s the other, any
 //! number under way at once, answered in any order. A live feed has a stream of its own: one `Follow` frame, then
 //! `FeedFrame`s back.
+//!
+//! There are two protocols. The messages of version 1 are positional and frozen. Those of version 2, at the end of each
+//! enum, carry model types with tagged fields, and are used if both sides know wire version 4. A request gets its
+//! response in the same protocol.
 
+use std::borrow::Cow;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::Refusal;
-use crate::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
+use crate::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 use crate::limits;
-use crate::service::admission::{Accepted, WriteOp};
-use crate::service::query::{Answer, FeedItem, LiveList, Question};
+use crate::social::admission::Accepted;
+use crate::social::model::operation::Operation;
+use crate::social::model::query::{Query, Scope, StreamKind};
+use crate::social::model::response::{QueryResponse, StreamEvent};
+use crate::social::model::tagged;
 use crate::topology::{AckLevel, Role};
 use crate::wire::Versions;
+use crate::wire::frame::{self, FrameError};
 use crate::wire::heartbeat::{Duty, Life};
 use crate::wire::report::{HostHealth, HostReport};
+use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
+use crate::wire::v1::write::WriteOp;
 
 /// What a feed tells, and to whom.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +41,28 @@ pub struct Followed {
 impl From<LiveList> for Followed {
     fn from(list: LiveList) -> Self {
         Self { key: None, list }
+    }
+}
+
+/// A subscription in either protocol.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct StreamRequest {
+    /// The key to act with, if not the connection's own (see [`Request::key`]).
+    pub(crate) key: Option<PublicKey>,
+    pub(crate) kind: StreamKind,
+    /// [`Scope::Unrestricted`] stands for version 1.
+    pub(crate) scope: Scope,
+}
+
+impl From<Followed> for StreamRequest {
+    fn from(Followed { key, list }: Followed) -> Self {
+        Self { key, kind: list.into(), scope: Scope::Unrestricted }
+    }
+}
+
+impl From<LiveList> for StreamRequest {
+    fn from(list: LiveList) -> Self {
+        Followed::from(list).into()
     }
 }
 
@@ -52,6 +85,32 @@ pub enum ClientFrame {
         /// The feed begins after this.
         since: VersionVector,
     },
+    /// The first and only frame of a version 2 stream.
+    Subscribe {
+        /// The key to act with, if not the connection's own (see [`Request::key`]).
+        key: Option<PublicKey>,
+        /// What the stream delivers.
+        #[serde(with = "tagged::exact")]
+        kind: StreamKind,
+        /// What the client has seen; the stream waits until the host holds it.
+        token: SessionToken,
+        /// The stream begins after this cursor.
+        since: VersionVector,
+    },
+}
+
+impl ClientFrame {
+    /// Decodes a frame. If it is a request whose body is unknown or invalid, the body becomes [`RequestBody::Unsupported`].
+    /// That request then gets an error and the connection lives, which all users of a gateway share.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, FrameError> {
+        const REQUEST: u32 = 1;
+        frame::decode_body(bytes).or_else(|error| match postcard::take_from_bytes(bytes) {
+            Ok(((REQUEST, number, token, key), [_, ..])) => {
+                Ok(Self::Request(Request { number, token, key, body: RequestBody::Unsupported }))
+            }
+            Ok(_) | Err(_) => Err(error),
+        })
+    }
 }
 
 /// A request; answered by the `Response` with the same number.
@@ -83,7 +142,7 @@ pub enum RequestBody {
     /// A write of the connection's person.
     Write {
         /// The idempotency key.
-        id: crate::id::RequestId,
+        id: RequestId,
         /// What.
         op: WriteOp,
         /// How many copies to wait for; the cluster's level if none.
@@ -94,15 +153,95 @@ pub enum RequestBody {
     /// A write that another cluster exported. For operators.
     Import {
         /// The idempotency key that it had there.
-        id: crate::id::RequestId,
+        id: RequestId,
         /// What.
         op: WriteOp,
     },
+    /// A version 2 write.
+    Execute {
+        /// The idempotency key.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        op: Operation,
+        /// How many replicas to wait for; the cluster's level if none.
+        ack: Option<AckLevel>,
+    },
+    /// A version 2 read.
+    Query(#[serde(with = "tagged::exact")] Query),
+    /// A version 2 write that another cluster exported. For operators.
+    Replay {
+        /// The idempotency key that it had there.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        op: Operation,
+    },
+    /// Stands for a request that the process cannot read, or that is newer than the connection's version. It is never sent.
+    #[serde(skip)]
+    Unsupported,
 }
 
 impl RequestBody {
     /// What clients ask to hear from a server at all: the shortest question.
     pub const PROBE: Self = Self::Ask(Question::WhoAmI);
+
+    /// Whether it belongs to the version 2 protocol.
+    pub(crate) fn is_tagged(&self) -> bool {
+        matches!(self, Self::Execute { .. } | Self::Query(_) | Self::Replay { .. })
+    }
+
+    /// Whether it is an imported write.
+    pub(crate) fn is_import(&self) -> bool {
+        matches!(self, Self::Import { .. } | Self::Replay { .. })
+    }
+
+    /// The idempotency key, if it is a write.
+    pub(crate) fn write_id(&self) -> Option<&RequestId> {
+        match self {
+            Self::Write { id, .. } | Self::Import { id, .. } | Self::Execute { id, .. } | Self::Replay { id, .. } => {
+                Some(id)
+            }
+            Self::Assign | Self::Status | Self::Drain { .. } | Self::Ask(_) | Self::Query(_) | Self::Unsupported => {
+                None
+            }
+        }
+    }
+
+    /// The write, in either protocol.
+    pub(crate) fn operation(&self) -> Option<Cow<'_, Operation>> {
+        match self {
+            Self::Write { op, .. } | Self::Import { op, .. } => Some(Cow::Owned(op.clone().into())),
+            Self::Execute { op, .. } | Self::Replay { op, .. } => Some(Cow::Borrowed(op)),
+            Self::Assign | Self::Status | Self::Drain { .. } | Self::Ask(_) | Self::Query(_) | Self::Unsupported => {
+                None
+            }
+        }
+    }
+
+    /// The read, in either protocol.
+    pub(crate) fn query(&self) -> Option<Cow<'_, Query>> {
+        if let Self::Ask(question) = self {
+            return Some(Cow::Owned(question.clone().into()));
+        }
+        if let Self::Query(query) = self { Some(Cow::Borrowed(query)) } else { None }
+    }
+
+    /// The same request in the version 1 protocol; `None` if that cannot express it.
+    pub(crate) fn into_v1(self) -> Option<Self> {
+        Some(match self {
+            Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
+            Self::Query(query) => Self::Ask(query.into_v1()?),
+            Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },
+            Self::Unsupported => return None,
+            Self::Assign
+            | Self::Status
+            | Self::Drain { .. }
+            | Self::Write { .. }
+            | Self::Ask(_)
+            | Self::Import { .. } => self,
+        })
+    }
 }
 
 /// Process to client, on the request stream.
@@ -156,6 +295,8 @@ pub enum Response {
         /// What is missing: origin, and the first and last seq.
         gaps: Vec<(EntryId, EntryId)>,
     },
+    /// To `Query`.
+    Queried(#[serde(with = "tagged::lenient")] QueryResponse),
 }
 
 /// A write that was acknowledged.
@@ -225,6 +366,16 @@ pub enum FeedFrame {
     },
     /// The feed ends; resume elsewhere.
     Ended(Refusal),
+    /// What is new in a version 2 stream, in the order of arrival.
+    Events {
+        /// May be empty, when only the cursor moves.
+        #[serde(with = "tagged::lenient")]
+        events: Vec<StreamEvent>,
+        /// Resume from here.
+        cursor: VersionVector,
+        /// What has been seen with it.
+        token: SessionToken,
+    },
 }
 
 /// The whole cluster as one process knows it.

@@ -1,6 +1,6 @@
 //! What crosses between processes, and between processes and clients: messages, frames, versions.
 //!
-//! A frame is a four-byte big-endian length and postcard bytes ([`frame`]). Entries cross as the service's canonical bytes
+//! A frame is a four-byte big-endian length and postcard bytes ([`frame`]). Entries cross as their canonical bytes
 //! and are never encoded again here. A released message never changes: a new form is a new variant at the end of its enum,
 //! sent only to peers whose `Hello` says that they know its version. Each message between processes names the version since
 //! which its form exists (`since`). The sender asks for that before it sends, and the receiver ends a connection that breaks
@@ -11,6 +11,7 @@ pub mod frame;
 pub mod heartbeat;
 pub mod peer;
 pub mod report;
+pub(crate) mod v1;
 
 #[cfg(test)]
 mod golden;
@@ -18,7 +19,9 @@ mod golden;
 use serde::{Deserialize, Serialize};
 
 /// The wire version of this build.
-pub const VERSION: u16 = 3;
+pub const VERSION: u16 = 4;
+/// The wire version since which clients may use the version 2 protocol, whose messages have tagged fields.
+pub(crate) const TAGGED_SINCE: u16 = 4;
 /// The oldest wire version that this build understands. Version 0 was never released: it stands for an older build in the
 /// tests of upgrades, and lacks everything that says `since` version 1.
 pub const VERSION_OLDEST: u16 = 0;

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::{Epoch, HostId, VersionVector};
-use crate::service::commit::EntryBatch;
-use crate::service::log_digest::LogDigest;
-use crate::service::snapshot::Part;
+use crate::replica::log::EntryBatch;
+use crate::replica::log_digest::LogDigest;
+use crate::replica::snapshot::Part;
 use crate::time::Hlc;
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::report::{HeardHost, HostReport};

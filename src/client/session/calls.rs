@@ -9,6 +9,10 @@ use crate::client::session::context::Context;
 use crate::client::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{HostId, ProcessId, SessionToken};
+use crate::social::admission::needs_upgrade;
+use crate::social::model::query::Query;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::QueryResponse;
 use crate::time::Instant;
 use crate::wire::client::{Assignment, RequestBody, Response};
 
@@ -40,7 +44,13 @@ impl Route {
             RequestBody::Assign => Self::Session,
             RequestBody::Status => Self::Any,
             RequestBody::Drain { process } => Self::Process(*process),
-            RequestBody::Write { .. } | RequestBody::Import { .. } | RequestBody::Ask(_) => Self::Server,
+            RequestBody::Write { .. }
+            | RequestBody::Import { .. }
+            | RequestBody::Ask(_)
+            | RequestBody::Execute { .. }
+            | RequestBody::Replay { .. }
+            | RequestBody::Query(_)
+            | RequestBody::Unsupported => Self::Server,
         }
     }
 }
@@ -89,7 +99,7 @@ impl Call {
 
     /// The error of a write that may have been stored.
     fn unknown_outcome(&self, why: &str) -> Option<ClientError> {
-        let (RequestBody::Write { id, .. } | RequestBody::Import { id, .. }) = &self.ask.body else { return None };
+        let id = self.ask.body.write_id()?;
         let may_have_effect = matches!(self.state, CallState::Sent(_)) || self.outcome == Outcome::Unknown;
         may_have_effect.then(|| ClientError::OutcomeUnknown { id: id.clone(), why: why.to_owned() })
     }
@@ -179,9 +189,14 @@ impl Calls {
             Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
         };
         let Some(id) = to else { return };
+        let Ask { key: asker, body } = call.ask.clone();
+        let Some(body) = (if cx.connections.is_tagged(id) { Some(body) } else { body.into_v1() }) else {
+            let result = without_version_2(&call.ask.body, targets.token);
+            return self.finish(cx, key, result);
+        };
         call.state = CallState::Sent(id);
         let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
-        cx.send(id, Purpose::Call(key), token, call.ask.clone());
+        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body });
     }
 
     /// Sends all that wait.
@@ -354,14 +369,30 @@ impl Calls {
     }
 }
 
+/// The result of a request that an older server cannot be sent. No entry of a new kind exists while such a process is in the
+/// cluster, so every read of one is empty.
+fn without_version_2(body: &RequestBody, seen: &SessionToken) -> Result<Response, ClientError> {
+    Ok(Response::Queried(match body.query().as_deref() {
+        Some(Query::Posts(_)) => QueryResponse::Posts { posts: Vec::new(), more: false, cursor: seen.vector.clone() },
+        Some(Query::Related { .. }) => QueryResponse::Profiles { profiles: Vec::new(), next: None },
+        Some(Query::Conversations { .. } | Query::Conversation(_)) => {
+            QueryResponse::Conversations { found: Vec::new(), next: None }
+        }
+        Some(Query::Record(_, RecordKey::Own)) => QueryResponse::Value(Value::Off),
+        Some(_) | None => return Err(needs_upgrade().into()),
+    }))
+}
+
 fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<HostId>) -> ClientError {
     let refused = call.refusal.as_ref().map(|refusal| refusal.message.clone());
     let failed = || trouble.map(|(process, trouble)| format!("{process}: {}", trouble.why));
     let why = refused.or_else(failed).unwrap_or_else(|| match (call.state, via) {
         (CallState::Sent(_), _) => "a host has the request, and may need more time".to_owned(),
-        _ if let Route::Process(process) = call.route => format!("{process} does not answer"),
-        (_, Some(host)) => format!("no process of {host} serves, or its keys (*.pub) that are here are old"),
-        (_, None) => "no host serves".to_owned(),
+        _ if let Route::Process(process) = call.route => format!("{process} does not respond"),
+        (_, Some(host)) => {
+            format!("{host} has no primary, or the copies of its keys (*.pub) on this machine are outdated")
+        }
+        (_, None) => "no host has a primary".to_owned(),
     });
     if let Some(unknown) = call.unknown_outcome(&why) {
         return unknown;
@@ -385,8 +416,9 @@ pub(super) fn is_answer(body: &RequestBody, response: &Response) -> bool {
         Response::Assigned(_) => matches!(body, RequestBody::Assign),
         Response::Status(_) => matches!(body, RequestBody::Status),
         Response::Draining => matches!(body, RequestBody::Drain { .. }),
-        Response::Written(_) => matches!(body, RequestBody::Write { .. } | RequestBody::Import { .. }),
-        Response::Answer(_) => matches!(body, RequestBody::Ask(_)),
+        Response::Written(_) => body.write_id().is_some(),
+        Response::Answer(_) => matches!(body, RequestBody::Ask(_) | RequestBody::Query(_)),
+        Response::Queried(_) => matches!(body, RequestBody::Query(_)),
         Response::Missing { .. } => false,
     }
 }

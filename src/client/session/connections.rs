@@ -8,8 +8,8 @@ use crate::client::session::io::{Ask, CallId, ConnId, Output, Outputs, Trouble, 
 use crate::id::{HostId, ProcessId, SessionToken};
 use crate::limits;
 use crate::time::{Estimate, Instant};
-use crate::wire::Versions;
 use crate::wire::client::{ClientFrame, Request};
+use crate::wire::{TAGGED_SINCE, Versions};
 
 /// A server that is silent while a request is pending is probed after this. If it only waits, for copies or for a token,
 /// it answers the probe and is not suspected.
@@ -52,6 +52,8 @@ enum State {
     /// The server's `Hello` has come.
     Open {
         host: HostId,
+        /// The newest wire version that both sides know.
+        version: u16,
     },
 }
 
@@ -111,7 +113,7 @@ impl Connection {
     /// Known once the server has greeted.
     pub(super) fn host(&self) -> Option<HostId> {
         match self.state {
-            State::Open { host } => Some(host),
+            State::Open { host, .. } => Some(host),
             State::Dialing | State::Greeting { .. } => None,
         }
     }
@@ -201,6 +203,11 @@ impl Connections {
         self.all.iter().map(|(id, conn)| (*id, conn))
     }
 
+    /// Whether the server of this connection understands the version 2 protocol.
+    pub(super) fn is_tagged(&self, id: ConnId) -> bool {
+        self.get(id).is_some_and(|conn| matches!(conn.state, State::Open { version, .. } if version >= TAGGED_SINCE))
+    }
+
     /// The best connection to this process: one that is open, else an attempt.
     pub(super) fn to(&self, process: ProcessId) -> Option<ConnId> {
         let trusted = || self.iter().filter(|(_, conn)| conn.process == process && conn.is_trusted());
@@ -261,10 +268,10 @@ impl Connections {
         (process, host): (ProcessId, HostId),
     ) -> Result<(), Trouble> {
         let Some(conn) = self.all.get_mut(&id) else { return Ok(()) };
-        if versions.common(Versions::OURS).is_none() {
+        let Some(version) = versions.common(Versions::OURS) else {
             let why = format!("it speaks wire versions {} to {}", versions.oldest, versions.newest);
             return Err(Trouble { kind: TroubleKind::Protocol, why });
-        }
+        };
         if conn.process != process {
             let why = format!("the process at its address calls itself {process}");
             return Err(Trouble { kind: TroubleKind::Identity, why });
@@ -272,7 +279,7 @@ impl Connections {
         if let State::Greeting { from } = conn.state {
             conn.measure(at.since(from));
         }
-        conn.state = State::Open { host };
+        conn.state = State::Open { host, version };
         self.changed = true;
         Ok(())
     }

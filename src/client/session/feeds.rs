@@ -8,9 +8,10 @@ use crate::client::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
 use crate::id::{SessionToken, VersionVector};
 use crate::service::entry::Timestamp;
 use crate::service::post::PostId;
-use crate::service::query::{FeedItem, NotificationKind};
+use crate::social::model::query::Scope;
+use crate::social::model::response::{NotificationKind, StreamEvent};
 use crate::time::{Hlc, Instant, Wall, micros};
-use crate::wire::client::{ClientFrame, Followed};
+use crate::wire::client::{ClientFrame, Followed, StreamRequest};
 
 /// The pause before a feed is opened again at the same server; it doubles.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
@@ -26,7 +27,7 @@ const DONE_AGAIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 struct Feed {
-    list: Followed,
+    list: StreamRequest,
     cursor: VersionVector,
     state: FeedState,
     tries: u32,
@@ -53,18 +54,18 @@ enum Told {
 
 impl Told {
     /// None: it may come again.
-    fn of(item: &FeedItem) -> Option<Self> {
+    fn of(item: &StreamEvent) -> Option<Self> {
         match item {
             // It may have been undone and made again.
-            FeedItem::Post(post) if post.details.boosted_by.is_some() => Some(Self::Boost(post.timestamp)),
-            FeedItem::Post(post) => Some(Self::Post(post.post_id())),
-            FeedItem::Notification { notification, .. } => {
+            StreamEvent::Post(post) if post.details.boosted_by.is_some() => Some(Self::Boost(post.timestamp)),
+            StreamEvent::Post(post) => Some(Self::Post(post.post_id())),
+            StreamEvent::Notification { notification, .. } => {
                 let post = notification.post.as_ref().map(|post| post.post_id());
                 Some(Self::Notification(notification.kind, notification.by.clone(), post))
             }
-            FeedItem::Deleted { post, .. } => Some(Self::Delete(post.clone())),
-            FeedItem::Edited(post) => Some(Self::Text(post.post_id(), post.details.edited?)),
-            FeedItem::Gone { .. } => None,
+            StreamEvent::Deleted { post, .. } => Some(Self::Delete(post.clone())),
+            StreamEvent::Edited(post) => Some(Self::Text(post.post_id(), post.details.edited?)),
+            StreamEvent::Gone { .. } => None,
         }
     }
 }
@@ -79,9 +80,9 @@ struct Recent {
 
 impl Recent {
     /// Remembers the item; says whether it is new.
-    fn insert(&mut self, item: &FeedItem, conn: ConnId) -> bool {
+    fn insert(&mut self, item: &StreamEvent, conn: ConnId) -> bool {
         let Some(told) = Told::of(item) else { return true };
-        let at = if let FeedItem::Notification { notification, .. } = item {
+        let at = if let StreamEvent::Notification { notification, .. } = item {
             notification.timestamp.hlc.wall()
         } else {
             Wall(0)
@@ -93,10 +94,10 @@ impl Recent {
             return false;
         }
         // It comes with its newest text, and the edits that led there may follow.
-        if let (FeedItem::Post(post), Told::Post(_)) = (item, &told)
+        if let (StreamEvent::Post(post), Told::Post(_)) = (item, &told)
             && post.details.edited.is_some()
         {
-            self.insert(&FeedItem::Edited(post.clone()), conn);
+            self.insert(&StreamEvent::Edited(post.clone()), conn);
         }
         if before.is_none() {
             self.order.push_back(told);
@@ -120,7 +121,7 @@ pub(super) struct Feeds {
 }
 
 impl Feeds {
-    pub(super) fn begin(&mut self, key: FeedKey, list: Followed, since: VersionVector) {
+    pub(super) fn begin(&mut self, key: FeedKey, list: StreamRequest, since: VersionVector) {
         let feed = Feed { list, cursor: since, state: FeedState::Waiting, tries: 0, recent: Recent::default() };
         self.all.insert(key, feed);
     }
@@ -140,11 +141,18 @@ impl Feeds {
     /// Opens every feed that waits for a server.
     pub(super) fn open_waiting(&mut self, cx: &mut Context, conn: ConnId, token: &SessionToken) {
         for (key, feed) in self.all.iter_mut().filter(|(_, feed)| feed.state == FeedState::Waiting) {
+            let StreamRequest { key: asker, kind, scope } = feed.list.clone();
+            let (token, since) = (token.clone(), feed.cursor.clone());
+            let frame = if scope == Scope::All && cx.connections.is_tagged(conn) {
+                ClientFrame::Subscribe { key: asker, kind, token, since }
+            } else {
+                // A kind that an older server lacks has nothing to deliver until the cluster is upgraded. It waits.
+                let Some(list) = kind.into_v1() else { continue };
+                ClientFrame::Follow { list: Followed { key: asker, list }, token, since }
+            };
             self.last_stream += 1;
             let stream = StreamId(self.last_stream);
             feed.state = FeedState::Open { conn, stream };
-            let frame =
-                ClientFrame::Follow { list: feed.list.clone(), token: token.clone(), since: feed.cursor.clone() };
             cx.out.push(Output::OpenFeed { conn, feed: *key, stream, frame });
         }
     }
@@ -172,7 +180,7 @@ impl Feeds {
 
     /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
     /// before the join arrived here, is told late.
-    pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<FeedItem>, cursor: &VersionVector) {
+    pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<StreamEvent>, cursor: &VersionVector) {
         let Some(feed @ &mut Feed { state: FeedState::Open { conn, .. }, .. }) = self.all.get_mut(&key) else {
             return;
         };

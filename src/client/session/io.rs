@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::client::error::ClientError;
 use crate::client::options::Standby;
 use crate::id::{EntryId, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
-use crate::service::query::FeedItem;
+use crate::social::model::response::StreamEvent;
 use crate::time::Instant;
-use crate::wire::client::{ClientFrame, FeedFrame, Followed, RequestBody, Response, ServerFrame};
+use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest};
 
 /// A connection, numbered by the session. No number is used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -125,7 +125,7 @@ pub(crate) enum Input {
     /// A caller asks, and gives up at the deadline.
     Call { call: CallId, ask: Ask, deadline: Instant },
     /// A caller wants a feed that begins after this cursor.
-    FeedWant { feed: FeedKey, list: Followed, since: VersionVector },
+    FeedWant { feed: FeedKey, list: StreamRequest, since: VersionVector },
     /// A frame came on a feed's stream.
     FeedFrame { feed: FeedKey, stream: StreamId, frame: FeedFrame },
     /// A feed's stream broke or could not be opened.
@@ -148,7 +148,7 @@ pub(crate) enum Output {
     /// Close a feed's stream. What it still brings is ignored.
     CloseFeed { feed: FeedKey, stream: StreamId },
     /// Give the feed's reader these items, which may be none; at most once for each `FeedFrame`.
-    FeedItems { feed: FeedKey, items: Vec<FeedItem>, cursor: VersionVector },
+    FeedItems { feed: FeedKey, items: Vec<StreamEvent>, cursor: VersionVector },
     /// End the feed with this error.
     FeedRefused { feed: FeedKey, error: ClientError },
     /// Answer a call.

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
-use crate::service::admission::WriteOp;
-use crate::service::query::FeedItem;
+use crate::social::model::response::StreamEvent;
 use crate::topology::AckLevel;
-use crate::wire::client::Written;
+use crate::wire::client::{RequestBody, Written};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;
@@ -18,8 +17,8 @@ const COPIES_SAFE: u32 = 2;
 pub(super) struct Doubtful {
     pub(super) key: Option<PublicKey>,
     pub(super) id: RequestId,
-    pub(super) op: WriteOp,
-    pub(super) ack: AckLevel,
+    /// The request that repeats it.
+    pub(super) body: RequestBody,
     entry: EntryId,
     user: UserId,
 }
@@ -93,7 +92,7 @@ impl Seen {
     /// Remembers a write that too few hosts hold, and forgets those that enough do. `held` is what the host that answers has.
     pub(super) fn note_written(
         &mut self,
-        (key, id, op): (Option<PublicKey>, &RequestId, &WriteOp),
+        (key, id, body): (Option<PublicKey>, &RequestId, &RequestBody),
         written: &Written,
         held: &VersionVector,
     ) {
@@ -114,13 +113,17 @@ impl Seen {
             self.doubtful.pop_front();
         }
         let (entry, user) = (written.accepted.entry, written.accepted.user);
-        self.doubtful.push_back(Doubtful { key, id: id.clone(), op: op.clone(), ack: written.ack, entry, user });
+        let mut body = body.clone();
+        if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } = &mut body {
+            *ack = Some(written.ack);
+        }
+        self.doubtful.push_back(Doubtful { key, id: id.clone(), body, entry, user });
     }
 
     /// Forgets posts that a feed tells to be deleted. Another device may have done that, and would not repeat it.
-    pub(super) fn note_told(&mut self, items: &[FeedItem]) {
+    pub(super) fn note_told(&mut self, items: &[StreamEvent]) {
         for item in items {
-            if let FeedItem::Deleted { post, .. } = item {
+            if let StreamEvent::Deleted { post, .. } = item {
                 self.doubtful.retain(|doubtful| (doubtful.user, &doubtful.id) != (post.author, &post.request));
             }
         }

@@ -5,7 +5,10 @@ use crate::core::testing::at;
 use crate::error::ErrorCode;
 use crate::id::{Origin, PublicKey, Seq};
 use crate::service::entry::Timestamp;
+use crate::service::feed::FeedStep;
+use crate::service::query::LiveList;
 use crate::service::query::{FeedItem, PostDetails, ShownPost};
+use crate::service::step_from_v1;
 use crate::time::Hlc;
 
 const FEED: FeedId = FeedId(1);
@@ -25,7 +28,7 @@ fn held(a: u64, b: u64) -> VersionVector {
 /// The feeds of a primary with this epoch: one, whose client has seen what the token names, and which goes on after `since`.
 fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
     let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
-    feeds.open(at(0).mono, (FEED, LiveList::Home), whose(1, 1), token, since);
+    feeds.open(at(0).mono, (FEED, LiveList::Home.into()), whose(1, 1), token, since);
     feeds
 }
 
@@ -70,7 +73,10 @@ fn an_answer_to_a_read_of_an_earlier_epoch_tells_a_feed_nothing() {
         let mut out = Outputs::new();
         now.on_read(
             read,
-            Ok((vec![FeedStep { feed: FEED, items: Ok(vec![FeedItem::Post(post.clone())]) }], shown.clone())),
+            Ok(step_from_v1((
+                vec![FeedStep { feed: FEED, items: Ok(vec![FeedItem::Post(post.clone())]) }],
+                shown.clone(),
+            ))),
             &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
             &mut out,
         );
@@ -87,7 +93,12 @@ fn what_only_a_cursor_names_was_not_seen() {
     let mut cursor = shown.clone();
     cursor.set(Origin { host: "x".parse().unwrap(), incarnation: 9 }, Seq(5));
     let (steps, mut out) = (vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }], Outputs::new());
-    feeds.on_read(read, Ok((steps, cursor)), &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO }, &mut out);
+    feeds.on_read(
+        read,
+        Ok(step_from_v1((steps, cursor))),
+        &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
+        &mut out,
+    );
     let [Output::Feed { frame: FeedFrame::Items { token, .. }, .. }] = &out[..] else { panic!("{out:?}") };
     assert_eq!(token.vector, shown);
 }
@@ -125,7 +136,7 @@ fn who_has_no_name_cannot_take_all_places() {
     for number in 0..=places {
         feeds.open(
             at(0).mono,
-            (FeedId(number), LiveList::Everybody),
+            (FeedId(number), LiveList::Everybody.into()),
             whose(number, number),
             VersionVector::new(),
             VersionVector::new(),
@@ -145,7 +156,13 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     let (share, mut reads) = (whose(0, 1).2, Vec::new());
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
         let (feed, client) = (FeedId(number), ClientId(number));
-        feeds.open(at(0).mono, (feed, LiveList::Home), whose(number, 1), VersionVector::new(), VersionVector::new());
+        feeds.open(
+            at(0).mono,
+            (feed, LiveList::Home.into()),
+            whose(number, 1),
+            VersionVector::new(),
+            VersionVector::new(),
+        );
         reads.extend(advance(&mut feeds, &shown));
         if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
     }

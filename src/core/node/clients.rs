@@ -1,17 +1,19 @@
 //! What clients ask, each question to its machine. Only the primary answers a person's requests.
 
 use super::Node;
-use crate::core::io::{Output, Outputs};
+use crate::core::io::{Output, Outputs, ReadId};
 use crate::core::status::{cluster_status, for_strangers};
 use crate::core::waiting_requests::ClientRequest;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
 use crate::limits;
-use crate::service::kind::WriteOp;
-use crate::service::query::{Answer, QueryResult, Question};
-use crate::service::set::Setting;
+use crate::service::feed::StreamStep;
+use crate::service::query::{Answer, Question};
+use crate::social::model::operation::Operation;
+use crate::social::model::query::{PostsQuery, Query};
+use crate::social::model::response::QueryResponse;
 use crate::time::{Instant, Now};
-use crate::wire::client::{ClusterStatus, FeedFrame, Followed, Request, RequestBody, Response, ServerFrame};
+use crate::wire::client::{ClusterStatus, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
 
@@ -40,12 +42,19 @@ impl Node {
             }
             RequestBody::Status => Ok(self.status(now, client)),
             RequestBody::Drain { process } => self.drain_process(client, *process, out),
-            RequestBody::Write { .. } | RequestBody::Import { .. } | RequestBody::Ask(_) => {
-                match self.on_person(now, client, request, out) {
-                    Ok(()) => return,
-                    Err(refusal) => Err(refusal),
-                }
-            }
+            RequestBody::Unsupported => Err(Refusal::new(
+                ErrorCode::BadRequest,
+                "this request is invalid, or needs a newer release of Gaggle on the server",
+            )),
+            RequestBody::Write { .. }
+            | RequestBody::Import { .. }
+            | RequestBody::Ask(_)
+            | RequestBody::Execute { .. }
+            | RequestBody::Replay { .. }
+            | RequestBody::Query(_) => match self.on_person(now, client, request, out) {
+                Ok(()) => return,
+                Err(refusal) => Err(refusal),
+            },
         };
         respond(client, number, result, out);
     }
@@ -58,27 +67,29 @@ impl Node {
         out: &mut Outputs,
     ) -> Result<(), Refusal> {
         check_length(&request.token.vector)?;
-        if let RequestBody::Ask(Question::Timeline { since: Some(since), .. }) = &request.body {
-            check_length(since)?;
-        }
-        if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names)) = &mut request.body {
+        if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
+        | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
+        {
             // More are not answered, and take a megabyte while the request waits.
             names.truncate(limits::ANSWER_PEOPLE_MAX);
             names.shrink_to_fit();
         }
-        let is_for_operators = matches!(
-            request.body,
-            RequestBody::Import { .. } | RequestBody::Ask(Question::Export(_) | Question::Own(Setting::Password))
-        );
-        if is_for_operators && !self.sessions.is_operator(client) {
-            let message = "only operators may import, export, and see what is stored of a password: ask on a machine of the cluster";
+        let (query, is_import) = (request.body.query(), request.body.is_import());
+        let (query, op) = (query.as_deref(), request.body.operation().filter(|_| !is_import));
+        if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
+            check_length(since)?;
+        }
+        if (is_import || query.is_some_and(Query::is_for_operators)) && !self.sessions.is_operator(client) {
+            let message =
+                "only operators may import, export, and read a password's hash: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         let (key, share) = self.sessions.log_in(now.mono, client, request.key)?;
-        let is_registration = matches!(&request.body, RequestBody::Write { op: WriteOp::Register(_), .. });
-        // A name that is free here may be taken, and a key or password revoked. Only a post can be removed again, and need not wait.
-        let needs_all = matches!(&request.body, RequestBody::Write { op, .. } if !matches!(op, WriteOp::Post(_)))
-            || request.body == RequestBody::Ask(Question::Own(Setting::Password));
+        let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
+        let presents_code = op.as_deref().is_some_and(Operation::presents_code);
+        // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
+        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
+            || matches!(query, Some(Query::Record(collection, _)) if collection.is_secret());
         if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }
@@ -87,7 +98,7 @@ impl Node {
         if is_registration {
             self.sessions.register(now.mono, client)?;
         }
-        if matches!(&request.body, RequestBody::Write { op, .. } if op.shows_code()) {
+        if presents_code {
             self.sessions.show_code(now.mono, client)?;
         }
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
@@ -95,7 +106,7 @@ impl Node {
     }
 
     fn not_serving(&self) -> Refusal {
-        let message = format!("{} does not serve {} now: ask another process", self.config.me, self.host);
+        let message = format!("{} is not the primary of {} now: try another process", self.config.me, self.host);
         Refusal::new(ErrorCode::NotServing, message)
     }
 
@@ -110,7 +121,7 @@ impl Node {
             Fitness::DiskFull => false,
         };
         let has_other = is_behind && self.members.views().any(|view| view.is_ready() && !lacks(view.record.host));
-        let message = || format!("{} does not hold all that there is: ask another host", self.host);
+        let message = || format!("{} is still catching up: try another host", self.host);
         has_other.then(|| Refusal::new(ErrorCode::Behind, message()))
     }
 
@@ -143,11 +154,11 @@ impl Node {
 
     fn drain_process(&self, client: ClientId, process: ProcessId, out: &mut Outputs) -> Result<Response, Refusal> {
         if !self.sessions.is_operator(client) {
-            let message = "only operators may drain a process: ask on a machine of the cluster";
+            let message = "only operators may drain a process: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         if process != self.config.me && !self.members.is_sibling(process) {
-            let message = format!("{process} is not a process of {}: ask a process of its own host", self.host);
+            let message = format!("{process} is not a process of {}: use a process of its own host", self.host);
             return Err(Refusal::new(ErrorCode::UnknownProcess, message));
         }
         out.push(Output::Send { to: process, message: PeerMessage::Drain });
@@ -160,7 +171,7 @@ impl Node {
         now: Now,
         client: ClientId,
         number: u64,
-        (epoch, mut result): (Epoch, QueryResult),
+        (epoch, mut result): (Epoch, Result<Response, Refusal>),
         out: &mut Outputs,
     ) {
         if self.serving.is_deposed_by(epoch) {
@@ -170,14 +181,31 @@ impl Node {
         let Some(primary) = self.serving.primary_mut() else {
             return respond(client, number, Err(self.not_serving()), out);
         };
-        if let Ok(Answer::People { people, .. }) = &mut result
-            && !self.sessions.is_operator(client)
-        {
-            people.iter_mut().for_each(|profile| profile.preferences.clear());
+        if !self.sessions.is_operator(client) {
+            if let Ok(Response::Answer(Answer::People { people, .. })) = &mut result {
+                people.iter_mut().for_each(|profile| profile.preferences.clear());
+            } else if let Ok(Response::Queried(QueryResponse::Profiles { profiles, .. })) = &mut result {
+                profiles.iter_mut().for_each(|profile| profile.preferences.clear());
+            }
         }
         let token = primary.on_query_done(client, number);
-        let frame = ServerFrame::Response { number, token, result: result.map(Response::Answer) };
+        let frame = ServerFrame::Response { number, token, result };
         out.push(Output::Reply { client, frame });
+    }
+
+    /// The store has advanced streams in this epoch.
+    pub(super) fn on_streams_read(
+        &mut self,
+        now: Now,
+        read: ReadId,
+        (epoch, result): (Epoch, Result<(Vec<StreamStep>, VersionVector), Refusal>),
+        out: &mut Outputs,
+    ) {
+        if self.serving.is_deposed_by(epoch) {
+            self.on_deposed(now, epoch, out);
+        } else if let Some(primary) = self.serving.primary_mut() {
+            primary.on_feeds_read(read, result, out);
+        }
     }
 
     /// A client wants a live feed.
@@ -185,13 +213,12 @@ impl Node {
         &mut self,
         now: Now,
         client: ClientId,
-        (feed, list): (FeedId, Followed),
+        (feed, list): (FeedId, StreamRequest),
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
         let checked = check_length(&token.vector).and_then(|()| check_length(&since));
-        let Followed { key, list } = list;
-        let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, key));
+        let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
         let refusal = match (speaker, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {
                 return primary.open_feed(now.mono, (feed, list), (client, key, share), (token, since), out);

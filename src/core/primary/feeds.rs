@@ -5,23 +5,22 @@ use crate::core::io::{Output, Outputs, ReadId};
 use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, VersionVector};
-use crate::service::feed::FeedStep;
-use crate::service::query::LiveList;
+use crate::service::feed::StreamStep;
 use crate::time::Instant;
-use crate::wire::client::FeedFrame;
+use crate::wire::client::{FeedFrame, StreamRequest};
 
 impl Primary {
     /// A person opens a live feed.
     pub(crate) fn open_feed(
         &mut self,
         now: Instant,
-        (feed, list): (FeedId, LiveList),
+        (feed, list): (FeedId, StreamRequest),
         (client, key, share): (ClientId, PublicKey, Share),
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
         if !self.feeds.has_room(share) {
-            let message = "too many live feeds: close one, or ask another host";
+            let message = "too many streams: close one, or try another host";
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
             return out.push(Output::Feed { feed, frame });
         }
@@ -49,7 +48,7 @@ impl Primary {
     pub(crate) fn on_feeds_read(
         &mut self,
         read: ReadId,
-        result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
+        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
         out: &mut Outputs,
     ) {
         self.feeds.on_read(read, result, &self.token(), out);

@@ -4,6 +4,7 @@ use super::*;
 use crate::core::io::Length;
 use crate::core::retention::Retention;
 use crate::core::testing::{at, committed, origin, store_state, upto};
+use crate::id::UserId;
 use crate::id::{FeedId, Seq};
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::commit::StoreDisk;
@@ -11,6 +12,7 @@ use crate::service::post::PostId;
 use crate::service::query::{LiveList, PostList, Question};
 use crate::time::Hlc;
 use crate::topology::{PostsKept, Readers};
+use crate::wire::client::{Request, RequestBody};
 
 /// The primary of a host that is alone: all that it holds may be shown. It holds three entries.
 fn alone() -> Primary {
@@ -86,7 +88,7 @@ fn feeds_that_wait_leave_places_for_people_with_a_name() {
         let (whose, mut out) = ((ClientId(number), PublicKey([1; 32]), share_of(number)), Outputs::new());
         primary.open_feed(
             at(1).mono,
-            (FeedId(number), LiveList::Home),
+            (FeedId(number), LiveList::Home.into()),
             whose,
             (SessionToken::default(), upto(seen)),
             &mut out,

@@ -12,6 +12,7 @@ use crate::id::UserId;
 use crate::net::{FrameReader, FrameWriter, WriteError};
 use crate::service::admission::{WriteOp, WriteRequest};
 use crate::service::commit::{Write, WriteId, WriterMark};
+use crate::service::query::{Query, Question};
 use crate::store::MemoryStore;
 use crate::time::Wall;
 use crate::wire::client::Request;

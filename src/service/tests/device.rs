@@ -3,10 +3,10 @@
 use super::*;
 use crate::service::device::GRANT;
 use crate::service::feed;
-use crate::service::kind::Asker;
 use crate::service::query::{Answer, Query, Question};
 use crate::service::register::Source;
 use crate::service::rows::Limited;
+use crate::social::context::Context;
 
 pub(super) const MINUTE: u64 = 60_000_000;
 
@@ -107,10 +107,10 @@ fn who_has_thousands_of_devices_is_answered_quickly() {
     let rows = Limited::new(&host.rows, 20);
     let (held, id) = (host.store_state().vector, "i".parse().unwrap());
     let asker =
-        Asker { rows: &rows, held: &held, user: user(1), key: key(2), id: &id, wall: host.wall, rules: &host.rules };
+        Context { rows: &rows, held: &held, user: user(1), key: key(2), id: &id, wall: host.wall, rules: &host.rules };
     let revoke = |key| {
         let WriteOp::Set(set) = WriteOp::revoke_device(key) else { panic!("a setting") };
-        crate::service::device::admit(asker, &set).map_err(|refusal| refusal.code)
+        crate::social::auth::devices::admit(asker, &set.into()).map_err(|refusal| refusal.code)
     };
     assert_eq!(revoke(device(0)), Err(ErrorCode::NotJoined));
     assert!(revoke(device(5)).is_ok());
@@ -226,7 +226,7 @@ fn a_list_of_devices_has_a_limit() {
     let Ok(Answer::Devices(devices)) = host.read(&Query { user: user(1), question: Question::Devices }) else {
         panic!()
     };
-    assert!(crate::service::records::encode(&devices).len() <= crate::limits::ANSWER_BYTES_MAX);
+    assert!(crate::convert::encode(&devices).len() <= crate::limits::ANSWER_BYTES_MAX);
     assert_eq!([devices[0].key, devices[1].key], [user(1), user(2)]);
 }
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::service::export::{ExportCursor, Exported};
-use crate::service::operators;
 use crate::service::post::PostId;
 use crate::service::query::{Answer, PostList, Question};
 use crate::service::register::Source;
 use crate::service::trim::RetentionLimits;
+use crate::social::model::record::operator_key;
 use crate::time::{DAY, micros};
 
 impl Host {
@@ -20,7 +20,7 @@ impl Host {
     fn export(&self, mut cursor: ExportCursor) -> Vec<Exported> {
         let mut all = Vec::new();
         loop {
-            let answer = self.export_by(UserId::of(&operators::key()), cursor).unwrap();
+            let answer = self.export_by(UserId::of(&operator_key()), cursor).unwrap();
             let Answer::Exported { lines, cursor: next, more } = answer else { panic!("no export") };
             all.extend(lines);
             if !more {
@@ -46,7 +46,7 @@ impl Host {
             }
             Payload::Trim(_) => panic!("not exported"),
         };
-        let (key, id) = (line.key.unwrap_or_else(operators::key), line.request.clone());
+        let (key, id) = (line.key.unwrap_or_else(operator_key), line.request.clone());
         let write = Write::Request(WriteRequest { key, id, op, rules: AdmissionRules::of_import() });
         let WriteOutcome::Request(result) = self.write(write) else { panic!("not an answer") };
         result
@@ -66,7 +66,7 @@ fn written() -> Host {
     }
     host.ask(1, WriteOp::set_password("password").unwrap());
     host.ask(1, WriteOp::offer_code("code", Wall(9_000_000)).unwrap());
-    host.try_ask_by(operators::key(), "s", WriteOp::set_person(Setting::Suspend, "carl", Value::On)).unwrap();
+    host.try_ask_by(operator_key(), "s", WriteOp::set_person(Setting::Suspend, "carl", Value::On)).unwrap();
     host
 }
 
@@ -102,7 +102,7 @@ fn a_first_key_that_has_ended_lets_nobody_in_after_an_import() {
     from.ask(1, WriteOp::set_password("password").unwrap());
     from.ask(1, WriteOp::revoke_device(user(1)));
     from.write(Write::RaiseVersion(3));
-    from.try_ask_by(operators::key(), "back", WriteOp::shut_out(user(2)).unwrap()).unwrap();
+    from.try_ask_by(operator_key(), "back", WriteOp::shut_out(user(2)).unwrap()).unwrap();
     let logged = from.export(ExportCursor::default());
     from.write(Write::Truncate(from.store_state().vector));
     for lines in [logged, from.export(ExportCursor::default())] {
@@ -176,7 +176,7 @@ fn who_owns_a_contested_name_owns_it_after_an_import() {
         for lines in [logged, b.export(ExportCursor::default())] {
             let mut host = Host::new("c", 1 << 50);
             lines.iter().for_each(|line| drop(host.import(line).unwrap()));
-            assert_eq!((lines.len(), crate::service::names::owner(&host.rows, "zoe")), (2, Some(user(owner))));
+            assert_eq!((lines.len(), crate::social::tables::names::owner(&host.rows, "zoe")), (2, Some(user(owner))));
         }
     }
 }

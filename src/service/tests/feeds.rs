@@ -4,9 +4,8 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::limits;
-use crate::service::feed::{advance, advance_by};
+use crate::service::feed::advance;
 use crate::service::post::{PostId, Presentation};
-use crate::service::records;
 use crate::service::rows::Limited;
 
 /// One feed of each list. Ann is 1, bob 2, carl 3.
@@ -214,7 +213,7 @@ fn a_delete_is_told_to_all_who_may_have_been_shown_the_post() {
     let post = host.say(2, "hello", None);
     host.leave(1, "bob");
     let from = host.store_state().vector;
-    let made = records::request(&host.rows, post.author, &post.request).unwrap().entries[0].hlc;
+    let made = crate::social::tables::posts::request(&host.rows, &post).unwrap().entries[0].hlc;
     let first = host.ask(2, WriteOp::delete(post.clone()));
     assert_eq!((host.ask(2, WriteOp::delete(post.clone())).entry, &*first.name), (first.entry, post.request.as_str()));
     for cut in [false, true] {

@@ -1,7 +1,7 @@
 //! Golden bytes: entries and rows as they stand on wires and disks. A change here is a new version of the format.
 
 use super::*;
-use crate::service::{digest_of, records, snapshot};
+use crate::service::{digest_of, snapshot};
 
 /// `user(1)` and `user(2)`.
 const ANN: &str = "9515049071ed913149a80d3bb7891fcd";
@@ -29,7 +29,7 @@ fn one_of_each() -> [Entry; 4] {
 /// A setting is stored as its place in the table. So a new one comes last: else old rows would mean something else.
 #[test]
 fn settings_have_these_numbers() {
-    let numbered = (0..=u8::MAX).map_while(|number| records::decode::<Setting>(&[number]));
+    let numbered = (0..=u8::MAX).map_while(|number| crate::replica::rows::decode::<Setting>(&[number]));
     let names: Vec<_> = numbered.map(|setting| format!("{setting:?}")).collect();
     let recorded = "Join Like Boost Bookmark Pin Mute Block DisplayName About NotificationsRead Device DeviceCode DeviceName \
                     Password App Preferences HomeRead NotificationsCleared FollowTag Invite Suspend Remove";

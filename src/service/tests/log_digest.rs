@@ -99,7 +99,7 @@ fn a_sum_with_a_gap_after_it_is_not_continued() {
     let posts = first_posts(12);
     let mut host = Host::new("a", 1);
     take(&mut host, &posts[..2]);
-    let key = [b"p", &crate::service::keys::origin(origin("b"))[..]].concat();
+    let key = [b"p", &crate::replica::keys::origin(origin("b"))[..]].concat();
     let sum = host.rows.get(Table::Meta, &key).unwrap();
     take(&mut host, &posts[2..3]);
     // It passed over the sum.

@@ -4,13 +4,13 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::id::PostText;
-use crate::service::digest::Digested;
-use crate::service::keys;
-use crate::service::kind::KindId;
-use crate::service::meta::Meta;
+use crate::replica::payload::{Cause, Payload as _};
+use crate::replica::requests::RequestRow;
+use crate::replica::{keys, request_age};
 use crate::service::post::PostId;
-use crate::service::records::{self, Cause, RequestRow};
-use crate::service::{commit, digest_of, memory, operators, snapshot};
+use crate::service::{commit, digest_of, snapshot};
+use crate::social::model::payload::Kind;
+use crate::social::model::record::operator_key;
 
 /// What a random entry is made of: host, user, request, kind, followee or name (or how far a trim reaches).
 pub(super) type Recipe = (u8, u8, u8, u8, u8);
@@ -57,7 +57,7 @@ pub(super) fn entries(recipes: &[Recipe]) -> Vec<Entry> {
                     0 => Set { setting: Setting::Remove, subject: Subject::Post(post(*who)), value },
                     _ => Set { setting: Setting::Suspend, subject: Subject::Person(user(*detail)), value },
                 };
-                let by = UserId::of(&operators::key());
+                let by = UserId::of(&operator_key());
                 let seq = seqs[host];
                 made.push(Entry {
                     user: by,
@@ -88,8 +88,8 @@ fn apply_all<'a>(rows: &mut Tables, entries: impl IntoIterator<Item = &'a Entry>
 fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), String> {
     let before = Meta::load(rows);
     let mut after = before.clone();
-    let mut digested = Digested::new(rows);
-    snapshot::merge_chunk(&mut digested, &mut after, bytes)?;
+    let mut digested = Digested::new(rows, Table::Posts);
+    crate::replica::snapshot::merge_chunk::<model::Payload>(&mut digested, &mut after, bytes)?;
     after.digest = digested.after(before.digest);
     after.save(&before, rows);
     Ok(())
@@ -108,15 +108,17 @@ fn reach(entries: &[Entry]) -> Hlc {
 fn check_trimmed(rows: &Tables, trim: Hlc) {
     for (key, value) in rows.table(Table::Posts) {
         assert!(keys::parse_listed(&key).unwrap().0.hlc >= trim);
-        assert!(!memory::forgotten(&records::decode_first::<Cause>(&value).unwrap().request, trim));
+        assert!(!request_age::forgotten(&crate::replica::rows::decode_first::<Cause>(&value).unwrap().request, trim));
     }
     for (key, value) in rows.table(Table::Requests) {
         let (user, id) = keys::parse_request(&key).unwrap();
-        let row: RequestRow = records::decode(&value).unwrap();
-        assert!(row.kind != KindId::Post || !memory::forgotten(&id, trim));
-        let Some((table, place)) = row.place(user) else { continue };
-        let is_deleted = row.revisions.iter().any(|revision| revision.text.is_none());
-        let kept = row.kind != KindId::Post || (row.entries[0].hlc >= trim && !is_deleted);
+        let row: RequestRow<model::Payload> = crate::replica::rows::decode(&value).unwrap();
+        assert!(row.kind != Kind::Post || !request_age::forgotten(&id, trim));
+        let Some((table, place)) = row.first_effect(user).map(|effect| model::Payload::locate(&effect)) else {
+            continue;
+        };
+        let is_deleted = row.revisions.iter().any(|revision| revision.change.is_delete());
+        let kept = row.kind != Kind::Post || (row.entries[0].hlc >= trim && !is_deleted);
         assert_eq!(rows.get(table, &place).is_some(), kept, "an effect for each element that is kept");
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the whole room over rows in memory.
+//! Tests of the engine and the microblog together, on rows in memory. Most use the version 1 protocol.
 
 mod commit;
 mod device;
@@ -17,23 +17,24 @@ mod trim;
 
 use crate::error::ErrorCode;
 use crate::id::{EntryId, Epoch, FeedId, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
+use crate::replica::digest::Digested;
+use crate::replica::meta::Meta;
+use crate::replica::rows::{Rows, RowsMut, Table, delete_range};
 use crate::service::admission::{Accepted, AdmissionResult, AdmissionRules, WriteOp, WriteRequest};
 use crate::service::commit::{
     Committed, EntryBatch, StoreState, Write, WriteId, WriteOutcome, WriterMark, commit, take_epoch,
 };
-use crate::service::digest::Digested;
 use crate::service::entry::Entry;
 use crate::service::feed::Subscription;
 use crate::service::kind::Payload;
-use crate::service::meta::Meta;
 use crate::service::post::Post;
 use crate::service::query::{FeedItem, LiveList, PostList, Query, QueryResult, Question, ShownPost};
 use crate::service::register::Register;
 use crate::service::revision::Revision;
-use crate::service::rows::{Rows, RowsMut, Table, delete_range};
 use crate::service::set::{Set, Setting, Subject, Value};
 use crate::service::tables::Tables;
 use crate::service::trim::Trim;
+use crate::social::model::payload as model;
 use crate::time::{Hlc, Wall};
 use crate::topology::Readers;
 
@@ -49,8 +50,8 @@ impl Tables {
     /// Applies an entry, whatever the log holds.
     pub(super) fn apply(&mut self, entry: &Entry) {
         let before = Meta::load(self);
-        let (mut digested, mut after) = (Digested::new(self), before.clone());
-        crate::service::merge::apply(&mut digested, &mut after, entry);
+        let (mut digested, mut after) = (Digested::new(self, Table::Posts), before.clone());
+        crate::replica::merge::apply(&mut digested, &mut after.trim, &model::Entry::from(entry.clone()));
         after.digest = digested.after(before.digest);
         after.save(&before, self);
     }
@@ -130,6 +131,19 @@ pub(super) fn new_posts(items: Vec<FeedItem>) -> Vec<ShownPost> {
 /// Asks for the newest posts of a list.
 pub(super) fn newest_posts(of: PostList, limit: u32) -> Question {
     Question::Timeline { of, limit, since: None, before: None, after: None }
+}
+
+/// Advances version 1 streams by at most so many entries and lookups.
+pub(super) fn advance_by(
+    (entries, lookups): (usize, usize),
+    rows: &dyn Rows,
+    from: &VersionVector,
+    upto: &VersionVector,
+    feeds: &[Subscription],
+) -> (Vec<crate::service::feed::FeedStep>, VersionVector) {
+    use crate::social::streams::{StepLimits, step};
+    let feeds: Vec<_> = feeds.iter().cloned().map(Into::into).collect();
+    super::read::step_into_v1(step(StepLimits { entries, lookups }, rows, from, upto, &feeds))
 }
 
 /// Answers anybody.

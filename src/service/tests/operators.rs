@@ -5,9 +5,9 @@ use super::*;
 use crate::limits;
 use crate::service::entry::Timestamp;
 use crate::service::feed;
-use crate::service::operators;
 use crate::service::post::PostId;
 use crate::service::query::{Answer, ListPart, PostList, Query, ReadOnes};
+use crate::social::model::record::operator_key;
 use crate::topology::Registration;
 
 impl Host {
@@ -27,7 +27,7 @@ impl Host {
     fn operate(&mut self, op: WriteOp) -> Accepted {
         self.requests += 1;
         let id = format!("operator-{}-{}", self.origin, self.requests);
-        self.try_ask_by(operators::key(), &id, op).unwrap()
+        self.try_ask_by(operator_key(), &id, op).unwrap()
     }
 
     fn invite(&mut self, text: &str) {
@@ -63,7 +63,7 @@ fn an_invite_is_for_one_person_at_every_host_and_a_retry_is_no_second_one() {
     assert_eq!(refused(b.login(3, "ann", None)), ErrorCode::NameTaken, "it may be ann, on another device");
     // The answer was lost, and the person asks elsewhere, where nobody knows of it: both are one registration.
     assert!(a.login(1, "ann", Some("ABCD-efgh ")).is_ok());
-    let undone = b.try_ask_by(operators::key(), "undo", WriteOp::end_invite(None, "abcd-efgh")).unwrap_err();
+    let undone = b.try_ask_by(operator_key(), "undo", WriteOp::end_invite(None, "abcd-efgh")).unwrap_err();
     assert!(undone.message.starts_with("ann has registered with this invite"), "{undone}");
     a.pull(&b);
     b.pull(&a);
@@ -90,7 +90,7 @@ fn who_has_lost_everything_gets_a_code_from_an_operator() {
     assert_eq!(refused(host.add_device(3, "ann", "abcd")), ErrorCode::WrongCode, "it is for one device");
     assert_eq!(refused(host.add_device(3, "ann", "ABCD")), ErrorCode::WrongCode, "however it is written");
     let used = WriteOp::add_device("ann", "abcd".parse().unwrap()).fixed_id().unwrap();
-    let undone = host.try_ask_by(operators::key(), used.as_str(), WriteOp::end_invite(Some(ann), "abcd")).unwrap_err();
+    let undone = host.try_ask_by(operator_key(), used.as_str(), WriteOp::end_invite(Some(ann), "abcd")).unwrap_err();
     assert!(undone.message.contains("`gaggle invite --back ann`"), "{undone:?}");
     host.operate(WriteOp::invite_back(ann, "ijkl", until).unwrap());
     host.ask(1, WriteOp::set_password("a stretched password").unwrap());
@@ -123,7 +123,7 @@ fn operators_end_all_that_lets_a_person_in() {
 
     host.suspend("ann", Value::On);
     host.write(Write::RaiseVersion(2));
-    let too_early = host.try_ask_by(operators::key(), "early", WriteOp::shut_out(ann).unwrap());
+    let too_early = host.try_ask_by(operator_key(), "early", WriteOp::shut_out(ann).unwrap());
     assert_eq!(refused(too_early), ErrorCode::NeedsUpgrade, "an older program would let everybody in all the same");
     host.write(Write::RaiseVersion(3));
     host.operate(WriteOp::shut_out(ann).unwrap());
@@ -182,7 +182,7 @@ fn some_names_are_kept() {
     for name in ["admin", "Support", "lenss"] {
         let refusal = host.login(1, name, None).unwrap_err();
         assert_eq!(refusal.code, ErrorCode::NameTaken);
-        assert!(refusal.message.contains("kept for those who run this cluster"), "{refusal}");
+        assert!(refusal.message.contains("is reserved"), "{refusal}");
     }
     assert!(host.login(1, "--json", None).unwrap_err().message.contains("option"));
 }
@@ -340,7 +340,7 @@ fn people_can_end_their_own_account_and_no_other() {
     );
     assert_eq!(refused(host.try_ask(2, "j", suspend("bob", Value::Off))), ErrorCode::Suspended, "for good");
     host.write(Write::RaiseVersion(3));
-    let back = host.try_ask_by(operators::key(), "back", WriteOp::shut_out(user(2)).unwrap()).unwrap_err();
+    let back = host.try_ask_by(operator_key(), "back", WriteOp::shut_out(user(2)).unwrap()).unwrap_err();
     assert_eq!(back.message, "this account was deleted");
 }
 
@@ -399,7 +399,7 @@ fn a_removed_post_is_gone_for_everybody_while_that_holds() {
     host.remove(&post, Value::On);
     assert_eq!(host.texts(2, PostList::Everybody), Vec::<String>::new());
     let removed =
-        Query { user: UserId::of(&operators::key()), question: newest_posts(PostList::Marked(Setting::Remove), 9) };
+        Query { user: UserId::of(&operator_key()), question: newest_posts(PostList::Marked(Setting::Remove), 9) };
     let Answer::Posts { posts, .. } = host.read(&removed).unwrap() else { panic!("not posts") };
     assert_eq!(posts.len(), 1, "operators find it to take that back");
     let told = |host: &Host| {
@@ -465,7 +465,7 @@ fn only_who_has_a_name_reads_where_that_is_the_rule() {
     assert_eq!(reads(user(9), Readers::Everybody), (true, true));
     assert_eq!(reads(user(9), Readers::People), (false, false));
     assert_eq!(reads(user(2), Readers::People), (true, true));
-    assert_eq!(reads(UserId::of(&operators::key()), Readers::People), (true, true), "a front door");
+    assert_eq!(reads(UserId::of(&operator_key()), Readers::People), (true, true), "a front door");
 }
 
 /// What operators hide was still suggested to everybody who typed its first letters.

@@ -360,7 +360,7 @@ fn no_two_ids_begin_alike() {
     let mut twin = user(1);
     twin.0[7] ^= 1;
     assert_eq!(
-        [twin, user(1), user(2)].map(|user| crate::service::names::has_twin(&host.rows, user)),
+        [twin, user(1), user(2)].map(|user| crate::social::tables::names::has_twin(&host.rows, user)),
         [true, false, false]
     );
 }

@@ -320,7 +320,7 @@ fn a_profile_has_what_its_person_says_and_counts() {
     let unseen = WriteOp::set_own(Setting::DisplayName, Value::Text("\u{200d} \u{302}".parse().unwrap()));
     assert_eq!(refused(host.try_ask(2, "unseen", unseen)), ErrorCode::BadRequest);
     let long = WriteOp::set_own(Setting::DisplayName, Value::Text("x".repeat(51).parse().unwrap()));
-    assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name has up to 50 characters");
+    assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name may have up to 50 characters");
     let hidden = WriteOp::set_own(Setting::DisplayName, Value::Text("ann\u{200b}".parse().unwrap()));
     assert_eq!(host.try_ask(2, "hidden", hidden).unwrap_err().code, ErrorCode::BadRequest);
     for text in ["O", "the build"] {

@@ -8,7 +8,7 @@ use super::*;
 use crate::id::{FeedId, VersionVector};
 use crate::limits;
 use crate::service::entry::Timestamp;
-use crate::service::feed::{FeedStep, advance, advance_by};
+use crate::service::feed::{FeedStep, advance};
 use crate::service::query::{Answer, PostList, Query, ReadOnes};
 use crate::service::rows::Limited;
 

@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::limits;
+use crate::replica::{keys, request_age};
 use crate::service::post::PostId;
 use crate::service::register::Source;
 use crate::service::trim::RetentionLimits;
-use crate::service::{digest_of, feed, keys, memory, snapshot};
+use crate::service::{digest_of, feed, snapshot};
 use crate::time;
 
 /// Long after 1970, in microseconds.
@@ -116,7 +117,7 @@ fn a_trim_removes_the_old_rows_of_everybody() {
         let before = Hlc::at(Wall(trim));
         let (mut posts, mut requests) = (table(&host, Table::Posts), table(&host, Table::Requests));
         posts.retain(|key| keys::parse_listed(key).unwrap().0.hlc >= before);
-        requests.retain(|key| !memory::forgotten(&keys::parse_request(key).unwrap().1, before));
+        requests.retain(|key| !request_age::forgotten(&keys::parse_request(key).unwrap().1, before));
         host.wall.0 = host.wall.0.max(trim);
         host.write(keep(trim, None));
         assert_eq!(host.store_state().trim, before);

@@ -10,13 +10,13 @@ use crate::service::cache::Cache;
 use crate::service::commit::{self, EntryBatch, Write, WriteId};
 use crate::service::entry::Entry;
 use crate::service::kind::Payload;
-use crate::service::operators;
 use crate::service::post::PostId;
 use crate::service::query::{PostList, Query, Question};
 use crate::service::register::Register;
 use crate::service::rows::{Limited, Rows};
 use crate::service::set::{Setting, Value};
 use crate::service::trim::RetentionLimits;
+use crate::social::model::record::operator_key;
 use crate::store::Store;
 use crate::time::{Hlc, Wall};
 use crate::topology::Readers;
@@ -77,8 +77,8 @@ impl Script {
         let op = match what {
             0 => return earlier_claim(name),
             1 => return Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(8), rows_min: 1 }),
-            2 => return self.ask(operators::key(), WriteOp::set_person(Setting::Suspend, name, value)),
-            3 => return self.ask(operators::key(), WriteOp::set_post(Setting::Remove, post, value)),
+            2 => return self.ask(operator_key(), WriteOp::set_person(Setting::Suspend, name, value)),
+            3 => return self.ask(operator_key(), WriteOp::set_post(Setting::Remove, post, value)),
             4 => WriteOp::set_person(Setting::Join, name, value),
             5 => WriteOp::set_person(Setting::Mute, name, value),
             6 | 7 => WriteOp::set_post(Setting::Like, post, value),

@@ -142,7 +142,9 @@ impl World {
                 }
                 Output::CloseFeed { .. } => self.stream = None,
                 Output::FeedItems { items, .. } => {
-                    self.told.extend(items.into_iter().filter_map(FeedItem::into_post).map(|post| post.seq.0));
+                    self.told.extend(
+                        items.into_iter().filter_map(crate::client::v2::StreamEvent::into_post).map(|post| post.seq.0),
+                    );
                 }
                 Output::FeedRefused { error, .. } => panic!("seed {seed}: {error}"),
                 Output::Answer { call, .. } => {

@@ -224,6 +224,6 @@ fn a_process_that_is_asked_by_name_is_named_if_it_is_silent() {
     rig.ms = 5_000;
     let mut out = Vec::new();
     rig.session.handle_timeout(rig.now(), &mut out);
-    let silent = ClientError::Unreachable { why: "W8 does not answer".to_owned() };
+    let silent = ClientError::Unreachable { why: "W8 does not respond".to_owned() };
     assert!(out.contains(&Output::Answer { call: CallId(1), result: Err(silent) }), "{out:?}");
 }

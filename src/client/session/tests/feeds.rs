@@ -4,6 +4,10 @@ use super::*;
 use crate::service::query::{Notification, NotificationKind};
 use crate::time::Wall;
 
+fn events(items: Vec<FeedItem>) -> Vec<crate::client::v2::StreamEvent> {
+    items.into_iter().map(Into::into).collect()
+}
+
 #[test]
 fn people_are_told_once_that_a_feed_waits_for_room() {
     let (mut rig, feed, mut told) = (Rig::served(|_| {}), FeedKey(9), Vec::new());
@@ -26,7 +30,7 @@ fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
     let frame = items(vec![shown("h3", 2, "p"), shown("h3", 3, "q")], vector("h3", 4));
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     let posts = vec![shown("h3", 2, "p"), shown("h3", 3, "q")];
-    assert_eq!(out, [Output::FeedItems { feed, items: news(posts), cursor: vector("h3", 4) }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: events(news(posts)), cursor: vector("h3", 4) }]);
     // The server goes; the feed follows to the new one.
     rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
     rig.input(Input::Connected { conn: ConnId(3) });
@@ -45,7 +49,7 @@ fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
     let frame = items(posts, vector("h3", 6));
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(2), frame });
     let posts = vec![shown("h3", 5, "r")];
-    assert_eq!(out, [Output::FeedItems { feed, items: news(posts), cursor: vector("h3", 6) }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: events(news(posts)), cursor: vector("h3", 6) }]);
 }
 
 #[test]
@@ -83,7 +87,7 @@ fn a_delete_is_told_once_whatever_entry_brings_it() {
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
         let frame = FeedFrame::Items { items: gone(seq), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame });
-        assert_eq!(out, [Output::FeedItems { feed, items: told, cursor: vector("h3", seq) }]);
+        assert_eq!(out, [Output::FeedItems { feed, items: events(told), cursor: vector("h3", seq) }]);
     }
 }
 
@@ -101,7 +105,7 @@ fn what_somebody_does_again_later_is_told_again() {
         let frame = FeedFrame::Items { items: items.clone(), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
         let items = items.into_iter().take(count).collect();
-        assert_eq!(out, [Output::FeedItems { feed, items, cursor: vector("h3", seq) }]);
+        assert_eq!(out, [Output::FeedItems { feed, items: events(items), cursor: vector("h3", seq) }]);
     }
 }
 
@@ -120,5 +124,5 @@ fn a_text_is_told_once_however_many_edits_led_to_it() {
     let (items, token) = (vec![post.clone(), same, later.clone(), later.clone()], SessionToken::default());
     let frame = FeedFrame::Items { items, cursor: cursor.clone(), token };
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
-    assert_eq!(out, [Output::FeedItems { feed, items: vec![post, later], cursor }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: events(vec![post, later]), cursor }]);
 }

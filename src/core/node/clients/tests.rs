@@ -10,6 +10,7 @@ use crate::id::{Origin, PublicKey, UserId};
 use crate::service::commit::StoreState;
 use crate::service::export::ExportCursor;
 use crate::service::query::{Answer, LiveList, Profile};
+use crate::service::set::Setting;
 use crate::time::{Hlc, Instant};
 use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, Life, PrimaryStatus};
 

@@ -1,0 +1,79 @@
+//! [`Client`]: a session, and the protocol in which it sends requests.
+
+use std::ops::Deref;
+
+use tokio::time::Instant;
+
+use crate::client::error::ClientError;
+use crate::client::handle;
+use crate::client::options::ClientOptions;
+use crate::id::PublicKey;
+use crate::social::model::query::Scope;
+use crate::wire::client::{RequestBody, Response};
+
+/// A session with the cluster, in the version 2 protocol. Clones share the session.
+///
+/// It dereferences to the [version 1 client](crate::client::Client) for everything that is the same in both: the session
+/// token, notices, devices, lists of names and the cluster's status.
+#[derive(Debug, Clone)]
+pub struct Client {
+    base: handle::Client,
+    /// [`Scope::Unrestricted`] makes it send version 1 requests. That is how the version 1 client shares this code.
+    pub(super) scope: Scope,
+}
+
+impl From<handle::Client> for Client {
+    fn from(base: handle::Client) -> Self {
+        Self { base, scope: Scope::All }
+    }
+}
+
+impl Deref for Client {
+    type Target = handle::Client;
+
+    fn deref(&self) -> &handle::Client {
+        &self.base
+    }
+}
+
+impl handle::Client {
+    /// This session with the model's types, but in the version 1 protocol.
+    pub(in crate::client) fn unrestricted(&self) -> Client {
+        Client { base: self.clone(), scope: Scope::Unrestricted }
+    }
+
+    /// Sends a version 2 request, or its version 1 form for [`Scope::Unrestricted`].
+    pub(super) async fn call_in<T>(
+        &self,
+        scope: Scope,
+        body: RequestBody,
+        deadline: Instant,
+        take: impl FnOnce(Response) -> Option<T>,
+    ) -> Result<T, ClientError> {
+        let body = if scope == Scope::All { Some(body) } else { body.into_v1() };
+        self.call(
+            body.ok_or_else(|| ClientError::Invalid("this needs the version 2 client".to_owned()))?,
+            deadline,
+            take,
+        )
+        .await
+    }
+}
+
+impl Client {
+    /// Connects to the cluster. It returns once a server has said where to go. It needs a tokio runtime.
+    pub async fn connect(options: ClientOptions) -> Result<Self, ClientError> {
+        handle::Client::connect(options).await.map(Self::from)
+    }
+
+    /// The same session, acting for another key that this program has authenticated. Only processes of the cluster may.
+    #[must_use]
+    pub fn on_behalf_of(&self, key: PublicKey) -> Self {
+        Self { base: self.base.on_behalf_of(key), scope: self.scope }
+    }
+
+    /// Ends the session. Reads in progress fail with [`ClientError::Closed`], and writes with [`ClientError::OutcomeUnknown`].
+    pub async fn close(self) {
+        self.base.close().await;
+    }
+}

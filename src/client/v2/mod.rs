@@ -1,0 +1,57 @@
+//! The client for the version 2 protocol: everything in [`super::Client`], and private posts, direct messages and locked
+//! accounts.
+//!
+//! ```no_run
+//! use gaggle::client::v2::{Client, NewPost, Operation, Visibility};
+//! use gaggle::client::{ClientOptions, Identity};
+//!
+//! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+//! let identity = Identity::load_or_make("ann.key".as_ref())?;
+//! let client = Client::connect(ClientOptions::from_topology("topology/lenss.toml")?.identity(identity)).await?;
+//! client.login("ann").await?;
+//!
+//! let mut post = NewPost::new("Only my followers can read this".parse()?);
+//! post.visibility = Some(Visibility::Private);
+//! client.write(Operation::Post(post)).await?;
+//! client.write(Operation::direct(vec!["bob".into()], "Hello, Bob".parse()?)).await?;
+//!
+//! for conversation in client.conversations(None, 20).await? {
+//!     println!("{}: {}", conversation.last.author, conversation.last.text);
+//! }
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! The types here are `#[non_exhaustive]`: later releases add fields and variants. Check [`PostView::visibility`] before
+//! you show a post to anybody else.
+//!
+//! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
+//! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
+
+mod handle;
+pub(super) mod read;
+mod stream;
+pub(super) mod write;
+
+pub use handle::Client;
+pub(crate) use read::first_of;
+pub use read::{PageOf, TimelinePage, TimelineRequest};
+pub use stream::Stream;
+pub use write::WriteRequest;
+
+pub use super::error::ClientError;
+pub use crate::replica::keys::Timestamp;
+pub use crate::social::model::account::{Device, FollowState, Profile, Relationship};
+pub use crate::social::model::collection::Collection;
+pub use crate::social::model::export::{ExportCursor, ExportItem};
+pub use crate::social::model::operation::Operation;
+pub use crate::social::model::payload::Payload;
+pub use crate::social::model::post::{
+    Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
+};
+pub use crate::social::model::query::{ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, Timeline};
+pub use crate::social::model::record::{Record, RecordKey, Value};
+pub use crate::social::model::response::{
+    Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
+};
+pub use crate::wire::client::Written;

@@ -1,0 +1,362 @@
+//! Reads. A new kind of read is one method here, which sends a [`Query`] and picks the response.
+
+use std::pin::Pin;
+
+use tokio::time::Instant;
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::convert::to_usize;
+use crate::error::ErrorCode;
+use crate::id::VersionVector;
+use crate::limits;
+use crate::replica::keys::Timestamp;
+use crate::social::model::account::{Profile, Relationship};
+use crate::social::model::collection::Collection;
+use crate::social::model::export::{ExportCursor, ExportItem};
+use crate::social::model::post::ConversationId;
+use crate::social::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{Conversation, Notification, PostView, QueryResponse};
+use crate::time::{Hlc, Wall};
+use crate::wire::client::{RequestBody, Response};
+
+/// Posts, and the cursor after them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TimelinePage {
+    /// The posts, oldest first.
+    pub posts: Vec<PostView>,
+    /// What comes after these posts: for [`TimelineRequest::since`] and [`Client::subscribe`].
+    pub cursor: VersionVector,
+}
+
+/// A timeline that is read when it is awaited: by default, the newest 20 posts of the home timeline.
+#[derive(Debug)]
+#[must_use = "nothing is read before this is awaited"]
+pub struct TimelineRequest {
+    client: Client,
+    posts: Timeline,
+    limit: u32,
+    since: Option<VersionVector>,
+    not_before: Option<Wall>,
+    before: Option<Wall>,
+    upto: Option<VersionVector>,
+}
+
+impl TimelineRequest {
+    /// The posts of this account, followed or not.
+    pub fn of(mut self, author: impl Into<String>) -> Self {
+        self.posts = Timeline::By(author.into());
+        self
+    }
+
+    /// Other posts: a thread, a hashtag, what a search finds.
+    pub fn posts(mut self, posts: Timeline) -> Self {
+        self.posts = posts;
+        self
+    }
+
+    /// At most so many posts, up to [`limits::TIMELINE_POSTS_MAX`].
+    pub fn limit(mut self, limit: u32) -> Self {
+        self.limit = limit.min(limits::TIMELINE_POSTS_MAX);
+        self
+    }
+
+    /// The first posts after this cursor, instead of the newest.
+    pub fn since(mut self, cursor: impl Into<Option<VersionVector>>) -> Self {
+        self.since = cursor.into();
+        self
+    }
+
+    /// Only posts of this time and later.
+    pub fn not_before(mut self, time: impl Into<Option<Wall>>) -> Self {
+        self.not_before = time.into();
+        self
+    }
+
+    /// Only posts before this time.
+    pub fn before(mut self, time: impl Into<Option<Wall>>) -> Self {
+        self.before = time.into();
+        self
+    }
+
+    /// Only posts that came before what this cursor gives: the cursor of a post gives those up to that post.
+    pub fn upto(mut self, cursor: impl Into<Option<VersionVector>>) -> Self {
+        self.upto = cursor.into();
+        self
+    }
+
+    /// Reads in as many responses as it takes: back from the newest post, or on from the cursor.
+    async fn read(mut self) -> Result<TimelinePage, ClientError> {
+        let (mut pages, mut newest) = (Vec::new(), None);
+        let mut before = self.before.map(Hlc::at).and_then(first_of);
+        loop {
+            // Ask for all that is still wanted, though no response holds so much: only then `more` reports a rest.
+            let mut body = PostsQuery {
+                of: self.posts.clone(),
+                limit: self.limit,
+                since: self.since.clone(),
+                before,
+                after: None,
+            };
+            if self.upto.is_some() && self.since.is_none() {
+                // The server does not know of this end, and begins with the newest.
+                body.limit = limits::TIMELINE_POSTS_MAX;
+            }
+            let (mut posts, mut more, cursor) = self.client.posts(body).await?;
+            let (first, last) =
+                (posts.first().map(|post| post.timestamp), posts.last().map(|post| post.cursor.clone()));
+            let is_early = |at: Timestamp| self.not_before.is_some_and(|time| at.hlc.wall() < time);
+            let is_late =
+                |post: &PostView| self.upto.as_ref().is_some_and(|upto| upto.get(post.timestamp.origin) < post.seq);
+            posts.retain(|post| !is_early(post.timestamp) && !is_late(post));
+            if self.since.is_none() {
+                posts.drain(..posts.len().saturating_sub(to_usize(self.limit)));
+            }
+            // Before a post that is too early come only earlier ones.
+            more &= self.since.is_some() || !first.is_some_and(is_early);
+            self.limit = self.limit.saturating_sub(u32::try_from(posts.len()).unwrap_or(u32::MAX));
+            pages.push(posts);
+            let cursor = match (&self.since, last) {
+                (None, _) => newest.get_or_insert(cursor).clone(),
+                (Some(_), Some(last)) if more => last,
+                (Some(_), _) => cursor,
+            };
+            // A thread has no pages: its one response holds what fits.
+            let is_thread = matches!(self.posts, Timeline::Thread(_));
+            let is_past = self.since.is_some() && self.upto.as_ref().is_some_and(|upto| cursor.covers(upto));
+            if !more || self.limit == 0 || first.is_none() || is_thread || is_past {
+                if self.since.is_none() {
+                    pages.reverse();
+                }
+                return Ok(TimelinePage { posts: pages.into_iter().flatten().collect(), cursor });
+            }
+            match &mut self.since {
+                None => before = first,
+                Some(since) => *since = cursor,
+            }
+        }
+    }
+}
+
+/// A timestamp that is not after any other with this clock value, for `before` in a query.
+pub(crate) fn first_of(hlc: Hlc) -> Option<Timestamp> {
+    Timestamp::first_of(hlc)
+}
+
+/// A page of a timeline, by the timestamps of its posts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PageOf {
+    /// The newest posts, or the newest before this one.
+    Newest {
+        /// Not this one, nor what came after it.
+        before: Option<Hlc>,
+    },
+    /// The first posts after this one.
+    After(Hlc),
+}
+
+impl IntoFuture for TimelineRequest {
+    type Output = Result<TimelinePage, ClientError>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(self.read())
+    }
+}
+
+impl Client {
+    /// Starts a read of a timeline.
+    pub fn timeline(&self) -> TimelineRequest {
+        TimelineRequest {
+            client: self.clone(),
+            posts: Timeline::Home,
+            limit: limits::TIMELINE_POSTS,
+            since: None,
+            not_before: None,
+            before: None,
+            upto: None,
+        }
+    }
+
+    /// One page of a timeline, the oldest post first.
+    pub async fn page(&self, of: Timeline, page: PageOf, limit: u32) -> Result<Vec<PostView>, ClientError> {
+        let (before, after) = match page {
+            PageOf::Newest { before } => (before.and_then(first_of), None),
+            PageOf::After(after) => (None, Some(after)),
+        };
+        self.posts(PostsQuery { of, limit, since: None, before, after }).await.map(|(posts, ..)| posts)
+    }
+
+    /// One response with posts, whether there are more, and its cursor. It continues past posts that the reader does not get.
+    async fn posts(&self, mut query: PostsQuery) -> Result<(Vec<PostView>, bool, VersionVector), ClientError> {
+        let deadline = self.deadline();
+        loop {
+            match self.query_until(deadline, Query::Posts(query.clone()), Some).await {
+                Ok(QueryResponse::Posts { posts, more, cursor }) => return Ok((posts, more, cursor)),
+                Ok(QueryResponse::OnlyHidden { upto }) if query.after.is_some() => query.after = Some(upto),
+                Ok(QueryResponse::OnlyHidden { upto }) => query.before = first_of(upto),
+                Ok(_) => return Err(ClientError::Protocol("it is the response to another query".into())),
+                Err(ClientError::Refused(error))
+                    if error.code == ErrorCode::UnknownPost
+                        && matches!(query.of, Timeline::At(_) | Timeline::One(_)) =>
+                {
+                    return Ok(Default::default());
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// The cursor from which a stream delivers only what is new from now on.
+    pub async fn now(&self) -> Result<VersionVector, ClientError> {
+        Ok(self.timeline().limit(1).await?.cursor)
+    }
+
+    /// The profile of this account, or the caller's.
+    pub async fn profile(&self, name: Option<String>) -> Result<Profile, ClientError> {
+        let take = |response| {
+            if let QueryResponse::Profiles { profiles, .. } = response { profiles.into_iter().next() } else { None }
+        };
+        self.query(Query::Profile(name), take).await
+    }
+
+    /// The profiles that a query returns, such as [`Query::related`].
+    pub async fn profiles(&self, query: Query) -> Result<Vec<Profile>, ClientError> {
+        self.query(
+            query,
+            |response| if let QueryResponse::Profiles { profiles, .. } = response { Some(profiles) } else { None },
+        )
+        .await
+    }
+
+    /// The caller's relationships with these accounts. Unknown names are omitted.
+    pub async fn relationships(&self, names: Vec<String>) -> Result<Vec<Relationship>, ClientError> {
+        let take = |response| if let QueryResponse::Relationships(found) = response { Some(found) } else { None };
+        self.query(Query::Relationships(names), take).await
+    }
+
+    /// The text of the caller's only record in a collection; empty if it has none.
+    pub async fn own_text(&self, collection: Collection) -> Result<String, ClientError> {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
+        let value = self.query(Query::Record(collection, RecordKey::Own), take).await?;
+        Ok(value.into_text().map(String::from).unwrap_or_default())
+    }
+
+    /// One page of the accounts whose name or display name contains a text, and the `after` of the next page.
+    pub async fn search_accounts(
+        &self,
+        text: String,
+        after: String,
+    ) -> Result<(Vec<Profile>, Option<String>), ClientError> {
+        let take = |response| {
+            if let QueryResponse::Profiles { profiles, next } = response { Some((profiles, next)) } else { None }
+        };
+        self.query(Query::SearchAccounts { text, after }, take).await
+    }
+
+    /// Up to [`limits::ANSWER_NOTIFICATIONS_MAX`] notifications before a timestamp, the newest first, and the cursor from
+    /// which a stream of them continues.
+    pub async fn notifications(
+        &self,
+        read: ReadOnes,
+        mut before: Option<Timestamp>,
+    ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
+        let (deadline, mut limit) = (self.deadline(), limits::ANSWER_NOTIFICATIONS_MAX);
+        let (mut all, mut first) = (Vec::new(), None);
+        loop {
+            let take = |response| {
+                if let QueryResponse::Notifications { found, cursor, next } = response {
+                    Some((found, cursor, next))
+                } else {
+                    None
+                }
+            };
+            let (found, cursor, next) =
+                match self.query_until(deadline, Query::Notifications { read, before, limit }, take).await {
+                    Ok(response) => response,
+                    // What was found is better than nothing.
+                    Err(_) if !all.is_empty() => break,
+                    Err(error) => return Err(error),
+                };
+            limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
+            all.extend(found);
+            first.get_or_insert(cursor);
+            before = next.and_then(first_of);
+            if before.is_none() || limit == 0 {
+                break;
+            }
+        }
+        Ok((all, first.unwrap_or_default()))
+    }
+
+    /// Up to `limit` conversations whose last message is before a timestamp, the most recent first. One call returns at most
+    /// [`limits::ANSWER_NOTIFICATIONS_MAX`].
+    pub async fn conversations(&self, mut before: Option<Hlc>, limit: u32) -> Result<Vec<Conversation>, ClientError> {
+        let (deadline, mut limit) = (self.deadline(), limit.min(limits::ANSWER_NOTIFICATIONS_MAX));
+        let mut all = Vec::new();
+        loop {
+            let (found, next) =
+                self.query_until(deadline, Query::Conversations { before, limit }, take_conversations).await?;
+            limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
+            all.extend(found);
+            before = next;
+            if before.is_none() || limit == 0 {
+                return Ok(all);
+            }
+        }
+    }
+
+    /// One conversation, unless the caller has no message in it or has removed it.
+    pub async fn conversation(&self, id: ConversationId) -> Result<Option<Conversation>, ClientError> {
+        Ok(self.query(Query::Conversation(id), take_conversations).await?.0.pop())
+    }
+
+    /// One page of the entries after a cursor, the cursor after it, and whether there is more. Only for operators.
+    pub async fn export(
+        &self,
+        after: ExportCursor,
+        scope: Scope,
+    ) -> Result<(Vec<ExportItem>, ExportCursor, bool), ClientError> {
+        let take = |response| {
+            if let QueryResponse::Exported { items, cursor, more } = response {
+                Some((items, cursor, more))
+            } else {
+                None
+            }
+        };
+        self.query(Query::Export(after, scope), take).await
+    }
+
+    /// Sends any query. `take` picks the result from the response, and returns `None` for one of another kind.
+    pub async fn query<T>(
+        &self,
+        query: Query,
+        take: impl FnOnce(QueryResponse) -> Option<T>,
+    ) -> Result<T, ClientError> {
+        self.query_until(self.deadline(), query, take).await
+    }
+
+    async fn query_until<T>(
+        &self,
+        deadline: Instant,
+        query: Query,
+        take: impl FnOnce(QueryResponse) -> Option<T>,
+    ) -> Result<T, ClientError> {
+        let take = |response| match response {
+            Response::Queried(response) => take(response),
+            Response::Answer(answer) => take(answer.into()),
+            Response::Assigned(_)
+            | Response::Status(_)
+            | Response::Draining
+            | Response::Written(_)
+            | Response::Missing { .. } => None,
+        };
+        self.call_in(self.scope, RequestBody::Query(query), deadline, take).await
+    }
+}
+
+fn take_conversations(response: QueryResponse) -> Option<(Vec<Conversation>, Option<Hlc>)> {
+    if let QueryResponse::Conversations { found, next } = response { Some((found, next)) } else { None }
+}

@@ -1,0 +1,176 @@
+//! Writes. Each is an [`Operation`].
+
+use std::pin::Pin;
+
+use futures_util::future::try_join_all;
+
+use super::handle::Client;
+use super::read::PageOf;
+use crate::client::error::ClientError;
+use crate::client::handle;
+use crate::error::ErrorCode;
+use crate::id::{InvalidName, RequestId};
+use crate::limits;
+use crate::social::model::collection::Collection;
+use crate::social::model::operation::Operation;
+use crate::social::model::query::{Scope, Timeline};
+use crate::social::model::record::Value;
+use crate::time::{DAY, Wall};
+use crate::topology::AckLevel;
+use crate::wire::client::{RequestBody, Response, Written};
+
+/// A clock that is so many seconds behind the cluster's is wrong.
+const FAR_BEHIND: u64 = DAY.as_secs();
+
+/// Posts that are deleted at a time, with an account.
+const DELETED_AT_ONCE: usize = 64;
+
+/// A write that is sent when it is awaited.
+#[derive(Debug)]
+#[must_use = "nothing is written before this is awaited"]
+pub struct WriteRequest<'a> {
+    client: &'a handle::Client,
+    scope: Scope,
+    op: Result<Operation, ClientError>,
+    id: Option<RequestId>,
+    ack: Option<AckLevel>,
+}
+
+impl WriteRequest<'_> {
+    /// The idempotency key: writes with the same id take effect once, even if another client or a later run of the
+    /// program sends them. An id that you choose is remembered for ever. Without this, each write gets a new id, which can be
+    /// repeated for 7 days.
+    pub fn id(mut self, id: RequestId) -> Self {
+        self.id = Some(id);
+        self
+    }
+
+    /// How many hosts must hold the write before it is answered: as the cluster's topology says unless set.
+    pub fn ack(mut self, ack: impl Into<Option<AckLevel>>) -> Self {
+        self.ack = ack.into();
+        self
+    }
+}
+
+impl<'a> IntoFuture for WriteRequest<'a> {
+    type Output = Result<Written, ClientError>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move {
+            let op = self.op?;
+            let id = op.fixed_id().or(self.id).unwrap_or_else(|| self.client.new_request_id());
+            let body = RequestBody::Execute { id, op, ack: self.ack };
+            self.client.call_in(self.scope, body, self.client.deadline(), take_written).await
+        })
+    }
+}
+
+pub(in crate::client) fn take_written(response: Response) -> Option<Written> {
+    if let Response::Written(written) = response { Some(written) } else { None }
+}
+
+impl handle::Client {
+    /// A new idempotency key, which is valid even if this machine's clock is wrong.
+    pub fn new_request_id(&self) -> RequestId {
+        not_behind(uuid::Uuid::now_v7(), self.time()).into()
+    }
+
+    /// A write whose arguments may have been invalid.
+    pub(in crate::client) fn request(&self, scope: Scope, op: Result<Operation, InvalidName>) -> WriteRequest<'_> {
+        let op = op.map_err(|error| ClientError::Invalid(error.to_string()));
+        WriteRequest { client: self, scope, op, id: None, ack: None }
+    }
+}
+
+impl Client {
+    /// Registers the identity under this name, or confirms that it has it. Each identity needs this once.
+    pub fn login(&self, name: &str) -> WriteRequest<'_> {
+        self.request(self.scope, name.parse().map(Operation::register))
+    }
+
+    /// Posts a text, with the account's default visibility.
+    pub fn post(&self, text: &str) -> WriteRequest<'_> {
+        self.request(self.scope, text.parse().map(Operation::post))
+    }
+
+    /// Follows an account. If it is locked, this sends a follow request.
+    pub fn follow(&self, name: &str) -> WriteRequest<'_> {
+        self.write(Operation::follow(name))
+    }
+
+    /// Unfollows an account, or withdraws a follow request.
+    pub fn unfollow(&self, name: &str) -> WriteRequest<'_> {
+        self.write(Operation::unfollow(name))
+    }
+
+    /// Any write.
+    pub fn write(&self, op: Operation) -> WriteRequest<'_> {
+        self.request(self.scope, Ok(op))
+    }
+
+    /// Imports what another cluster exported, with the id that it had there. Only for operators, also
+    /// [on behalf of an account](Self::on_behalf_of).
+    pub async fn import(&self, id: RequestId, op: Operation) -> Result<Written, ClientError> {
+        self.call_in(self.scope, RequestBody::Replay { id, op }, self.deadline(), take_written).await
+    }
+
+    /// Deletes the account permanently: first its profile, then its posts, and last it hides the name, which nobody can take
+    /// again. Returns the number of posts. After a failure it can be repeated.
+    pub async fn delete_account(&self) -> Result<usize, ClientError> {
+        let name = self.profile(None).await?.name;
+        // Writes come first: they lead away from a host that is catching up, and does not know all posts.
+        for collection in Collection::personal() {
+            self.write_unless(ErrorCode::NotJoined, Operation::set_own(collection, Value::Off)).await?;
+        }
+        let mut count = 0;
+        for posts in [Timeline::By(name.clone()), Timeline::Marked(Collection::Remove)] {
+            loop {
+                let page = self.page(posts.clone(), PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+                if page.is_empty() {
+                    break;
+                }
+                count += page.len();
+                // Not all at once: others may share the connection. Another device or a trim may delete a post meanwhile.
+                for part in page.chunks(DELETED_AT_ONCE) {
+                    let deletes = part.iter().map(|post| Operation::delete(post.post_id()));
+                    try_join_all(deletes.map(|delete| self.write_unless(ErrorCode::UnknownPost, delete))).await?;
+                }
+            }
+        }
+        // The response to an earlier attempt may have been lost.
+        self.write_unless(ErrorCode::Suspended, Operation::set_account(Collection::Suspend, name, Value::On)).await?;
+        Ok(count)
+    }
+
+    /// A write for which the error `done` means that nothing is left to do.
+    pub(in crate::client) async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
+        match self.write(op).await {
+            Err(ClientError::Refused(error)) if error.code == done => Ok(()),
+            result => result.map(drop),
+        }
+    }
+}
+
+/// This UUIDv7, or one of the cluster's time if this one is far behind: the cluster remembers ids by their time.
+fn not_behind(own: uuid::Uuid, cluster: Wall) -> uuid::Uuid {
+    let cluster = cluster.0 / 1_000_000;
+    let is_behind = own.get_timestamp().is_some_and(|own| own.to_unix().0.saturating_add(FAR_BEHIND) < cluster);
+    if is_behind { uuid::Uuid::new_v7(uuid::Timestamp::from_unix(uuid::NoContext, cluster, 0)) } else { own }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_has_the_clusters_time_if_the_clock_is_far_behind() {
+        let at = |seconds| uuid::Uuid::new_v7(uuid::Timestamp::from_unix(uuid::NoContext, seconds, 0));
+        let time = |id: uuid::Uuid| id.get_timestamp().unwrap().to_unix().0;
+        let cluster = Wall(5_000_000 * 1_000_000);
+        assert_eq!(time(not_behind(at(4_000_000), cluster)), 5_000_000);
+        for near in [at(4_950_000), at(9_000_000)] {
+            assert_eq!(not_behind(near, cluster), near);
+        }
+    }
+}

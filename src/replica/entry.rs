@@ -1,0 +1,92 @@
+//! Entries: one write each, with canonical bytes that never change.
+//!
+//! A relay forwards the bytes as they are, the log stores them as they are, and their hash identifies their content.
+
+use serde::{Deserialize, Serialize};
+
+use crate::convert;
+use crate::id::{EntryId, RequestId, Seq, UserId, VersionVector};
+use crate::limits;
+use crate::replica::keys::Timestamp;
+use crate::replica::payload::{Carrier, Payload};
+use crate::time::Hlc;
+
+/// One write, as the primary of its origin committed it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Entry<P> {
+    /// Its origin and sequence number.
+    pub id: EntryId,
+    /// Its timestamp. With the origin, this is its position in the total order.
+    pub hlc: Hlc,
+    /// The account in whose name it was written.
+    pub user: UserId,
+    /// The idempotency key of the request.
+    pub request: RequestId,
+    /// What its host held of other origins, where that had grown since its last entry. No host applies this entry before
+    /// those (P4). It is exact, so two hosts' entries never wait for each other.
+    pub after: VersionVector,
+    /// What it does.
+    pub payload: P,
+}
+
+/// The highest timestamp that an entry may carry (in the year 2112). Above it, timestamps could overflow.
+pub const HLC_MAX: Hlc = Hlc(u64::MAX - (1 << 40));
+
+/// Bytes that are not an entry.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum EntryError {
+    /// They are longer than any entry may be.
+    #[error("an entry of {0} bytes is over the limit of {max}", max = limits::ENTRY_BYTES_MAX)]
+    TooLong(usize),
+    /// They are not the canonical bytes of an entry.
+    #[error("not an entry: {0}")]
+    Malformed(String),
+}
+
+impl<P> Entry<P> {
+    /// Its position in the total order.
+    pub fn timestamp(&self) -> Timestamp {
+        Timestamp { hlc: self.hlc, origin: self.id.origin }
+    }
+}
+
+fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
+    if bytes.len() <= limits::ENTRY_BYTES_MAX { Ok(()) } else { Err(EntryError::TooLong(bytes.len())) }
+}
+
+/// Decodes an entry, and rejects bytes that [`encode`] would not have written.
+pub(crate) fn decode<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, EntryError> {
+    check_length(bytes)?;
+    let entry = convert::decode(bytes).map_err(EntryError::Malformed)?;
+    if encode(&entry)? != bytes {
+        return Err(EntryError::Malformed("not in canonical form".into()));
+    }
+    Ok(entry)
+}
+
+/// The canonical bytes of a valid entry.
+pub(crate) fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
+    if entry.id.seq == Seq::ZERO {
+        return Err(EntryError::Malformed("seq 0".into()));
+    }
+    if entry.hlc > HLC_MAX {
+        return Err(EntryError::Malformed("a timestamp beyond the maximum".into()));
+    }
+    entry.payload.check(entry.user, entry.hlc).map_err(|reason| EntryError::Malformed(reason.into()))?;
+    let bytes = convert::encode(entry);
+    check_length(&bytes)?;
+    Ok(bytes)
+}
+
+/// A short hash of a payload.
+pub(crate) fn content<P: Payload>(payload: &P) -> [u8; 8] {
+    let mut short = [0; 8];
+    short.copy_from_slice(&blake3::hash(&convert::encode(payload)).as_bytes()[..8]);
+    short
+}
+
+/// An entry as the carrier of its request.
+pub(crate) fn carrier<P: Payload>(entry: &Entry<P>) -> Carrier {
+    Carrier { hlc: entry.hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload) }
+}

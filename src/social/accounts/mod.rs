@@ -1,0 +1,17 @@
+//! Accounts: registration, profiles and the directory of names.
+
+pub(crate) mod directory;
+pub(crate) mod profile;
+pub(crate) mod register;
+
+use crate::error::Refusal;
+use crate::id::UserId;
+use crate::social::tables::names;
+use crate::social::tables::view::View;
+
+/// The account with a name, if readers see its registration and it is not suspended.
+pub(crate) fn resolve(view: View<'_>, name: &str) -> Result<UserId, Refusal> {
+    names::resolve_name(view.rows, name)
+        .filter(|user| profile::registration(view, *user).is_some())
+        .ok_or_else(|| names::unknown(name))
+}

@@ -1,0 +1,100 @@
+//! Invites, recovery invites and lockouts. They are records of the operators.
+
+use std::time::Duration;
+
+use super::credentials::{invite_id, invite_key, recovery_text};
+use crate::error::{ErrorCode, Refusal};
+use crate::id::{PostText, RequestId, UserId};
+use crate::limits;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::context::{Context, bad_request};
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
+use crate::social::model::record::{RecordKey, Value, operator_id};
+use crate::social::moderation;
+use crate::social::tables::names;
+use crate::social::tables::records::{self, RecordRow};
+use crate::time::Hlc;
+use crate::topology::Registration;
+
+/// The longest that an invite is valid.
+const INVITE_MAX: Duration = Duration::from_hours(24 * limits::INVITE_DAYS_MAX);
+
+fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
+    records::last(rows, operator_id(), Collection::Invite, &RecordKey::Id(hash))
+}
+
+/// When operators last revoked all credentials of an account; zero if never. An account id is the hash of no invite.
+pub(super) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
+    invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
+}
+
+/// Whether this is a valid recovery code for an account. A later password ends it: somebody else may have the old link.
+pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> bool {
+    let password = records::last(cx.rows, user, Collection::Password, &RecordKey::Own).map(|(at, _)| at);
+    // In capitals it would have another request id, and so allow a second use.
+    let is_canonical = code == code.trim().to_lowercase();
+    invite(cx.rows, invite_key(&recovery_text(user, code))).is_some_and(|(at, row)| {
+        is_canonical
+            && row.is_valid_at(at, INVITE_MAX, cx.wall)
+            && at.hlc > last_lockout(cx.rows, user)
+            && password.is_none_or(|password| password < at)
+    })
+}
+
+/// Rejects a registration that the topology does not allow.
+pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Result<(), Refusal> {
+    let reject = |message: &str| Err(Refusal::new(ErrorCode::NotInvited, message));
+    let hash = match (cx.rules.registration, text) {
+        (Registration::Open, _) => return Ok(()),
+        (Registration::Closed, _) => return reject("registration is closed on this site"),
+        (Registration::Invite, None) => {
+            return reject(
+                "a new name needs an invite. Ask an operator for one (`gaggle invite`), then: gaggle login NAME --invite TEXT",
+            );
+        }
+        (Registration::Invite, Some(text)) => invite_key(text.as_str()),
+    };
+    let Some((at, row)) = invite(cx.rows, hash) else {
+        return reject(
+            "this invite is not known here: check it for typos, or try again later, because this host may be cut off from the one that created it",
+        );
+    };
+    let is_valid =
+        *cx.id == invite_id(hash) && row.is_valid_at(at, INVITE_MAX, cx.wall) && used_by(cx, cx.id).is_none();
+    if is_valid { Ok(()) } else { reject("this invite has expired or was used: ask for a new one") }
+}
+
+/// The account that registered, or added a key, by the request with this id.
+fn used_by(cx: Context<'_>, id: &RequestId) -> Option<UserId> {
+    let prefix = keys::all_requests(id);
+    let mut found = None;
+    cx.rows.ascend(Table::Requests, &prefix, &keys::end(&prefix), &mut |key, row| {
+        let row = rows::decode::<RequestRow<Payload>>(row);
+        let is_held = row.is_some_and(|row| row.first_in(cx.held).is_some());
+        found = key.get(prefix.len()..).and_then(keys::parse_user).filter(|_| is_held);
+        if found.is_some() { Walk::Stop } else { Walk::On }
+    });
+    found
+}
+
+/// Rejects the recovery of a deleted account, and the cancellation of an invite that was used.
+pub(crate) fn check_write(cx: Context<'_>, hash: UserId, value: &Value) -> Result<(), Refusal> {
+    if *value != Value::Off {
+        return moderation::check_not_deleted(cx.rows, hash);
+    }
+    let name = |user| names::shown_or_id(cx.rows, user);
+    if let Some(name) = used_by(cx, &invite_id(hash)).map(name) {
+        return Err(bad_request(format!(
+            "{name} has registered with this invite: `gaggle suspend {name}` locks that account out"
+        )));
+    }
+    if let Some(name) = used_by(cx, cx.id).map(name) {
+        return Err(bad_request(format!(
+            "somebody has logged in as {name} with this code: `gaggle invite --back {name}` revokes that login"
+        )));
+    }
+    Ok(())
+}

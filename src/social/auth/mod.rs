@@ -1,0 +1,5 @@
+//! Authentication: which account a key acts for, and how keys are added and revoked.
+
+pub(crate) mod credentials;
+pub(crate) mod devices;
+pub(crate) mod invites;

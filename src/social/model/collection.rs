@@ -1,0 +1,230 @@
+//! The collections of records. A new collection is one row at the end of the table: its position is what is stored.
+//!
+//! A row declares the key, the value type, who writes and who reads, and the cluster version that introduced it. Admission,
+//! merging, snapshots, reads, exports and the deletion of accounts follow from the row.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::post::{AUDIENCES_SINCE, Visibility};
+use super::tagged::{self, positional};
+use crate::limits;
+use crate::time::Hlc;
+
+/// The value of a record in `PostingDefaults`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct PostingDefaults {
+    /// The visibility of posts that name none.
+    #[n(0)]
+    pub(crate) visibility: Option<Visibility>,
+}
+
+/// A position in a list, as the value of a record.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Marker {
+    /// The timestamp of the last item that the marker covers.
+    #[n(0)]
+    pub(crate) upto: Hlc,
+}
+
+/// What the keys of a collection are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyType {
+    /// There is one record per owner.
+    Own,
+    /// Other accounts.
+    Account,
+    /// Posts that the owner may read.
+    Post,
+    /// The owner's posts.
+    OwnPost,
+    /// Opaque 16-byte ids.
+    Id,
+    /// Hashtags.
+    Tag,
+}
+
+/// What the values of a collection are, besides the tombstone.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ValueType {
+    /// The record is on or off.
+    Toggle,
+    /// A text of at most so many characters.
+    Text(usize),
+    /// A struct with tagged fields, of at most `RECORD_BYTES_MAX`. The function checks its bytes.
+    Typed(fn(&[u8]) -> bool),
+}
+
+/// The value type `T`.
+const fn typed<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
+    ValueType::Typed(|bytes| bytes.len() <= limits::RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
+}
+
+/// Who may write the records of a collection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Writers {
+    /// Each account writes its own, under at most so many keys.
+    Owner(usize),
+    /// Operators, who all own the same records.
+    Operators,
+}
+
+/// Who may read the records of a collection, and whether they leave the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Everybody may read them. They are in exports and mirrors.
+    Public,
+    /// Only the owner may read them. They are in exports.
+    Private,
+    /// Only the owner may read them, and they are not exported: they mean nothing in another cluster, or let somebody in.
+    Local,
+    /// Only a gateway may read them, on behalf of the owner. They are not exported.
+    Secret,
+}
+
+/// The declaration of a collection.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Schema {
+    pub(crate) key: KeyType,
+    pub(crate) value: ValueType,
+    pub(crate) writers: Writers,
+    pub(crate) access: Access,
+    /// The verb and its past participle, for error messages: "you cannot ... yourself", "you have already ...".
+    pub(crate) verb: (&'static str, &'static str),
+    /// The cluster version since which every process understands the collection. Writes are rejected before that.
+    pub(crate) since: u16,
+}
+
+macro_rules! collections {
+    ($($(#[$meta:meta])* $name:ident: $key:ident, $value:expr, $writers:expr, $access:ident, $verb:expr, $since:expr;)*) => {
+        /// A kind of record, such as follows, likes or display names.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[serde(rename_all = "snake_case")]
+        #[repr(u8)]
+        #[non_exhaustive]
+        pub enum Collection { $($(#[$meta])* $name,)* }
+
+        impl Collection {
+            /// Every collection, in the order of its stored number.
+            pub(crate) const ALL: &[Self] = &[$(Self::$name),*];
+
+            /// The declaration of this collection.
+            pub(crate) fn schema(self) -> Schema {
+                use ValueType::{Text, Toggle};
+                use Writers::{Operators, Owner};
+                match self {
+                    $(Self::$name => Schema {
+                        key: KeyType::$key,
+                        value: $value,
+                        writers: $writers,
+                        access: Access::$access,
+                        verb: $verb,
+                        since: $since,
+                    },)*
+                }
+            }
+        }
+    };
+}
+
+/// For collections that every timeline read loads whole.
+const FEW: usize = limits::SUBJECTS_MAX;
+/// For collections that only the owner's daily quota limits.
+const ANY: usize = usize::MAX;
+
+// Key; value; writers; readers; verb for messages; cluster version.
+collections! {
+    /// A follow, or a follow request while the other account is locked and has not approved it.
+    #[serde(rename = "join")]
+    Follow: Account, Toggle, Owner(FEW), Public, ("follow", "followed"), 1;
+    /// A like.
+    Like: Post, Toggle, Owner(ANY), Public, ("like", "liked"), 1;
+    /// A boost, which shows a post to the owner's followers.
+    Boost: Post, Toggle, Owner(ANY), Public, ("boost", "boosted"), 1;
+    /// A bookmark.
+    Bookmark: Post, Toggle, Owner(ANY), Private, ("bookmark", "bookmarked"), 1;
+    /// A post that is pinned to the owner's profile.
+    Pin: OwnPost, Toggle, Owner(ANY), Public, ("pin", "pinned"), 1;
+    /// Hides an account's posts and notifications from the owner.
+    Mute: Account, Toggle, Owner(FEW), Private, ("mute", "muted"), 1;
+    /// Mutes an account, and stops it from following the owner and from reading the owner's posts.
+    Block: Account, Toggle, Owner(FEW), Private, ("block", "blocked"), 1;
+    /// The display name.
+    DisplayName: Own, Text(limits::DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public, ("name", "named"), 1;
+    /// The bio.
+    About: Own, Text(limits::ABOUT_CHARS_MAX), Owner(ANY), Public, ("describe", "described"), 1;
+    /// The timestamp up to which notifications are read, in decimal.
+    NotificationsRead: Own, Text(20), Owner(ANY), Local, ("read", "read"), 1;
+    /// A key that acts for the owner, by its hash.
+    Device: Id, Toggle, Owner(ANY), Local, ("add", "added"), 1;
+    /// The expiry of the login code with this hash, in decimal.
+    DeviceCode: Id, Text(20), Owner(ANY), Local, ("offer", "offered"), 1;
+    /// The label of a device.
+    DeviceName: Id, Text(100), Owner(ANY), Local, ("name", "named"), 1;
+    /// The hash of the stretched password.
+    Password: Own, Text(32), Owner(ANY), Secret, ("set", "set"), 1;
+    /// The registration of an OAuth app, as JSON. The app is an owner without a name.
+    App: Own, Text(1_000), Owner(ANY), Local, ("register", "registered"), 1;
+    /// The preferences that apps have stored, as JSON.
+    Preferences: Own, Text(1_000), Owner(ANY), Private, ("set preferences for", "set preferences for"), 1;
+    /// The timestamp up to which the home timeline is read, in decimal.
+    HomeRead: Own, Text(20), Owner(ANY), Local, ("read", "read"), 1;
+    /// The timestamp up to which notifications are cleared, in decimal.
+    NotificationsCleared: Own, Text(20), Owner(ANY), Local, ("clear", "cleared"), 1;
+    /// A followed hashtag.
+    FollowTag: Tag, Toggle, Owner(FEW), Private, ("follow", "followed"), 1;
+    /// The expiry of the invite with this hash, in decimal.
+    Invite: Id, Text(20), Operators, Local, ("invite", "invited"), 1;
+    /// A suspension. An account may also suspend itself, which deletes it permanently.
+    Suspend: Account, Toggle, Operators, Public, ("suspend", "suspended"), 1;
+    /// A post that operators have hidden from everybody.
+    Remove: Post, Toggle, Operators, Public, ("remove", "removed"), 1;
+    /// While it is on, new followers need the owner's approval. Turning it off approves all pending requests.
+    Locked: Own, Toggle, Owner(ANY), Public, ("lock", "locked"), AUDIENCES_SINCE;
+    /// Approves the other account's current follow request.
+    FollowApproval: Account, Toggle, Owner(ANY), Private, ("approve", "approved"), AUDIENCES_SINCE;
+    /// The defaults for the owner's new posts.
+    PostingDefaults: Own, typed::<PostingDefaults>(), Owner(ANY), Private, ("set defaults for", "set defaults for"), AUDIENCES_SINCE;
+    /// How far the owner has read a conversation.
+    ConversationRead: Id, typed::<Marker>(), Owner(ANY), Local, ("read", "read"), AUDIENCES_SINCE;
+    /// Up to which message the owner has removed a conversation from the list.
+    ConversationRemoved: Id, typed::<Marker>(), Owner(ANY), Local, ("remove", "removed"), AUDIENCES_SINCE;
+}
+
+// A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
+const _: () = assert!(Collection::ALL.len() <= 128);
+
+positional!(Collection);
+
+impl Collection {
+    /// The collections that hide an account from their owner.
+    pub(crate) const HIDING: [Self; 2] = [Self::Mute, Self::Block];
+
+    /// The collections in which an account describes itself. They are cleared when it is deleted.
+    pub(crate) fn personal() -> impl Iterator<Item = Self> {
+        let is_personal = |schema: Schema| schema.key == KeyType::Own && matches!(schema.value, ValueType::Text(_));
+        Self::ALL.iter().copied().filter(move |collection| is_personal(collection.schema()) && collection.is_exported())
+    }
+
+    /// Whether only operators write it.
+    pub(crate) fn is_for_operators(self) -> bool {
+        self.schema().writers == Writers::Operators
+    }
+
+    /// Whether everybody may read it.
+    pub(crate) fn is_public(self) -> bool {
+        self.schema().access == Access::Public
+    }
+
+    /// Whether only gateways may read it.
+    pub(crate) fn is_secret(self) -> bool {
+        self.schema().access == Access::Secret
+    }
+
+    /// Whether exports include it.
+    pub(crate) fn is_exported(self) -> bool {
+        matches!(self.schema().access, Access::Public | Access::Private)
+    }
+}

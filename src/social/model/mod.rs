@@ -1,0 +1,16 @@
+//! The data types of the microblog: what entries hold, what clients ask for, and what they get back.
+//!
+//! Nothing here reads a table. These types may gain fields and variants, because they travel with tagged optional
+//! fields ([`tagged`]). The frozen types of the version 1 protocol are in `wire::v1` and convert to and from these.
+
+pub(crate) mod account;
+pub(crate) mod collection;
+pub(crate) mod export;
+pub(crate) mod operation;
+pub(crate) mod payload;
+pub(crate) mod post;
+pub(crate) mod query;
+pub(crate) mod record;
+pub(crate) mod response;
+pub(crate) mod tagged;
+pub mod text;

@@ -1,0 +1,355 @@
+//! Posts: as a client sends them ([`NewPost`]), and as they are stored ([`Post`]).
+
+use std::fmt;
+use std::str::FromStr;
+
+use data_encoding::HEXLOWER;
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::tagged::{self, positional};
+use crate::id::{Language, PostText, RequestId, UserId, is_word};
+use crate::limits;
+
+/// The cluster version that introduced audiences, locked accounts and typed records.
+pub(crate) const AUDIENCES_SINCE: u16 = 4;
+
+/// The permanent id of a post: the request that created it. No failover, retry or merge changes it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PostId {
+    /// The author.
+    pub author: UserId,
+    /// The idempotency key of the request.
+    pub request: RequestId,
+}
+
+impl PostId {
+    /// The id as part of a table key. No such key is a prefix of another.
+    pub(crate) fn key(&self) -> Vec<u8> {
+        [&self.author.0[..], self.request.as_str().as_bytes(), &[0]].concat()
+    }
+
+    /// The id as one word for URLs: letters, digits, `-` and `_`.
+    pub fn slug(&self) -> String {
+        let request = self.request.as_str();
+        match is_word(request) {
+            true => format!("{}-{request}", self.author),
+            false => format!("{}_{}", self.author, HEXLOWER.encode(request.as_bytes())),
+        }
+    }
+
+    /// The inverse of [`Self::slug`].
+    pub fn from_slug(slug: &str) -> Option<Self> {
+        let (author, rest) = slug.split_at_checked(2 * size_of::<UserId>())?;
+        let request = match rest.split_at_checked(1)? {
+            ("-", request) => request.to_owned(),
+            ("_", hex) => String::from_utf8(HEXLOWER.decode(hex.as_bytes()).ok()?).ok()?,
+            _ => return None,
+        };
+        Some(Self { author: author.parse().ok()?, request: request.try_into().ok()? })
+    }
+}
+
+/// Display options of a post. An edit may change them.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Presentation {
+    /// A content warning, shown in place of the text until the reader expands it.
+    pub warning: Option<PostText>,
+    /// Whether the post is marked as sensitive.
+    pub sensitive: bool,
+    /// Whether the post is left out of public timelines and other users' searches.
+    pub unlisted: bool,
+    /// The language of the text.
+    pub language: Option<Language>,
+}
+
+positional!(PostId, Presentation);
+
+/// Who may read a post, from the widest audience to the narrowest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Visibility {
+    /// Everybody who may read the site.
+    #[default]
+    #[n(0)]
+    Public,
+    /// The same readers, but the post is not in public timelines or searches.
+    #[n(1)]
+    Unlisted,
+    /// The author's followers, and the recipients.
+    #[n(2)]
+    Private,
+    /// Only the recipients.
+    #[n(3)]
+    Direct,
+}
+
+impl Visibility {
+    /// The name in Mastodon's API and in JSON output.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Public => "public",
+            Self::Unlisted => "unlisted",
+            Self::Private => "private",
+            Self::Direct => "direct",
+        }
+    }
+
+    /// Whether only some accounts may read the post.
+    pub fn is_restricted(self) -> bool {
+        self >= Self::Private
+    }
+
+    /// The visibility of a post with this audience and these display options.
+    pub(crate) fn of(audience: Option<&Audience>, presentation: Option<&Presentation>) -> Self {
+        match audience {
+            Some(audience) => audience.visibility,
+            None if presentation.is_some_and(|options| options.unlisted) => Self::Unlisted,
+            None => Self::Public,
+        }
+    }
+}
+
+impl fmt::Display for Visibility {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl FromStr for Visibility {
+    type Err = String;
+
+    /// Accepts each [name](Self::name), and `followers` for [`Self::Private`].
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.to_ascii_lowercase().as_str() {
+            "public" => Ok(Self::Public),
+            "unlisted" => Ok(Self::Unlisted),
+            "private" | "followers" => Ok(Self::Private),
+            "direct" => Ok(Self::Direct),
+            _ => Err("the visibility must be public, unlisted, private (or followers) or direct".to_owned()),
+        }
+    }
+}
+
+/// The readers of a restricted post. It is fixed when the post is written.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Audience {
+    /// [`Visibility::Private`] or [`Visibility::Direct`].
+    #[n(0)]
+    pub visibility: Visibility,
+    /// The accounts that may read it whether or not they follow the author. Sorted, and without the author.
+    #[n(1)]
+    pub recipients: Vec<UserId>,
+}
+
+impl Audience {
+    /// The conversation of a direct message with this audience: the hash of the set of participants.
+    pub fn conversation(&self, author: UserId) -> Option<ConversationId> {
+        let participants = self.recipients.iter().copied().chain([author]);
+        (self.visibility == Visibility::Direct).then(|| ConversationId::of(participants))
+    }
+
+    /// Rejects an audience that admission never creates.
+    fn check(&self, author: UserId) -> Result<(), &'static str> {
+        let is_valid = self.visibility.is_restricted()
+            && self.recipients.len() <= limits::POST_RECIPIENTS_MAX
+            && self.recipients.is_sorted_by(|one, next| one < next)
+            && !self.recipients.contains(&author);
+        if is_valid { Ok(()) } else { Err("an invalid audience") }
+    }
+}
+
+/// The id of a conversation: all direct messages among one set of accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ConversationId(pub(crate) UserId);
+
+impl ConversationId {
+    /// The conversation among these accounts, in any order. The viewer is one of them.
+    pub fn of(participants: impl IntoIterator<Item = UserId>) -> Self {
+        let mut participants: Vec<[u8; 16]> = participants.into_iter().map(|user| user.0).collect();
+        participants.sort_unstable();
+        participants.dedup();
+        let mut id = UserId::default();
+        id.0.copy_from_slice(&blake3::derive_key("gaggle conversation", participants.as_flattened())[..16]);
+        Self(id)
+    }
+}
+
+impl fmt::Display for ConversationId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl FromStr for ConversationId {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        text.parse().map(Self).map_err(|_| "a conversation id has 32 hexadecimal digits")
+    }
+}
+
+positional!(ConversationId);
+
+/// A request to publish a post.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct NewPost {
+    /// The text.
+    #[n(0)]
+    pub text: PostText,
+    /// The post that it replies to.
+    #[n(1)]
+    pub reply_to: Option<PostId>,
+    /// Its display options.
+    #[n(2)]
+    pub presentation: Option<Box<Presentation>>,
+    /// Who may read it. `None` means the account's default, or the parent's visibility if that is narrower.
+    #[n(3)]
+    pub visibility: Option<Visibility>,
+    /// The names of recipients besides the accounts that the text mentions. Only restricted posts have recipients.
+    #[n(4)]
+    pub to: Vec<String>,
+}
+
+impl NewPost {
+    /// A post with the account's default visibility that replies to nothing.
+    pub fn new(text: PostText) -> Self {
+        Self { text, reply_to: None, presentation: None, visibility: None, to: Vec::new() }
+    }
+
+    /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
+    pub(crate) fn presentation_for(&self, visibility: Visibility) -> Option<Box<Presentation>> {
+        let mut presentation = self.presentation.clone();
+        if visibility == Visibility::Unlisted {
+            presentation.get_or_insert_default().unlisted = true;
+        }
+        presentation
+    }
+}
+
+/// A post as it is stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Post {
+    /// The text.
+    pub text: PostText,
+    /// The post that it replies to.
+    pub reply_to: Option<PostId>,
+    /// Its display options.
+    pub presentation: Option<Box<Presentation>>,
+    /// The fields that the version 1 format lacks.
+    pub extension: PostExtension,
+}
+
+/// The tagged fields of a stored post. A post without any is stored in the version 1 format, byte for byte.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct PostExtension {
+    /// Who may read the post; `None` if everybody may.
+    #[n(0)]
+    pub audience: Option<Audience>,
+}
+
+impl PostExtension {
+    /// Whether no field is set.
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The cluster version since which every process understands the fields that are set.
+    pub(crate) fn since(&self) -> u16 {
+        if self.audience.is_some() { AUDIENCES_SINCE } else { 0 }
+    }
+}
+
+impl Post {
+    /// Who may read it.
+    pub fn visibility(&self) -> Visibility {
+        Visibility::of(self.extension.audience.as_ref(), self.presentation.as_deref())
+    }
+
+    /// The audience as the subject of the post's request and index rows; empty if everybody may read the post.
+    ///
+    /// The subject outlives a delete, so a stream can still decide who may learn of that.
+    pub(crate) fn subject(&self) -> Vec<u8> {
+        self.extension.audience.as_ref().map(tagged::encode).unwrap_or_default()
+    }
+
+    /// The inverse of [`Self::subject`]. Unreadable bytes give an audience of nobody.
+    pub(crate) fn audience_in(subject: &[u8]) -> Option<Audience> {
+        let nobody = || Audience { visibility: Visibility::Direct, recipients: Vec::new() };
+        (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or_else(|_| nobody()))
+    }
+
+    /// Rejects a post that is too long, with its content warning, or has an invalid audience.
+    pub(crate) fn check(&self, author: UserId) -> Result<(), &'static str> {
+        let warning = self.presentation.as_ref().and_then(|options| options.warning.as_ref());
+        let chars = |text: &PostText| text.as_str().chars().count();
+        if chars(&self.text) + warning.map_or(0, chars) > limits::POST_CHARS_MAX {
+            return Err("the text and its warning are too long together");
+        }
+        self.extension.audience.as_ref().map_or(Ok(()), |audience| audience.check(author))
+    }
+
+    /// The post after an edit.
+    #[must_use]
+    pub(crate) fn revised(self, change: &Change) -> Self {
+        let text = change.text.clone().unwrap_or(self.text);
+        Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
+    }
+}
+
+/// An edit or a delete of a post. The request and the entry hold the same.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Revision {
+    /// The post.
+    #[n(0)]
+    pub post: PostId,
+    /// What changes.
+    #[n(1)]
+    pub change: Change,
+}
+
+/// What a revision changes. The audience is not among it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Change {
+    /// The new text; `None` deletes the post.
+    #[n(0)]
+    pub text: Option<PostText>,
+    /// The new display options; `None` keeps them.
+    #[n(1)]
+    pub presentation: Option<Box<Presentation>>,
+}
+
+impl Change {
+    /// Whether it deletes the post.
+    pub fn is_delete(&self) -> bool {
+        self.text.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn every_post_id_survives_its_slug(author: [u8; 16], request in "[!-~]{1,64}") {
+            let id = PostId { author: UserId(author), request: request.parse().unwrap() };
+            assert!(is_word(&id.slug()));
+            assert_eq!(PostId::from_slug(&id.slug()), Some(id));
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Records: `(owner, collection, key) -> value`, where the latest timestamp wins.
+//!
+//! Their positional encoding extends that of the version 1 `Set`, so every stored `Set` is a record.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::collection::{Collection, KeyType, ValueType};
+use super::post::PostId;
+use super::tagged::{self, positional};
+use crate::id::{Hashtag, PostText, PublicKey, UserId};
+
+/// The cluster version since which an invite record can revoke credentials. An older process would store it and ignore it.
+const LOCKOUT_SINCE: u16 = 3;
+
+/// The key under which all operators act. Nobody can prove it: a process substitutes it for the proven key of a process.
+pub(crate) fn operator_key() -> PublicKey {
+    PublicKey(blake3::derive_key("gaggle operators", &[]))
+}
+
+/// The owner of the operators' records. With one owner, the latest change by any operator wins.
+pub(crate) fn operator_id() -> UserId {
+    UserId::of(&operator_key())
+}
+
+/// The key of a record. A request names an account by its name (`A = String`), an entry by its id.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum RecordKey<A = UserId> {
+    /// The owner's only record in the collection.
+    Own,
+    /// Another account.
+    Account(A),
+    /// A post.
+    Post(PostId),
+    /// An opaque id, such as the hash of a key.
+    Id(UserId),
+    /// A hashtag, in lowercase and without `#`.
+    Tag(Hashtag),
+}
+
+impl<A> RecordKey<A> {
+    /// The same key with the account named in another way.
+    pub(crate) fn try_map<B, E>(self, account: impl FnOnce(A) -> Result<B, E>) -> Result<RecordKey<B>, E> {
+        Ok(match self {
+            Self::Own => RecordKey::Own,
+            Self::Account(name) => RecordKey::Account(account(name)?),
+            Self::Post(post) => RecordKey::Post(post),
+            Self::Id(id) => RecordKey::Id(id),
+            Self::Tag(tag) => RecordKey::Tag(tag),
+        })
+    }
+}
+
+impl RecordKey {
+    /// The collection and this key as part of a table key. Within a collection, no such key is a prefix of another.
+    pub(crate) fn subject(&self, collection: Collection) -> Vec<u8> {
+        let collection = &[collection as u8][..];
+        match self {
+            Self::Own => collection.to_vec(),
+            Self::Account(id) | Self::Id(id) => [collection, &id.0].concat(),
+            Self::Post(post) => [collection, &post.key()].concat(),
+            Self::Tag(tag) => [collection, tag.as_str().as_bytes(), &[0]].concat(),
+        }
+    }
+}
+
+/// The value of a record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Value {
+    /// A toggle is on.
+    On,
+    /// The tombstone: a toggle is off, or the value is deleted.
+    Off,
+    /// A text.
+    Text(PostText),
+    /// The tagged bytes of the collection's value type.
+    Typed(#[serde(with = "serde_bytes")] Vec<u8>),
+}
+
+impl Value {
+    /// Encodes a value of a collection's declared type.
+    pub(crate) fn of<T: Encode<()>>(value: &T) -> Self {
+        Self::Typed(tagged::encode(value))
+    }
+
+    /// Decodes a value of a collection's declared type; `None` for the tombstone.
+    pub(crate) fn get<T: for<'a> Decode<'a, ()>>(&self) -> Option<T> {
+        if let Self::Typed(bytes) = self { tagged::decode(bytes).ok() } else { None }
+    }
+
+    /// The text, if the value is one.
+    pub fn into_text(self) -> Option<PostText> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+}
+
+/// One write of a record. Its owner is the user of the entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Record<A = UserId> {
+    /// The collection.
+    pub collection: Collection,
+    /// The key within it.
+    pub key: RecordKey<A>,
+    /// The new value.
+    pub value: Value,
+}
+
+positional!(Record<String>, RecordKey<String>, Value);
+
+impl Record {
+    /// Whether writing this record deletes its owner's account.
+    pub(crate) fn deletes_account_of(&self, owner: UserId) -> bool {
+        self.collection == Collection::Suspend && self.key == RecordKey::Account(owner) && self.value == Value::On
+    }
+
+    /// Whether it is a lockout, which revokes all credentials of an account: an invite for the account's id that expired at 0.
+    pub(crate) fn is_lockout(&self) -> bool {
+        self.collection == Collection::Invite && matches!(&self.value, Value::Text(until) if until.as_str() == "0")
+    }
+
+    /// The cluster version since which every process understands it.
+    pub(crate) fn since(&self) -> u16 {
+        if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
+    }
+
+    /// Whether only operators may write it, and `owner` is none.
+    pub(crate) fn is_forbidden_to(&self, owner: UserId) -> bool {
+        self.collection.is_for_operators() && owner != operator_id() && !self.deletes_account_of(owner)
+    }
+
+    /// Rejects a record that does not match the declaration of its collection.
+    pub(crate) fn check(&self, owner: UserId) -> Result<(), &'static str> {
+        let schema = self.collection.schema();
+        if self.is_forbidden_to(owner) {
+            return Err("only operators may set this");
+        }
+        let key_fits = match &self.key {
+            RecordKey::Own => schema.key == KeyType::Own,
+            RecordKey::Account(_) => schema.key == KeyType::Account,
+            RecordKey::Post(post) => {
+                schema.key == KeyType::Post || (schema.key == KeyType::OwnPost && post.author == owner)
+            }
+            RecordKey::Id(_) => schema.key == KeyType::Id,
+            RecordKey::Tag(_) => schema.key == KeyType::Tag,
+        };
+        let value_fits = match (&self.value, schema.value) {
+            (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
+            (Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() <= max,
+            (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
+            (Value::On | Value::Text(_) | Value::Typed(_), _) => false,
+        };
+        match (key_fits, value_fits) {
+            (true, true) => Ok(()),
+            (false, _) => Err("this kind of record cannot have that key"),
+            (true, false) => Err("this kind of record cannot have that value"),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The admission of new posts, which fixes their audience, and of toggles and replies that refer to a post.
+
+use std::collections::BTreeSet;
+
+use crate::error::{ErrorCode, Refusal};
+use crate::id::{PostText, UserId};
+use crate::limits;
+use crate::replica::rows::Rows;
+use crate::social::accounts::profile;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::collection::Collection;
+use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
+use crate::social::model::query::Scope;
+use crate::social::model::record::RecordKey;
+use crate::social::tables::names;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::topic::Topic;
+use crate::social::viewer::{Viewer, unknown_post};
+
+/// Admits a post.
+pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
+    // The parent of an imported post may be gone.
+    let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
+    parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
+    check_named(cx, &request.text)?;
+    let mut recipients = BTreeSet::new();
+    let visibility = request.visibility.unwrap_or_else(|| {
+        let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
+        profile::default_visibility(cx.view(), cx.user).max(inherited).unwrap_or_default()
+    });
+    let audience = visibility.is_restricted().then(|| audience(cx, request, visibility, recipients)).transpose()?;
+    if audience.is_none() && !request.to.is_empty() {
+        return Err(bad_request("only a private or direct post has recipients: set its visibility"));
+    }
+    let post = stored(request, visibility, audience);
+    post.check(cx.user).map_err(bad_request)?;
+    Ok(post)
+}
+
+/// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
+fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
+    let (_, row) = posts::find(rows, parent)?;
+    let PostRow { presentation, extension: PostExtension { audience }, .. } = PostRow::decode(&row)?;
+    let visibility = Visibility::of(audience.as_ref(), presentation.as_deref());
+    recipients.insert(parent.author);
+    recipients.extend(audience.into_iter().flat_map(|audience| audience.recipients));
+    Some(visibility)
+}
+
+/// Resolves the recipients of a restricted post to account ids.
+fn audience(
+    cx: Context<'_>,
+    request: &NewPost,
+    visibility: Visibility,
+    mut recipients: BTreeSet<UserId>,
+) -> Result<Audience, Refusal> {
+    let max = limits::POST_RECIPIENTS_MAX;
+    let too_many = || bad_request(format!("a post may have up to {max} recipients"));
+    // The caller may name itself.
+    if request.to.len() > max + 1 {
+        return Err(too_many());
+    }
+    for name in &request.to {
+        recipients.insert(names::resolve(cx.rows, name)?);
+    }
+    // A mention in an imported text may name another account by now.
+    if !cx.is_import() {
+        recipients.extend(mentioned(cx.rows, &request.text));
+    }
+    recipients.remove(&cx.user);
+    if recipients.len() > max {
+        return Err(too_many());
+    }
+    Ok(Audience { visibility, recipients: recipients.into_iter().collect() })
+}
+
+fn stored(request: &NewPost, visibility: Visibility, audience: Option<Audience>) -> Post {
+    let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
+    Post { text, reply_to, presentation: request.presentation_for(visibility), extension: PostExtension { audience } }
+}
+
+/// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
+pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
+    let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let Some(audience) = Post::audience_in(subject) else {
+        let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
+        return visibilities.map(|visibility| stored(request, visibility, None)).collect();
+    };
+    let is_recipient = |name: &String| {
+        let named = names::resolve_name(cx.rows, name);
+        audience
+            .recipients
+            .iter()
+            .chain([&cx.user])
+            .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
+    };
+    let is_same = allows(&audience.visibility) && request.to.iter().all(is_recipient);
+    is_same.then(|| stored(request, audience.visibility, Some(audience))).into_iter().collect()
+}
+
+/// The accounts that a text mentions.
+pub(super) fn mentioned(rows: &dyn Rows, text: &PostText) -> impl Iterator<Item = UserId> {
+    posts::named(text)
+        .filter_map(|topic| if let Topic::Mention(name) = topic { names::resolve_name(rows, &name) } else { None })
+}
+
+/// Rejects a text with more mentions and hashtags than are indexed: the last ones would have no effect.
+pub(super) fn check_named(cx: Context<'_>, text: &PostText) -> Result<(), Refusal> {
+    let max = limits::POST_TOPICS_MAX;
+    if !cx.is_import() && posts::named(text).nth(max).is_some() {
+        return Err(bad_request(format!("it has more than {max} mentions and hashtags: write several posts")));
+    }
+    Ok(())
+}
+
+/// Rejects a post that is deleted, trimmed or unknown.
+pub(crate) fn check_exists(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal> {
+    posts::find(rows, post).map(drop).ok_or_else(|| unknown_post(post))
+}
+
+/// Rejects a reply to, or a toggle on, a post that the caller may not read.
+fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
+    Viewer::new(cx.view(), cx.user, Scope::All).check_known(post)?;
+    if cx.view().is_on(post.author, Collection::Block, &RecordKey::Account(cx.user)) {
+        return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
+    }
+    Ok(())
+}
+
+/// Rejects a like, boost, bookmark, pin or removal that the post does not allow.
+pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostId) -> Result<(), Refusal> {
+    // An imported toggle may be older than a block or an unfollow.
+    if collection == Collection::Remove || cx.is_import() {
+        return check_exists(cx.rows, post);
+    }
+    check_target(cx, post)?;
+    match (collection, posts::audience(cx.rows, post).map(|audience| audience.visibility)) {
+        (Collection::Boost, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be boosted")),
+        (Collection::Boost, Some(_)) if post.author != cx.user => {
+            Err(bad_request("only its author can boost a followers-only post"))
+        }
+        (Collection::Pin, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be pinned")),
+        (_, _) => Ok(()),
+    }
+}

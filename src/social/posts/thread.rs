@@ -1,0 +1,105 @@
+//! Threads: a post with its ancestors and all replies to them.
+//!
+//! A thread ends at a post outside the viewer's audience. Posts beyond it would reveal that it exists.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::error::Refusal;
+use crate::id::UserId;
+use crate::limits;
+use crate::replica::keys::Timestamp;
+use crate::social::model::post::{Post, PostId};
+use crate::social::model::response::QueryResponse;
+use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::topic::Topic;
+use crate::social::timelines;
+use crate::social::viewer::{Filter, Interests, Reader, Viewer};
+use crate::time::Hlc;
+
+/// The thread of a post, the oldest first. If it does not fit, the ancestors come first and then authors take turns, so
+/// that nobody fills a thread alone. Accounts that the viewer hides take no space.
+pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
+    viewer.check_readable(post)?;
+    let view = viewer.view;
+    let ids = with_ancestors(viewer, post);
+    let (interests, hidden) = (Interests::new(view, viewer.user), Hidden::new(view.rows));
+    let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
+    let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
+    // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
+    // replied to themselves without end.
+    let (mut queue, mut last_queue) = (VecDeque::from(ids), VecDeque::new());
+    let (mut turns, mut below) = (Turns::default(), BTreeSet::new());
+    while let Some(id) =
+        queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
+    {
+        for (turn, reply) in replies(viewer, id, &above, &mut turns) {
+            if !viewer.may_know(reply.user, Post::audience_in(&reply.subject).as_ref()) {
+                continue;
+            }
+            let is_hidden = interests.hides(reply.user) || hidden.has_account(reply.user);
+            let id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
+            if is_hidden {
+                last_queue.extend(id);
+            } else {
+                queue.extend(id);
+                below.insert((turn, reply));
+            }
+        }
+    }
+    let in_turn = above.into_iter().chain(below.into_iter().map(|(_, reply)| reply));
+    Ok(timelines::first_that_fit(&mut Reader::new(viewer, Filter::Nothing), in_turn, limit))
+}
+
+/// How many replies of each author a thread has taken.
+#[derive(Default)]
+struct Turns {
+    of: BTreeMap<UserId, usize>,
+    taken: usize,
+    /// Replies beyond their author's share. They are counted separately, or one flood would use up the scan for everybody.
+    skipped: usize,
+}
+
+impl Turns {
+    /// The first replies that are within their authors' shares, each with its turn, and the timestamp of the last one
+    /// scanned if there may be more. It uses half of the remaining skips, so that a flood leaves some for other replies.
+    fn take(&mut self, replies: impl Iterator<Item = Item>) -> (Vec<(usize, Item)>, Option<Timestamp>) {
+        let skipped_max = self.skipped + limits::THREAD_PASSED_MAX.saturating_sub(self.skipped) / 2;
+        let mut taken = Vec::new();
+        for reply in replies {
+            let (turn, at) = (self.of.entry(reply.user).or_default(), reply.timestamp);
+            if *turn < limits::THREAD_AUTHOR_POSTS_MAX {
+                (*turn, self.taken) = (*turn + 1, self.taken + 1);
+                taken.push((*turn, reply));
+            } else {
+                self.skipped += 1;
+            }
+            if taken.len() == limits::THREAD_REPLIES_MAX / 2 || self.skipped > skipped_max {
+                return (taken, Some(at));
+            }
+        }
+        (taken, None)
+    }
+}
+
+/// The replies to a post that are not in `known`. Of very many, the newest and the oldest, so that a flood hides neither.
+fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mut Turns) -> Vec<(usize, Item)> {
+    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post))], |reply: &Item| !known.contains(reply));
+    let (mut replies, last) = turns.take(Merged::new(viewer.view, &sources, None).filter(is_new));
+    if let Some(last) = last {
+        let oldest = Merged::rising(viewer.view, &sources, Hlc::ZERO).take_while(|reply| reply.timestamp < last);
+        replies.extend(turns.take(oldest.filter(is_new)).0);
+    }
+    replies
+}
+
+/// The post, its parent, and so on up to the root. If the root was deleted, its id still leads to its replies.
+fn with_ancestors(viewer: &Viewer<'_>, post: &PostId) -> Vec<PostId> {
+    let parent = |id: &PostId| {
+        let (_, row) = posts::find(viewer.view.rows, id)?;
+        PostRow::decode(&row)?.reply_to.filter(|parent| viewer.may_know_post(parent))
+    };
+    std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX / 2).collect()
+}

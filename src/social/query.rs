@@ -1,0 +1,119 @@
+//! Routes each query to its feature. Every feature gets the caller as a [`Viewer`].
+
+use std::collections::BTreeSet;
+
+use crate::error::{ErrorCode, Refusal};
+use crate::id::{UserId, VersionVector};
+use crate::limits;
+use crate::replica::rows::{Rows, Table};
+use crate::social::accounts::{self, directory, profile};
+use crate::social::auth::devices;
+use crate::social::cache::Cache;
+use crate::social::model::collection::Collection;
+use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::QueryResponse;
+use crate::social::posts::{history, thread};
+use crate::social::search::{self, hashtags};
+use crate::social::tables::view::View;
+use crate::social::tables::{names, posts};
+use crate::social::viewer::{PostCache, Viewer};
+use crate::social::{conversations, export, graph, notifications, timelines};
+use crate::topology::Readers;
+
+/// A query, and who sends it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct QueryRequest {
+    /// The hash of the key that the caller proved.
+    pub key: UserId,
+    /// The query.
+    pub query: Query,
+    /// Which posts the caller can handle.
+    pub scope: Scope,
+    /// Who may read the site.
+    pub readers: Readers,
+    /// The entries that the response reflects.
+    pub high_watermark: VersionVector,
+}
+
+impl QueryRequest {
+    /// Evaluates the query on one consistent view of the rows.
+    pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
+        self.evaluate_with(rows, None)
+    }
+
+    /// [`Self::evaluate`] with fewer lookups, if the query is for a timeline.
+    pub(crate) fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
+        self.evaluate_with(rows, cache.refresh(rows))
+    }
+
+    fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
+        let user = devices::authenticate_reader(rows, self.key, self.readers)?;
+        let mut view = View::new(rows, &self.high_watermark);
+        view.newest = cache.map(|cache| &cache.newest);
+        let viewer = &Viewer::new(view, user, self.scope);
+        Ok(match &self.query {
+            Query::WhoAmI => {
+                let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
+                QueryResponse::WhoAmI {
+                    name: names::shown_or_id(rows, user),
+                    registered: row.registered.name,
+                    key: row.registered.key,
+                }
+            }
+            Query::Names { part, after } => directory::list(view, user, *part, after),
+            Query::Posts(query) => read_posts(viewer, query, cache.map(|cache| &cache.posts))?,
+            Query::Profile(name) => {
+                let account = name.as_ref().map_or(Ok(user), |name| accounts::resolve(view, name))?;
+                let profile = profile::read(viewer, account).ok_or_else(devices::not_registered)?;
+                QueryResponse::Profiles { profiles: vec![profile], next: None }
+            }
+            Query::Profiles(accounts) => {
+                // Gateways share these among their users, so they are as an anonymous reader sees them.
+                let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
+                let users =
+                    accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(rows, name));
+                let profiles =
+                    users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
+                QueryResponse::Profiles { profiles: profiles.collect(), next: None }
+            }
+            Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
+            Query::SearchAccounts { text, after } => directory::search(viewer, text, after),
+            Query::Notifications { read, before, limit } => notifications::read(viewer, *read, *before, *limit),
+            Query::Related { accounts, before, limit } => graph::lists::read(viewer, accounts, *before, *limit)?,
+            Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
+            Query::Record(Collection::Password, _) => {
+                QueryResponse::Value(devices::password(rows, user).map_or(Value::Off, Value::Text))
+            }
+            Query::Record(collection, key) => {
+                let key = key.clone().try_map(|name| names::resolve(rows, &name))?;
+                QueryResponse::Value(view.value(user, *collection, &key))
+            }
+            Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
+                Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
+                registration => QueryResponse::Value(registration),
+            },
+            Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
+            Query::FollowedTags => hashtags::followed(view, user),
+            Query::Totals => {
+                QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }
+            }
+            Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
+            Query::Conversations { before, limit } => conversations::list(viewer, *before, *limit),
+            Query::Conversation(id) => conversations::one(viewer, *id),
+        })
+    }
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]
+fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery, cache: Option<&PostCache>) -> Result<QueryResponse, Refusal> {
+    match &query.of {
+        Timeline::Thread(post) => thread::read(viewer, post, query.limit),
+        Timeline::Versions(post) => history::read(viewer, post, query.limit),
+        Timeline::At(hlc) => timelines::one(viewer, timelines::items_at(viewer.view, *hlc)),
+        Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),
+        Timeline::Search(text) => search::posts(viewer, text, query.before, query.limit),
+        _ => timelines::read(viewer, query, cache),
+    }
+}

@@ -1,0 +1,130 @@
+//! The admission of records. Most of it follows from the collection's declaration; [`check_feature`] lists the rest.
+
+use crate::error::{ErrorCode, Refusal};
+use crate::id::UserId;
+use crate::replica::keys;
+use crate::social::accounts::profile;
+use crate::social::auth::{devices, invites};
+use crate::social::context::{Context, Source, bad_request};
+use crate::social::graph;
+use crate::social::model::collection::{Collection, KeyType, Writers};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::posts::publish;
+use crate::social::tables::{names, records};
+
+/// Whether only registered accounts may write this.
+pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
+    // An app has no account, and a user sets the password before registering. Only a gateway may write these, because it
+    // limits them per address: any other client could generate keys without end.
+    let precedes_account =
+        source == Source::Door && matches!(request.collection, Collection::App | Collection::Password);
+    !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
+}
+
+/// Admits a write of a record.
+pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
+    if request.changes_devices() {
+        return devices::admit(cx, request);
+    }
+    let key = request.key.clone().try_map(|name| names::resolve(cx.rows, &name))?;
+    let record = Record { collection: request.collection, key, value: request.value.clone() };
+    let schema = record.collection.schema();
+    if record.is_forbidden_to(cx.user) {
+        let message =
+            "only operators may do this: run it on a machine of the cluster, as the user that runs its processes";
+        return Err(Refusal::new(ErrorCode::NotOperator, message));
+    }
+    if schema.key == KeyType::OwnPost && matches!(&record.key, RecordKey::Post(post) if post.author != cx.user) {
+        return Err(Refusal::new(ErrorCode::NotAuthor, format!("you can {} only your own posts", schema.verb.0)));
+    }
+    check_feature(cx, &record)?;
+    record.check(cx.user).map_err(bad_request)?;
+    check_change(cx, &record)?;
+    if let (RecordKey::Post(post), Value::On) = (&record.key, &record.value) {
+        publish::check_toggle(cx, record.collection, post)?;
+    }
+    Ok(record)
+}
+
+/// The rules that a feature adds to those of its collection's declaration.
+fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    match (record.collection, &record.key, &record.value) {
+        (Collection::DisplayName, _, Value::Text(name)) => profile::check_display_name(cx, name.as_str()),
+        (Collection::Invite, RecordKey::Id(hash), value) => invites::check_write(cx, *hash, value),
+        (Collection::Follow, RecordKey::Account(followee), Value::On) => graph::check_follow(cx, *followee),
+        (Collection::FollowApproval, RecordKey::Account(follower), value) => {
+            graph::check_approval(cx, *follower, value)
+        }
+        (_, _, _) => Ok(()),
+    }
+}
+
+/// Rejects a write that changes nothing, targets the caller, or adds a key beyond the collection's limit.
+fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (schema, view) = (record.collection.schema(), cx.view());
+    let (verb, done) = schema.verb;
+    let last = view.record(cx.user, record.collection, &record.key).map(|(_, row)| row.record.value);
+    let reject = |code, message: String| Err(Refusal::new(code, message));
+    let name = || records::key_name(cx.rows, cx.user, &record.key);
+    if record.value == Value::On && record.key == RecordKey::Account(cx.user) && !record.deletes_account_of(cx.user) {
+        return reject(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
+    }
+    match (&record.value, last.as_ref().unwrap_or(&Value::Off)) {
+        (Value::On, Value::On) if !is_stored_anyway(cx, record) => {
+            return reject(ErrorCode::AlreadyJoined, format!("you have {done} {} already: nothing to do", name()));
+        }
+        (Value::Off, Value::Off) if !is_stored_anyway(cx, record) => {
+            return reject(ErrorCode::NotJoined, format!("you have not {done} {}: nothing to undo", name()));
+        }
+        (_, _) => {}
+    }
+    // A known key is counted already. Counting at every write would delay all other writes.
+    match schema.writers {
+        Writers::Owner(max)
+            if max < usize::MAX && last.is_none() && view.count_keys(cx.user, record.collection, max) == max =>
+        {
+            reject(
+                ErrorCode::BadRequest,
+                format!("you have {done} {max} by now, which is the limit: reuse one of them"),
+            )
+        }
+        Writers::Owner(_) | Writers::Operators => Ok(()),
+    }
+}
+
+/// Whether a toggle is stored although it has that value already.
+fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
+    use Collection::{Block, Follow, FollowApproval, FollowTag, Locked, Mute, Remove, Suspend};
+    // An imported line that left no trace would be new to the next import, and undo later lines.
+    let (is_import, is_cut_off) = (cx.is_import(), cx.rules.is_cut_off);
+    match (record.value == Value::On, record.collection) {
+        // The timestamp of the first write matters.
+        (true, Follow | FollowTag) => false,
+        // Each request needs its own approval.
+        (true, FollowApproval) => true,
+        // Whoever is kept out now must stay out, whatever the other side of a partition did before.
+        (true, Mute | Block | Suspend | Remove | Locked) => is_import || is_cut_off,
+        // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
+        // lock on the other side of a partition.
+        (true, _) | (false, Locked) => is_import,
+        // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.
+        (false, _) => is_import || (is_cut_off && (cx.rules.source == Source::Door || record.key == RecordKey::Own)),
+    }
+}
+
+/// What an earlier entry with this subject may hold, if it was this request. A name may mean another account by now, so
+/// the account that the earlier entry names comes first, if the name still fits it.
+pub(crate) fn earlier(cx: Context<'_>, request: &Record<String>, subject: &[u8]) -> Vec<Record> {
+    if request.presents_code() {
+        return vec![devices::added(cx)];
+    }
+    let before = |name: &str| {
+        subject.get(1..).and_then(keys::parse_user).filter(|user| names::may_be_called(cx.rows, *user, name))
+    };
+    let now = |name: &str| names::resolve_name(cx.rows, name);
+    let record = |resolve: &dyn Fn(&str) -> Option<UserId>| {
+        let key = request.key.clone().try_map(|name| resolve(&name).ok_or(())).ok()?;
+        Some(Record { collection: request.collection, key, value: request.value.clone() })
+    };
+    record(&before).into_iter().chain(record(&now)).collect()
+}

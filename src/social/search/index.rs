@@ -1,0 +1,142 @@
+//! The search index: the words of older posts, by which a search skips most of them.
+//!
+//! A search looks at a million posts in a fifth of a second, so the newest need no index. The older ones are divided into blocks
+//! by time. A block has a row, which holds each word of its posts once. A search walks through these rows, and looks
+//! only at the posts of blocks that may hold what it wants.
+//!
+//! When a post of a block comes, goes or changes, the row goes in the same transaction: so deleted text is stored nowhere any
+//! more. The block is a hole then, whose posts are looked at one by one, until there are several, and they are indexed again.
+
+use super::words::{self, Words};
+use crate::replica::keys;
+use crate::replica::rows::{Rows, RowsMut, Table, Walk};
+use crate::social::tables::posts::PostRow;
+use crate::social::tables::search_state::SearchState;
+use crate::time::Hlc;
+
+/// Posts in a block, in blocks of the log: one step keeps the writer for some 5 ms.
+const BLOCK: u64 = 4;
+/// Once all posts are indexed, so many entries come before the next ones are, in blocks of the log: most edits, deletes and late
+/// posts concern posts that are new.
+const NEWEST: u64 = 64;
+/// With so many holes, they are filled without waiting for that: people who edit or delete many older posts do not make all others wait each time.
+const HOLES_MAX: usize = 16;
+/// Bytes of text in a block, but for its last post.
+const TEXT_BYTES: usize = 1 << 19;
+/// Prefix of the rows; the clock of the first post follows. No other key of Meta begins with it. The value begins with the clock after the
+/// last one.
+const ROW: &[u8] = b"i";
+/// Bytes of a clock.
+const CLOCK: usize = 8;
+
+/// Whether the index is in this row: a backup does without.
+pub(crate) fn has_row(table: Table, key: &[u8]) -> bool {
+    table == Table::Meta && key.starts_with(ROW)
+}
+
+fn row_key(from: &[u8]) -> Vec<u8> {
+    [ROW, from].concat()
+}
+
+impl SearchState {
+    /// Turns the blocks of these posts into holes, because the posts were written or removed.
+    pub(crate) fn on_changed(&mut self, rows: &mut dyn RowsMut, posts: &[Hlc]) {
+        let upto = self.upto;
+        for clock in posts.iter().filter(|clock| **clock < upto) {
+            let mut found = None;
+            rows.descend(Table::Meta, ROW, &row_key(&keys::timestamp_of(Hlc(clock.0 + 1))), &mut |key, value| {
+                found = keys::clock(&key[ROW.len()..]).zip(keys::clock(value)).filter(|(_, to)| clock < to);
+                Walk::Stop
+            });
+            if let Some((from, to)) = found {
+                rows.delete(Table::Meta, &row_key(&keys::timestamp_of(from)));
+                self.holes.insert(from, to);
+            }
+        }
+        if self.holes.len() >= HOLES_MAX {
+            self.due = 0;
+        }
+    }
+
+    /// Indexes some posts: those of a hole, or the next ones. `entries` are held, and the log has blocks of `block`.
+    pub(crate) fn extend(&mut self, rows: &mut dyn RowsMut, entries: u64, block: u64) {
+        let hole = self.holes.pop_first();
+        let (from, end) = hole.unwrap_or((self.upto, Hlc(u64::MAX)));
+        let (mut count, mut last, mut next) = (0, from, None);
+        let mut text = String::new();
+        rows.ascend(Table::Posts, &keys::timestamp_of(from), &keys::timestamp_of(end), &mut |key, value| {
+            let Some(clock) = keys::clock(key) else { return Walk::On };
+            if (count >= BLOCK * block || text.len() >= TEXT_BYTES) && clock > last {
+                next = Some(clock);
+                return Walk::Stop;
+            }
+            (count, last) = (count + 1, clock);
+            if let Some(post) = PostRow::decode(value) {
+                text.push_str(&words::searched(&post));
+                text.push('\n');
+            }
+            Walk::On
+        });
+        let Some(to) = next.or(hole.map(|(_, end)| end)) else {
+            self.due = entries + NEWEST * block;
+            return;
+        };
+        if count > 0 {
+            let value = [&keys::timestamp_of(to)[..], words_of(&text).as_bytes()].concat();
+            rows.put(Table::Meta, &row_key(&keys::timestamp_of(from)), &value);
+        }
+        match hole {
+            Some((_, end)) if to < end => _ = self.holes.insert(to, end),
+            Some(_) => {}
+            None => self.upto = to,
+        }
+    }
+}
+
+/// Each word of a text once. One that others begin with is found in them.
+fn words_of(text: &str) -> String {
+    // Most words differ in their first letters, and numbers are compared faster than texts.
+    let first = |word: &str| word.bytes().chain([0; 8]).take(8).fold(0, |first, byte| first << 8 | u64::from(byte));
+    let mut words: Vec<(u64, &str)> = words::runs(text).map(|word| (first(word), word)).collect();
+    words.sort_unstable();
+    let mut kept: Vec<&str> = words.into_iter().rev().map(|(_, word)| word).collect();
+    kept.dedup_by(|word, longer| longer.starts_with(*word));
+    kept.join(" ")
+}
+
+/// Where posts may be that hold these words: ranges of the keys of Posts, the newest first.
+pub(super) struct Candidates<'a> {
+    rows: &'a dyn Rows,
+    words: &'a Words,
+    /// What is left ends here.
+    to: Option<Vec<u8>>,
+}
+
+impl<'a> Candidates<'a> {
+    /// Among the posts before this key.
+    pub(super) fn new(rows: &'a dyn Rows, words: &'a Words, before: Vec<u8>) -> Self {
+        Self { rows, words, to: Some(before) }
+    }
+}
+
+impl Iterator for Candidates<'_> {
+    type Item = (Vec<u8>, Vec<u8>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let mut to = self.to.take()?;
+        self.rows.descend(Table::Meta, ROW, &row_key(&to), &mut |key, value| {
+            let from = &key[ROW.len()..];
+            let Some((end, words)) = value.split_at_checked(CLOCK) else { return Walk::On };
+            if end < &to[..] {
+                self.to = Some(end.to_vec());
+            } else if self.words.may_be_among(words) {
+                self.to = Some(from.to_vec());
+            } else {
+                to = from.to_vec();
+                return Walk::On;
+            }
+            Walk::Stop
+        });
+        Some((self.to.clone().unwrap_or_default(), to))
+    }
+}

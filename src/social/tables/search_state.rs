@@ -1,0 +1,49 @@
+//! The progress of the search index. It is local to a host.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::rows::{self, Rows, RowsMut, Table};
+use crate::time::Hlc;
+
+const KEY: &[u8] = b"search";
+/// The cluster version since which posts are indexed. An older process would not update the index when posts change.
+const SINCE: u16 = 3;
+
+/// Which posts are indexed.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(crate) struct SearchState {
+    /// Each earlier post is in a block or in a hole.
+    pub(crate) upto: Hlc,
+    /// The next posts are indexed once so many entries are held.
+    pub(crate) due: u64,
+    /// The start and the end of each hole.
+    pub(crate) holes: BTreeMap<Hlc, Hlc>,
+}
+
+impl SearchState {
+    pub(crate) fn load(rows: &dyn Rows) -> Self {
+        rows.get(Table::Meta, KEY).and_then(|row| rows::decode(&row)).unwrap_or_default()
+    }
+
+    /// Loads the state, runs `change`, and saves the state if it differs.
+    pub(crate) fn update(rows: &mut dyn RowsMut, change: impl FnOnce(&mut Self, &mut dyn RowsMut)) {
+        let before = Self::load(rows);
+        let mut state = before.clone();
+        change(&mut state, rows);
+        if state != before {
+            rows.put(Table::Meta, KEY, &rows::encode(&state));
+        }
+    }
+
+    /// Starts over, for a store that was restored from a backup, which has no index.
+    pub(crate) fn reset(rows: &mut dyn RowsMut) {
+        rows.delete(Table::Meta, KEY);
+    }
+
+    /// Whether posts wait to be indexed.
+    pub(super) fn is_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
+        version >= SINCE && entries >= Self::load(rows).due
+    }
+}

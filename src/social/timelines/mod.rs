@@ -1,0 +1,110 @@
+//! Timelines: which lists each one merges, and what it omits.
+
+mod page;
+
+pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
+
+use crate::error::{ErrorCode, Refusal, WHY_MISSING};
+use crate::id::Hashtag;
+use crate::replica::keys;
+use crate::replica::log;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::Walk;
+use crate::social::accounts;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
+use crate::social::model::query::{PostsQuery, Timeline};
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::response::QueryResponse;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::Source;
+use crate::social::tables::posts;
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
+use crate::time::Hlc;
+
+/// One page of a timeline that merges lists.
+pub(crate) fn read(
+    viewer: &Viewer<'_>,
+    query: &PostsQuery,
+    cache: Option<&PostCache>,
+) -> Result<QueryResponse, Refusal> {
+    let moderator =
+        matches!(query.of, Timeline::Readable | Timeline::Marked(Collection::Remove)).then(|| viewer.moderating());
+    let viewer = moderator.as_ref().unwrap_or(viewer);
+    let (sources, filter) = sources(viewer, &query.of)?;
+    let reader = &mut Reader::new(viewer, filter).with_cache(cache);
+    Ok(match (&query.since, query.after) {
+        (Some(since), _) => page::after_cursor(reader, &sources, since, query),
+        (None, Some(after)) => page::first_after(reader, &sources, after, query.limit),
+        (None, None) => page::newest(reader, &sources, query.before, query.limit),
+    })
+}
+
+/// The lists that hold a timeline's posts, and what it omits. Timelines that merge no lists have none.
+pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>, Filter), Refusal> {
+    let account = |name| accounts::resolve(viewer.view, name);
+    let (topic, filter) = match of {
+        Timeline::Home => return Ok((home(viewer, Filter::Home), Filter::Home)),
+        Timeline::HomeWithHistory => return Ok((home(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory)),
+        Timeline::Public => return Ok((vec![Source::POSTS], Filter::Public)),
+        Timeline::Readable => return Ok((vec![Source::POSTS], Filter::Muted)),
+        Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
+        Timeline::Profile(name) => (Topic::By(account(name)?), Filter::Muted),
+        Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),
+        Timeline::Hashtag(tag) => (Topic::Hashtag(Hashtag::fold(tag)), Filter::Public),
+        Timeline::Marked(Collection::Remove) => (Topic::Marked(operator_id(), Collection::Remove), Filter::Removed),
+        Timeline::Marked(collection) => (Topic::Marked(viewer.user, *collection), Filter::Nothing),
+        Timeline::Direct => (Topic::Direct(viewer.user), Filter::Muted),
+        Timeline::Conversation(id) => (Topic::Conversation(*id), Filter::Muted),
+        Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
+            return Ok((Vec::new(), Filter::Nothing));
+        }
+    };
+    Ok((vec![Source::all(topic)], filter))
+}
+
+/// The lists of the home timeline: the viewer's own, and those of followed accounts and hashtags.
+fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
+    let (view, user) = (viewer.view, viewer.user);
+    let follows = Follows::new(view);
+    let followees = follows.followees(user).filter(|(author, _)| *author != user && !viewer.is_blocked_by(*author));
+    let followees = followees.map(|(author, since)| Source {
+        topic: Some(Topic::By(author)),
+        after: (filter != Filter::HomeWithHistory).then_some(since),
+    });
+    let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {
+        let RecordKey::Tag(tag) = key else { return None };
+        Some(Source { topic: Some(Topic::Hashtag(tag.as_str().to_owned())), after: Some(since) })
+    });
+    std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags).collect()
+}
+
+/// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.
+pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) -> Result<QueryResponse, Refusal> {
+    let response = newest_of(&mut Reader::new(viewer, Filter::Nothing), items.into_iter(), viewer.view.upto.clone(), 1);
+    match &response {
+        QueryResponse::Posts { posts, .. } if !posts.is_empty() => Ok(response),
+        _ => Err(Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}"))),
+    }
+}
+
+/// The posts and boosts with this timestamp, or with a retry that has it.
+pub(crate) fn items_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
+    // Retries that were merged before aliases existed are found in the log.
+    let in_log = || {
+        let entry = log::find::<Payload>(view.rows, view.upto, hlc)?;
+        Some(RequestRow::<Payload>::get(view.rows, entry.user, &entry.request)?.entries.first()?.hlc)
+    };
+    let hlc = posts::resolve_alias(view.rows, hlc).or_else(in_log).unwrap_or(hlc);
+    let mut items = Vec::new();
+    for (table, list) in [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place) {
+        let prefix = [&list[..], &keys::timestamp_of(hlc)].concat();
+        view.rows.ascend(table, &prefix, &keys::end(&prefix), &mut |key, value| {
+            items.extend(view.item(table, key, value));
+            Walk::On
+        });
+    }
+    items
+}

@@ -1,0 +1,116 @@
+//! The access rules for one reader.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::follows::Follows;
+use crate::error::{ErrorCode, Refusal, WHY_MISSING};
+use crate::id::UserId;
+use crate::social::model::collection::Collection;
+use crate::social::model::post::{Audience, PostId, Visibility};
+use crate::social::model::query::Scope;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::response::{PostDetails, PostView};
+use crate::social::moderation::Hidden;
+use crate::social::tables::view::View;
+use crate::social::tables::{posts, records};
+
+/// Whether an account may have marked a post, judging by its details alone.
+type MayHave = fn(&PostDetails, UserId) -> bool;
+
+/// The toggles that a post shows for its viewer.
+const MARKS: [(Collection, MayHave); 4] = [
+    (Collection::Like, |details, _| details.likes > 0),
+    (Collection::Boost, |details, _| details.boosts > 0),
+    (Collection::Bookmark, |_, _| true),
+    (Collection::Pin, |details, user| details.user == user),
+];
+
+/// The error for a post that does not exist, and equally for one outside the viewer's audience.
+pub(crate) fn unknown_post(post: &PostId) -> Refusal {
+    Refusal::new(ErrorCode::UnknownPost, format!("there is no post {}: {WHY_MISSING}", post.request))
+}
+
+/// One reader, and what that reader may see. It lives for one read transaction, and looks each fact up once.
+pub(crate) struct Viewer<'a> {
+    pub(crate) view: View<'a>,
+    /// The account, or the hash of a key without one.
+    pub(crate) user: UserId,
+    pub(crate) scope: Scope,
+    /// Whether audiences do not apply.
+    is_moderating: bool,
+    blocked_by: OnceCell<BTreeSet<UserId>>,
+    follows: RefCell<BTreeMap<UserId, bool>>,
+    /// The toggles that the account has ever used. No other needs a lookup for each post.
+    marks: OnceCell<Vec<(Collection, MayHave)>>,
+}
+
+impl<'a> Viewer<'a> {
+    pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
+        let (blocked_by, follows, marks) = Default::default();
+        Self { view, user, scope, is_moderating: false, blocked_by, follows, marks }
+    }
+
+    /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
+    /// anonymous reader, because gateways have an operator's key too.
+    pub(crate) fn moderating(&self) -> Self {
+        Self { is_moderating: self.user == operator_id(), ..Self::new(self.view, self.user, self.scope) }
+    }
+
+    /// Whether an account has blocked the viewer.
+    pub(crate) fn is_blocked_by(&self, user: UserId) -> bool {
+        let load = || records::owners(self.view.rows, &[Collection::Block], &RecordKey::Account(self.user));
+        self.blocked_by.get_or_init(load).contains(&user)
+    }
+
+    /// Whether the viewer's follow is in effect both for readers and by everything that the host stores.
+    fn follows(&self, author: UserId) -> bool {
+        let check = || {
+            [self.view, self.view.unbounded()].iter().all(|view| Follows::new(*view).is_following(self.user, author))
+        };
+        *self.follows.borrow_mut().entry(author).or_insert_with(check)
+    }
+
+    /// Whether the viewer may know that a post with this audience exists.
+    pub(crate) fn may_know(&self, author: UserId, audience: Option<&Audience>) -> bool {
+        let Some(audience) = audience else { return true };
+        self.scope == Scope::All
+            && (self.is_moderating
+                || author == self.user
+                || audience.recipients.contains(&self.user)
+                || (audience.visibility == Visibility::Private && self.follows(author)))
+    }
+
+    /// [`Self::may_know`] for a post by its id, also a deleted one.
+    pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
+        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
+    }
+
+    /// Whether the viewer may read a post with this audience.
+    pub(crate) fn may_read(&self, author: UserId, audience: Option<&Audience>) -> bool {
+        self.may_know(author, audience) && !self.is_blocked_by(author)
+    }
+
+    /// Rejects a post that is gone, is hidden by operators, or has an audience without the viewer.
+    pub(crate) fn check_known(&self, post: &PostId) -> Result<(), Refusal> {
+        let rows = self.view.rows;
+        let is_known =
+            posts::find(rows, post).is_some() && !Hidden::new(rows).has_post(post) && self.may_know_post(post);
+        if is_known { Ok(()) } else { Err(unknown_post(post)) }
+    }
+
+    /// Rejects a post that the viewer may not read.
+    pub(crate) fn check_readable(&self, post: &PostId) -> Result<(), Refusal> {
+        if self.is_blocked_by(post.author) { Err(unknown_post(post)) } else { self.check_known(post) }
+    }
+
+    /// Adds the viewer's likes, boosts, bookmarks and pins to a post.
+    pub(crate) fn with_marks(&self, mut post: PostView) -> PostView {
+        let is_used = |(collection, _): &(Collection, MayHave)| self.view.has_written(self.user, *collection);
+        let used = self.marks.get_or_init(|| MARKS.into_iter().filter(is_used).collect());
+        let possible = used.iter().filter(|(_, may_have)| may_have(&post.details, self.user));
+        let is_on = |collection: &Collection| self.view.is_on(self.user, *collection, &RecordKey::Post(post.post_id()));
+        post.details.marks = possible.map(|(collection, _)| *collection).filter(is_on).collect();
+        post
+    }
+}

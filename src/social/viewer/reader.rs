@@ -1,0 +1,116 @@
+//! Turns the items of a list into the posts that one viewer gets.
+
+use super::access::Viewer;
+use super::interests::Interests;
+use super::render::{PostCache, Renderer};
+use crate::social::model::payload::Kind;
+use crate::social::model::post::Visibility;
+use crate::social::model::record::operator_id;
+use crate::social::model::response::{PostDetails, PostView};
+use crate::social::model::text::{self, Part};
+use crate::social::tables::item::Item;
+use crate::social::tables::names;
+
+/// What a list omits, besides what the viewer may not read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Filter {
+    /// Nothing: the viewer asks for exactly these posts.
+    Nothing,
+    /// The list of removed posts: nothing for operators, and other accounts' posts for everybody else.
+    Removed,
+    /// Boosts.
+    Boosts,
+    /// Muted and blocked accounts.
+    Muted,
+    /// Those, and posts that are not public.
+    Public,
+    /// Those, except posts that the viewer wrote, received or marked.
+    Search,
+    /// What does not belong in the home timeline.
+    Home,
+    /// The same, where the home timeline includes what was posted before a follow.
+    HomeWithHistory,
+}
+
+impl Filter {
+    /// Whether it omits the accounts that the viewer has muted or blocked.
+    pub(crate) fn omits_muted(self) -> bool {
+        !matches!(self, Self::Nothing | Self::Removed | Self::Boosts)
+    }
+}
+
+/// Reads items for one viewer.
+pub(crate) struct Reader<'a> {
+    pub(crate) viewer: &'a Viewer<'a>,
+    renderer: Renderer<'a>,
+    interests: Interests<'a>,
+    filter: Filter,
+    cache: Option<&'a PostCache>,
+}
+
+impl<'a> Reader<'a> {
+    pub(crate) fn new(viewer: &'a Viewer<'a>, filter: Filter) -> Self {
+        let interests = Interests::new(viewer.view, viewer.user);
+        let interests = if filter == Filter::HomeWithHistory { interests.with_history() } else { interests };
+        Self { viewer, renderer: Renderer::new(viewer.view), interests, filter, cache: None }
+    }
+
+    /// Takes rendered posts from a cache that is valid for the viewer's rows.
+    pub(crate) fn with_cache(self, cache: Option<&'a PostCache>) -> Self {
+        Self { cache, ..self }
+    }
+
+    /// Whether an item has a post that [`Self::read`] would consider. This is cheaper, because it counts nothing.
+    pub(crate) fn has(&mut self, item: &Item) -> bool {
+        self.renderer.uncounted(item).is_some_and(|post| self.accepts(item, post.details()))
+    }
+
+    /// The post of an item, unless the viewer may not read it or the filter omits it. The caller sets the cursor.
+    pub(crate) fn read(&mut self, item: &Item) -> Option<PostView> {
+        // The checks without a lookup come first: a muted account may have thousands of posts.
+        if (self.filter.omits_muted() && self.interests.hides(item.user))
+            || (self.filter == Filter::Boosts && item.kind != Kind::Post)
+            || self.viewer.is_blocked_by(item.user)
+        {
+            return None;
+        }
+        let rendered = if let Some(cache) = self.cache.filter(|_| item.kind == Kind::Post) {
+            self.renderer.cached(cache, item).filter(|post| self.accepts(item, post.details()))?
+        } else {
+            let post = if self.filter == Filter::Removed {
+                self.renderer.unmoderated(item)
+            } else {
+                self.renderer.uncounted(item)
+            };
+            let post = post.filter(|post| self.accepts(item, post.details()))?;
+            self.renderer.counted(post)
+        };
+        if matches!(self.filter, Filter::Home | Filter::HomeWithHistory) && !self.interests.wants(item.user, &rendered)
+        {
+            return None;
+        }
+        let post = self.viewer.with_marks(self.viewer.reveal(rendered)?);
+        (self.filter != Filter::Search || self.is_searchable(&post)).then_some(post)
+    }
+
+    fn accepts(&self, item: &Item, details: &PostDetails) -> bool {
+        self.viewer.may_read(details.user, details.audience.as_ref())
+            && match self.filter {
+                Filter::Nothing | Filter::Boosts => true,
+                Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
+                Filter::Muted | Filter::Search => !self.interests.hides(details.user),
+                Filter::Public => details.visibility() == Visibility::Public && !self.interests.hides(details.user),
+                Filter::Home | Filter::HomeWithHistory => self.interests.wants_details(item.user, details),
+            }
+    }
+
+    fn is_searchable(&self, post: &PostView) -> bool {
+        let (user, details) = (self.viewer.user, &post.details);
+        let is_viewer = |part: &Part<'_>| matches!(part, Part::Mention(name) if names::resolve_name(self.viewer.view.rows, name) == Some(user));
+        post.visibility() == Visibility::Public
+            || details.user == user
+            || details.recipients().contains(&user)
+            || !details.marks.is_empty()
+            || text::parts(&post.text).iter().any(is_viewer)
+    }
+}

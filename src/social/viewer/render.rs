@@ -1,0 +1,196 @@
+//! Renders stored posts, independently of who reads them, and reveals them to a viewer.
+
+use std::collections::BTreeMap;
+
+use super::access::Viewer;
+use crate::id::{Seq, UserId, VersionVector};
+use crate::replica::keys::Timestamp;
+use crate::replica::memo::{Cached, Memo};
+use crate::replica::rows::{self, Rows, Table};
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Kind;
+use crate::social::model::post::{Audience, Post, PostId};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{PostDetails, PostView};
+use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::names;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+
+/// Rendered posts by their timestamp.
+pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
+
+/// A post that no viewer has been checked for. Only [`Viewer::reveal`] gives access to its content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Rendered {
+    post: PostView,
+    /// The audience of the post that it replies to.
+    parent_audience: Option<Audience>,
+}
+
+impl Rendered {
+    /// The metadata, for deciding which lists it belongs in.
+    pub(crate) fn details(&self) -> &PostDetails {
+        &self.post.details
+    }
+
+    pub(crate) fn post_id(&self) -> PostId {
+        self.post.post_id()
+    }
+
+    /// Its position in a timeline: the timestamp of the post or of its boost.
+    pub(crate) fn timestamp(&self) -> Timestamp {
+        self.post.timestamp
+    }
+
+    pub(crate) fn content_bytes(&self) -> usize {
+        self.post.content_bytes()
+    }
+
+    /// The same post at the position of another of its entries.
+    pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
+        (self.post.timestamp, self.post.seq) = (timestamp, seq);
+        self
+    }
+}
+
+impl Cached for Option<Rendered> {
+    fn text_bytes(&self) -> usize {
+        self.as_ref().map_or(0, Rendered::content_bytes)
+    }
+}
+
+impl Viewer<'_> {
+    /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
+    pub(crate) fn reveal(&self, Rendered { mut post, parent_audience }: Rendered) -> Option<PostView> {
+        let details = &mut post.details;
+        if details.reply_to.take_if(|parent| !self.may_know(parent.author, parent_audience.as_ref())).is_some() {
+            details.reply_to_created = None;
+        }
+        self.may_read(details.user, details.audience.as_ref()).then_some(post)
+    }
+}
+
+/// A rendered post without its counts and its parent's state, which each cost lookups.
+pub(super) struct Uncounted(PostView);
+
+impl Uncounted {
+    pub(super) fn details(&self) -> &PostDetails {
+        &self.0.details
+    }
+}
+
+/// Renders items. It looks up each name and counts each post once, because a hundred notifications may concern one post.
+pub(crate) struct Renderer<'a> {
+    view: View<'a>,
+    hidden: Hidden<'a>,
+    names: BTreeMap<UserId, String>,
+    counts: BTreeMap<PostId, [u32; 3]>,
+}
+
+impl<'a> Renderer<'a> {
+    pub(crate) fn new(view: View<'a>) -> Self {
+        Self { view, hidden: Hidden::new(view.rows), names: BTreeMap::new(), counts: BTreeMap::new() }
+    }
+
+    /// The name of an account.
+    pub(crate) fn name(&mut self, user: UserId) -> String {
+        self.names.entry(user).or_insert_with(|| names::shown_or_id(self.view.rows, user)).clone()
+    }
+
+    /// The post that an item created or refers to, unless operators hide it. The caller sets the cursor.
+    pub(crate) fn render(&mut self, item: &Item) -> Option<Rendered> {
+        self.uncounted(item).map(|post| self.counted(post))
+    }
+
+    /// [`Self::render`] through a cache, for the item of a post. That of a boost depends on the view, and is not cached.
+    pub(super) fn cached(&self, cache: &PostCache, item: &Item) -> Option<Rendered> {
+        let render = |rows: &dyn Rows| Renderer::new(View::new(rows, &VersionVector::new())).render(item);
+        cache.get(self.view.rows, item.timestamp, render)
+    }
+
+    /// The first half of [`Self::render`].
+    pub(super) fn uncounted(&mut self, item: &Item) -> Option<Uncounted> {
+        // The cheap check comes first: a suspended account may have thousands of posts.
+        if self.hidden.has_account(item.user) {
+            return None;
+        }
+        self.unmoderated(item).filter(|post| !self.hidden.has_post(&post.0.post_id()))
+    }
+
+    /// [`Self::uncounted`], even if operators hide the post.
+    pub(super) fn unmoderated(&mut self, item: &Item) -> Option<Uncounted> {
+        let rows = self.view.rows;
+        let row = item.row(rows)?;
+        if item.kind == Kind::Post {
+            return Some(self.post(item, (item.user, item.timestamp), PostRow::decode(&row)?));
+        }
+        let record = rows::decode::<RecordRow>(&row)?.record;
+        let RecordKey::Post(id) = &record.key else { return None };
+        // A later write has undone or replaced the toggle.
+        let (last, _) = self.view.record(item.user, record.collection, &record.key)?;
+        let (at, row) = posts::find(rows, id).filter(|_| last == item.timestamp)?;
+        let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
+        let mut post = self.post(item, (id.author, at), row);
+        post.0.details.boosted_by = (record.collection == Collection::Boost).then(|| self.name(item.user));
+        Some(post)
+    }
+
+    fn post(&mut self, item: &Item, (author, created): (UserId, Timestamp), row: PostRow<'_>) -> Uncounted {
+        let PostRow { cause, text, reply_to, presentation, extension } = row;
+        let id = PostId { author, request: cause.request };
+        // An edit takes effect as soon as the host has it, so its timestamp does too.
+        let edited = || posts::request(self.view.rows, &id)?.revisions.iter().map(|known| known.entry.hlc).max();
+        let mut details = PostDetails {
+            user: author,
+            created: created.hlc,
+            edited: cause.revised.then(edited).flatten(),
+            reply_to,
+            presentation,
+            audience: extension.audience,
+            ..PostDetails::default()
+        };
+        details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
+        Uncounted(PostView {
+            id: id.request,
+            author: self.name(author),
+            timestamp: item.timestamp,
+            seq: item.entries.seq,
+            text: text.to_owned(),
+            cursor: VersionVector::new(),
+            details,
+        })
+    }
+
+    /// The second half of [`Self::render`]. No count depends on the viewer, so restricted replies are not counted.
+    pub(super) fn counted(&mut self, Uncounted(mut post): Uncounted) -> Rendered {
+        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let counts = self.counts.entry(post.post_id()).or_insert_with_key(|id| {
+            let (replies, key) = (Topic::RepliesTo(id.clone()).key(), RecordKey::Post(id.clone()));
+            let is_active = |user| !hidden.has_account(user);
+            let is_counted = |key: &[u8], value: &[u8]| {
+                Item::parse(Table::Topics, key, value)
+                    .is_some_and(|reply| reply.subject.is_empty() && !hidden.has_item(&reply))
+            };
+            [
+                records::count_owners(rows, Collection::Like, &key, is_active),
+                records::count_owners(rows, Collection::Boost, &key, is_active),
+                records::count(rows, Table::Topics, &replies, is_counted),
+            ]
+        });
+        [post.details.likes, post.details.boosts, post.details.replies] = *counts;
+        let mut parent_audience = None;
+        if let Some(parent) = &post.details.reply_to
+            && let Some(request) = posts::request(rows, parent)
+        {
+            parent_audience = Post::audience_in(&request.subject);
+            let item = Item::of_request(parent.author, &parent.request, &request);
+            let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
+            post.details.reply_to_created = item.map(|item| item.timestamp.hlc);
+        }
+        Rendered { post, parent_audience }
+    }
+}
