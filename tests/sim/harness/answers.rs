@@ -132,6 +132,7 @@ impl World {
                 let verdict = self.history.on_items(person, doing, items, &cursor, &token);
                 self.judge(verdict);
             }
+            FeedFrame::Events { .. } => self.fail(format!("person{person}'s version 1 stream delivers {frame:?}")),
             FeedFrame::Ended(refusal) => {
                 self.note(|| format!("person{person}'s feed ends: {refusal:?}"));
                 self.feeds.remove(&feed);

@@ -285,6 +285,7 @@ impl World {
             Write::Snapshot(part) if part.next.is_some() => Some(SnapshotRows::Some),
             Write::Snapshot(_) => Some(SnapshotRows::Last),
             Write::Request(_)
+            | Write::Operation(_)
             | Write::Batch(_)
             | Write::SetOrigin(_)
             | Write::Truncate(_)
@@ -435,6 +436,14 @@ impl World {
             Output::ReadFeeds { read, from, high_watermark, feeds } => {
                 let result = Ok(feed::advance(rows, from, high_watermark, feeds));
                 Input::FeedsRead { read: *read, epoch: commit::epoch(rows), result }
+            }
+            Output::Evaluate { client, number, request, .. } => {
+                let result = request.evaluate(rows);
+                Input::Evaluated { client: *client, number: *number, epoch: commit::epoch(rows), result }
+            }
+            Output::ReadStreams { read, from, high_watermark, streams } => {
+                let result = Ok(feed::advance_streams(rows, from, high_watermark, streams));
+                Input::StreamsRead { read: *read, epoch: commit::epoch(rows), result }
             }
             Output::Send { .. }
             | Output::Heartbeat { .. }

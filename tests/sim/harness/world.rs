@@ -519,7 +519,9 @@ impl World {
             | Output::ReadDigests { .. }
             | Output::CompareDigests { .. }
             | Output::Query { .. }
-            | Output::ReadFeeds { .. } => {
+            | Output::Evaluate { .. }
+            | Output::ReadFeeds { .. }
+            | Output::ReadStreams { .. } => {
                 let slow = self.disks[self.procs[proc].host].read_slowness.max(1);
                 let after = self.dice.between(30, 300) * slow;
                 let life = self.procs[proc].life;
