@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use axum_server::tls_rustls::RustlsConfig;
 
-use crate::client::{Client, ClientError, ClientOptions, Identity, Keyring, ServerAddr, Standby};
+use crate::client::v2::Client;
+use crate::client::{ClientError, ClientOptions, Identity, Keyring, ServerAddr, Standby};
 use crate::id::ProcessId;
 use crate::topology::Topology;
 use crate::web::server::listener::{bind, limited};

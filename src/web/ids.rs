@@ -1,8 +1,11 @@
 //! The decimal ids that apps see. The id of a post, boost or notification is the timestamp of its entry, which is unique
-//! and grows with time.
+//! and grows with time, because apps sort and page by it.
+//!
+//! A post also has a permanent id, which links use, and which is accepted wherever a status id is.
 
 use data_encoding::HEXLOWER;
 
+use crate::client::PostId;
 use crate::id::UserId;
 use crate::time::{Hlc, Wall};
 
@@ -44,6 +47,20 @@ pub(crate) fn timestamp(id: &str) -> Option<Hlc> {
     match id.parse().ok()? {
         date @ 0x0100_0000_0000_0000..0x1000_0000_0000_0000 => Some(Hlc::at(Wall((date >> 16) * 1_000))),
         timestamp => Some(Hlc(timestamp)),
+    }
+}
+
+/// A reference to a status in a request.
+pub(crate) enum StatusId {
+    /// The timestamp of a post or a boost.
+    Timestamp(Hlc),
+    /// The permanent id of a post.
+    Permanent(PostId),
+}
+
+impl StatusId {
+    pub(crate) fn parse(id: &str) -> Option<Self> {
+        timestamp(id).map(Self::Timestamp).or_else(|| PostId::from_slug(id).map(Self::Permanent))
     }
 }
 

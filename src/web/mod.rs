@@ -1,8 +1,11 @@
 //! The gateway: serves the web UI and the Mastodon client API over HTTP, as a client of the cluster.
 //!
 //! A gateway stores nothing. Access tokens, passwords and registered apps are replicated entries, so every gateway
-//! accepts what another one granted, and nothing is lost when one dies. One [`Client`](crate::client::Client) carries
+//! accepts what another one granted, and nothing is lost when one dies. One [`Client`](crate::client::v2::Client) carries
 //! the requests of all users to a primary, and fails over to the next.
+//!
+//! The gateway does not decide who may read a post. It sends every read to the cluster as the calling user, or as an
+//! unregistered key for an anonymous client; it caches no posts, and shares no stream between callers.
 //!
 //! Each module imports only from those below it:
 //!

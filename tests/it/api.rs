@@ -442,11 +442,10 @@ fn check_refusals(ann: &App) {
         ("POST", "/oauth/revoke", "", 403),
         ("POST", &format!("{me}/mute"), "{\"duration\": 3600}", 422),
         ("POST", &format!("{me}/follow"), "{\"reblogs\": false}", 422),
-        ("PATCH", "/api/v1/accounts/update_credentials", "{\"locked\": true}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", "{\"hide_collections\": true}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", "{\"indexable\": false}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", &long_field, 422),
-        ("PATCH", "/api/v1/accounts/update_credentials", "{\"source\": {\"privacy\": \"private\"}}", 422),
+        ("PATCH", "/api/v1/accounts/update_credentials", "{\"source\": {\"privacy\": \"friends\"}}", 422),
     ] {
         let (status, answer) = ann.ask(method, path, body);
         assert_eq!(status, expected, "{method} {path}: {answer}");

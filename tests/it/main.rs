@@ -10,6 +10,7 @@
 
 mod alarms;
 mod api;
+mod api_visibility;
 mod backups;
 mod bench;
 mod browser;

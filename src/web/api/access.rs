@@ -7,7 +7,8 @@ use axum::routing::{delete, get, post};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::{AckLevel, Setting, Value, WriteOp};
+use crate::client::AckLevel;
+use crate::client::v2::{Collection, Operation, Value};
 use crate::convert::to_usize;
 use crate::id::UserId;
 use crate::web::entities::dates::time;
@@ -42,7 +43,7 @@ fn session_token(caller: &Caller) -> ApiResult<&Token> {
 /// Lists the user's devices, and says whether a password is set.
 async fn read(caller: Caller) -> ApiResult {
     let mine = UserId::of(&session_token(&caller)?.key());
-    let has_password = !caller.client.own_text(Setting::Password).await?.is_empty();
+    let has_password = !caller.client.own_text(Collection::Password).await?.is_empty();
     let devices = caller.client.devices().await?.into_iter().map(|device| {
         let (id, added) = (device.key.to_string(), time(device.added));
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
@@ -56,22 +57,23 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
     check_length(password)?;
     check_current(&caller, token, &params).await?;
     let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, password).await?;
-    caller.client.write(WriteOp::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+    caller.client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
     Ok(empty_object())
 }
 
 /// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
 async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
     caller.gateway.rate_limits.new_password(token.key())?;
-    let current = caller.client.own_text(Setting::Password).await?;
+    let current = caller.client.own_text(Collection::Password).await?;
     if current.is_empty() {
         return Ok(());
     }
-    let current = WriteOp::set_own(Setting::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
+    let current =
+        Operation::set_own(Collection::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
     // If the response to an earlier attempt was lost, the new password is already the current one.
     for shown in [&params.current_password, &params.password].into_iter().flatten() {
         let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, shown).await?;
-        if WriteOp::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
+        if Operation::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
             return Ok(());
         }
     }
@@ -87,7 +89,7 @@ async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
     session_token(&caller)?;
     let devices = caller.client.devices().await?;
     let device = devices.iter().find(|device| device.key.to_string() == id).ok_or_else(ApiError::not_found)?;
-    let written = caller.client.write(WriteOp::revoke_device(device.key)).ack(AckLevel::All).await?;
+    let written = caller.client.write(Operation::revoke_device(device.key)).ack(AckLevel::All).await?;
     caller.gateway.forget(&caller.me()?.name);
     json(&json!({"is_everywhere": to_usize(written.copies) >= caller.gateway.topology.hosts.len()}))
 }

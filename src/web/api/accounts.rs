@@ -5,7 +5,7 @@ use axum::http::Uri;
 use axum::routing::get;
 use serde::Deserialize;
 
-use crate::client::{PostList, Question, Related, Setting};
+use crate::client::v2::{Collection, Query, Related, Timeline};
 use crate::id::Hashtag;
 use crate::web::api::common::paging::PageParams;
 use crate::web::api::common::posts::{is_reply, timeline_response};
@@ -39,7 +39,7 @@ struct Ids {
 }
 
 async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    accounts_response(&caller, &caller.client.profiles(Question::Profiles(user_refs(&id))).await?)
+    accounts_response(&caller, &caller.client.profiles(Query::Profiles(user_refs(&id))).await?)
 }
 
 #[derive(Deserialize)]
@@ -53,11 +53,11 @@ async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiR
 }
 
 async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
-    related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Setting::Join)).await
+    related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Collection::Follow)).await
 }
 
 async fn following(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
-    related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Setting::Join)).await
+    related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Collection::Follow)).await
 }
 
 #[derive(Deserialize)]
@@ -76,7 +76,7 @@ async fn statuses(
     Params((page, filter)): Params<(PageParams, StatusFilter)>,
 ) -> ApiResult {
     let name = user_ref(&id)?;
-    let list = if filter.pinned == Some(true) { PostList::PinnedBy(name) } else { PostList::Profile(name) };
+    let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
     if filter.only_media == Some(true) {
         return Ok(empty_list());
     }

@@ -6,7 +6,8 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::{Setting, Value, WriteOp, token_key};
+use crate::client::token_key;
+use crate::client::v2::{Collection, Operation, Value};
 use crate::id::{PostText, UserId};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::apps::{App, bearer, find_app};
@@ -46,7 +47,7 @@ async fn register(visitor: Visitor, Params(params): Params<RegisterParams>) -> A
     let text: PostText = text.parse().map_err(|_| ApiError::invalid("Name, website and redirect URIs are too long"))?;
     let key = token_key(&secret);
     visitor.gateway.rate_limits.app(visitor.addr)?;
-    visitor.gateway.client().on_behalf_of(key).write(WriteOp::set_own(Setting::App, Value::Text(text))).await?;
+    visitor.gateway.client().on_behalf_of(key).write(Operation::set_own(Collection::App, Value::Text(text))).await?;
     let id = UserId::of(&key).to_string();
     let mut entity = application(&id, &app);
     entity["client_id"] = id.into();

@@ -4,11 +4,11 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, patch, post};
 use serde::Deserialize;
 
-use crate::client::Setting;
+use crate::client::v2::{Collection, Operation, Value, Visibility};
+use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::convert;
-use crate::web::api::common::posts::is_unlisted;
 use crate::web::api::common::writes::{text_op, toggle};
-use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, own_account};
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, default_visibility, own_account};
 use crate::web::error::{ApiError, ApiResult, MEDIA};
 use crate::web::oauth::apps::{App, bearer, find_app};
 use crate::web::oauth::login::{Credentials, name_device, sign_up};
@@ -90,36 +90,63 @@ struct FieldParams {
 /// The defaults for new posts.
 #[derive(Default, Deserialize)]
 struct SourceParams {
-    privacy: Option<String>,
+    privacy: Option<Visibility>,
     sensitive: Option<bool>,
     language: Option<String>,
 }
 
 async fn update(User(caller): User, Params(params): Params<UpdateParams>) -> ApiResult {
-    let me = caller.me()?;
     ApiError::reject_unsupported([
         (params.avatar.is_some() || params.header.is_some(), MEDIA),
-        (params.locked == Some(true), "locked accounts"),
         (params.hide_collections == Some(true), "hiding followers and follows"),
         (params.indexable == Some(false), "hiding an account from search. Use unlisted posts instead"),
     ])?;
-    params.source.privacy.as_deref().map(is_unlisted).transpose()?;
-    let before = Preferences::of(me);
-    let now = preferences(&params, before.clone())?;
+    // The cached profile may be stale, and only what differs is written.
+    let me = caller.client.profile(None).await?;
+    let before = Preferences::of(&me);
+    let mut now = preferences(&params, before.clone())?;
     // Validate everything before the first write. Only the cluster validates a display name, so that is written first.
     let mut ops = Vec::new();
-    for (Verbatim(text), setting) in [(&params.display_name, Setting::DisplayName), (&params.note, Setting::About)] {
-        ops.extend(text.as_ref().map(|text| text_op(setting, &convert::plain(text))).transpose()?);
+    for (Verbatim(text), collection) in
+        [(&params.display_name, Collection::DisplayName), (&params.note, Collection::About)]
+    {
+        ops.extend(text.as_ref().map(|text| text_op(collection, &convert::plain(text))).transpose()?);
     }
-    let text = |preferences: &Preferences| serde_json::to_string(preferences).map_err(ApiError::internal);
-    if text(&before)? != text(&now)? {
-        ops.push(text_op(Setting::Preferences, &text(&now)?)?);
-    }
+    // Apps send every setting with each update. Unchanged ones are skipped, so that this works during an upgrade too.
+    let lock = params.locked.filter(|locked| *locked != me.locked);
+    ops.extend(lock.map(|locked| Operation::set_own(Collection::Locked, if locked { Value::On } else { Value::Off })));
+    preferences_op(&now)?;
     for op in ops {
         toggle(&caller.client, op).await?;
     }
+    if let Some(visibility) = params.source.privacy.filter(|wanted| *wanted != default_visibility(&me)) {
+        set_default_visibility(&caller, visibility, &mut now).await?;
+    }
+    if now != before {
+        toggle(&caller.client, preferences_op(&now)?).await?;
+    }
     caller.gateway.forget(&me.name);
     own(&caller).await
+}
+
+/// Stores the default visibility in the cluster. While older processes remain, it goes into `preferences` instead.
+async fn set_default_visibility(
+    caller: &Caller,
+    visibility: Visibility,
+    preferences: &mut Preferences,
+) -> ApiResult<()> {
+    match caller.client.write(Operation::set_default_visibility(visibility)).await {
+        Err(ClientError::Refused(Refusal { code: ErrorCode::NeedsUpgrade, .. })) if !visibility.is_restricted() => {
+            visibility.name().clone_into(&mut preferences.privacy);
+        }
+        written => drop(written?),
+    }
+    Ok(())
+}
+
+/// Checks that the preferences fit into their record, and returns the write that stores them.
+fn preferences_op(preferences: &Preferences) -> ApiResult<Operation> {
+    text_op(Collection::Preferences, &serde_json::to_string(preferences).map_err(ApiError::internal)?)
 }
 
 /// The preferences after an update.
@@ -127,7 +154,7 @@ fn preferences(params: &UpdateParams, before: Preferences) -> ApiResult<Preferen
     Ok(Preferences {
         bot: params.bot.unwrap_or(before.bot),
         discoverable: params.discoverable.unwrap_or(before.discoverable),
-        privacy: params.source.privacy.clone().unwrap_or(before.privacy),
+        privacy: before.privacy,
         sensitive: params.source.sensitive.unwrap_or(before.sensitive),
         language: params.source.language.clone().or(before.language),
         fields: params.fields_attributes.0.as_deref().map_or(Ok(before.fields), fields)?,

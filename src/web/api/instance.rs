@@ -4,7 +4,7 @@ use axum::routing::get;
 use maud::html;
 use serde_json::{Value, json};
 
-use crate::client::{Answer, Question};
+use crate::client::v2::{Query, QueryResponse};
 use crate::limits;
 use crate::time::Hlc;
 use crate::topology::{Readers, Registration};
@@ -18,10 +18,12 @@ use crate::web::server::state::Routes;
 
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
-const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts and \
-     hashtags. It does not support pictures, polls, private messages or scheduled posts.";
-const PRIVACY: &str = "can see your posts, follows, likes and boosts. Only you can see your bookmarks, mutes and blocks. The \
-     operators of this server can read everything.";
+const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts, \
+     hashtags, followers-only posts and direct messages. It does not support pictures, polls or scheduled posts.";
+const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
+     to your followers and the accounts that they mention, and direct messages only to the accounts that they mention. Only \
+     you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
+     everything, including direct messages.";
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -93,8 +95,10 @@ fn contact(visitor: &Visitor) -> &str {
 
 /// The number of users, and of posts.
 async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
-    let take = |answer| if let Answer::Totals { people, posts } = answer { Some((people, posts)) } else { None };
-    Ok(visitor.gateway.client().ask(Question::Totals, take).await?)
+    let take = |response| {
+        if let QueryResponse::Totals { accounts, posts } = response { Some((accounts, posts)) } else { None }
+    };
+    Ok(visitor.gateway.client().query(Query::Totals, take).await?)
 }
 
 async fn version_1(visitor: Visitor) -> ApiResult {

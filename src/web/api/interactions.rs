@@ -5,10 +5,10 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::{PostList, Related, Setting, ShownPost, Value, WriteOp};
+use crate::client::v2::{Collection, Operation, PostView, Related, Timeline, Value, Visibility};
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Page, PageParams};
-use crate::web::api::common::posts::{at, find, is_unlisted, scan, status_response};
+use crate::web::api::common::posts::{at, find, scan, status_response};
 use crate::web::api::common::users::related_response;
 use crate::web::api::common::writes::toggle;
 use crate::web::error::{ApiError, ApiResult};
@@ -17,42 +17,44 @@ use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
-    let set = |setting: Setting, value: Value| post(move |user, id| mark(user, id, setting, value));
-    let users = |setting: Setting| get(move |caller, id, uri, page| marked_by(caller, id, uri, page, setting));
+    let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));
+    let users = |collection: Collection| get(move |caller, id, uri, page| marked_by(caller, id, uri, page, collection));
     Routes::new()
-        .route("/api/v1/statuses/{id}/favourite", set(Setting::Like, Value::On))
-        .route("/api/v1/statuses/{id}/unfavourite", set(Setting::Like, Value::Off))
+        .route("/api/v1/statuses/{id}/favourite", set(Collection::Like, Value::On))
+        .route("/api/v1/statuses/{id}/unfavourite", set(Collection::Like, Value::Off))
         .route("/api/v1/statuses/{id}/reblog", post(boost))
-        .route("/api/v1/statuses/{id}/unreblog", set(Setting::Boost, Value::Off))
-        .route("/api/v1/statuses/{id}/bookmark", set(Setting::Bookmark, Value::On))
-        .route("/api/v1/statuses/{id}/unbookmark", set(Setting::Bookmark, Value::Off))
-        .route("/api/v1/statuses/{id}/pin", set(Setting::Pin, Value::On))
-        .route("/api/v1/statuses/{id}/unpin", set(Setting::Pin, Value::Off))
-        .route("/api/v1/statuses/{id}/favourited_by", users(Setting::Like))
-        .route("/api/v1/statuses/{id}/reblogged_by", users(Setting::Boost))
+        .route("/api/v1/statuses/{id}/unreblog", set(Collection::Boost, Value::Off))
+        .route("/api/v1/statuses/{id}/bookmark", set(Collection::Bookmark, Value::On))
+        .route("/api/v1/statuses/{id}/unbookmark", set(Collection::Bookmark, Value::Off))
+        .route("/api/v1/statuses/{id}/pin", set(Collection::Pin, Value::On))
+        .route("/api/v1/statuses/{id}/unpin", set(Collection::Pin, Value::Off))
+        .route("/api/v1/statuses/{id}/favourited_by", users(Collection::Like))
+        .route("/api/v1/statuses/{id}/reblogged_by", users(Collection::Boost))
 }
 
 /// Sets or clears a mark on a post, and responds with the updated post.
-async fn mark(User(caller): User, Path(id): Path<String>, setting: Setting, value: Value) -> ApiResult {
+async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection, value: Value) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    toggle(&caller.client, WriteOp::set_post(setting, post.post_id(), value)).await?;
+    toggle(&caller.client, Operation::set_post(collection, post.post_id(), value)).await?;
     updated(&caller, &post).await
 }
 
-async fn updated(caller: &Caller, post: &ShownPost) -> ApiResult {
-    status_response(caller, &at(&caller.client, post.details.made).await?.ok_or_else(ApiError::not_found)?).await
+async fn updated(caller: &Caller, post: &PostView) -> ApiResult {
+    status_response(caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
 }
 
 #[derive(Deserialize)]
 struct BoostParams {
-    visibility: Option<String>,
+    visibility: Option<Visibility>,
 }
 
 /// Boosts a post, and responds with the boost.
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
-    params.visibility.as_deref().map(is_unlisted).transpose()?;
     let post = find(&caller.client, &id).await?;
-    let boost = match toggle(&caller.client, WriteOp::set_post(Setting::Boost, post.post_id(), Value::On)).await? {
+    // A boost has the visibility of its post, so it cannot honour a request for a smaller audience.
+    let is_narrower = params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility());
+    ApiError::reject_unsupported([(is_narrower, "boosts with a smaller audience than their post")])?;
+    let boost = match toggle(&caller.client, Operation::set_post(Collection::Boost, post.post_id(), Value::On)).await? {
         Some(timestamp) => at(&caller.client, timestamp).await,
         None => earlier_boost(&caller, &post).await,
     };
@@ -64,11 +66,11 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
 }
 
 /// The user's existing boost of a post.
-async fn earlier_boost(caller: &Caller, post: &ShownPost) -> ApiResult<Option<ShownPost>> {
+async fn earlier_boost(caller: &Caller, post: &PostView) -> ApiResult<Option<PostView>> {
     let me = &caller.me()?.name;
-    let is_it = |one: &ShownPost| one.details.boosted_by.as_ref() == Some(me) && one.post_id() == post.post_id();
-    let page = Page::between(post.details.made, Hlc(u64::MAX), 1);
-    Ok(scan(caller, &page, &[PostList::Profile(me.clone())], is_it).await?.posts.pop())
+    let is_it = |one: &PostView| one.details.boosted_by.as_ref() == Some(me) && one.post_id() == post.post_id();
+    let page = Page::between(post.details.created, Hlc(u64::MAX), 1);
+    Ok(scan(caller, &page, &[Timeline::Profile(me.clone())], is_it).await?.posts.pop())
 }
 
 /// The accounts that have favourited or boosted a post.
@@ -77,8 +79,8 @@ async fn marked_by(
     Path(id): Path<String>,
     uri: Uri,
     Params(page): Params<PageParams>,
-    setting: Setting,
+    collection: Collection,
 ) -> ApiResult {
     let post = find(&caller.client, &id).await?.post_id();
-    related_response(&caller, &uri, &page, Related::ToPost(post, setting)).await
+    related_response(&caller, &uri, &page, Related::ToPost(post, collection)).await
 }

@@ -4,7 +4,7 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::client::Setting;
+use crate::client::v2::Collection;
 use crate::time::Hlc;
 use crate::web::api::common::inbox::{self, stored_timestamp};
 use crate::web::api::common::writes::set_text;
@@ -17,7 +17,8 @@ use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
 
 /// Each marker's name, and the setting that stores it.
-const MARKERS: [(&str, Setting); 2] = [("home", Setting::HomeRead), ("notifications", Setting::NotificationsRead)];
+const MARKERS: [(&str, Collection); 2] =
+    [("home", Collection::HomeRead), ("notifications", Collection::NotificationsRead)];
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/markers", get(read).post(save))
@@ -31,9 +32,9 @@ struct ReadParams {
 
 async fn read(User(caller): User, Params(params): Params<ReadParams>) -> ApiResult {
     let mut found = Map::new();
-    for (name, setting) in MARKERS {
+    for (name, collection) in MARKERS {
         if params.timeline.iter().any(|wanted| wanted == name) {
-            let read = stored_timestamp(&caller.client, setting).await?;
+            let read = stored_timestamp(&caller.client, collection).await?;
             found.extend((read > Hlc::ZERO).then(|| (name.to_owned(), marker(read))));
         }
     }
@@ -58,21 +59,21 @@ struct Position {
 
 async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResult {
     let mut found = Map::new();
-    for ((name, setting), position) in MARKERS.into_iter().zip([params.home, params.notifications]) {
+    for ((name, collection), position) in MARKERS.into_iter().zip([params.home, params.notifications]) {
         if let Some(id) = &position.last_read_id {
             let mut read =
                 ids::timestamp(id).ok_or_else(|| ApiError::unprocessable("last_read_id is not a valid id"))?;
-            let before = stored_timestamp(&caller.client, setting).await?;
+            let before = stored_timestamp(&caller.client, collection).await?;
             // Some apps count unread notifications up to the one with exactly this id.
-            if setting == Setting::NotificationsRead && read != before {
+            if collection == Collection::NotificationsRead && read != before {
                 read = inbox::find(&caller, read).await?.map_or(read, |one| one.timestamp.hlc);
             }
             // A device that was offline must not move the marker back. A marker in the future was a mistake, and may move.
-            let is_kept = setting == Setting::NotificationsRead && before.wall() <= caller.client.time();
+            let is_kept = collection == Collection::NotificationsRead && before.wall() <= caller.client.time();
             let read = if is_kept { read.max(before) } else { read };
             // Every change is stored in the log, and apps send the same position repeatedly.
             if read != before {
-                set_text(&caller.client, setting, &ids::of_timestamp(read)).await?;
+                set_text(&caller.client, collection, &ids::of_timestamp(read)).await?;
             }
             found.insert(name.to_owned(), marker(read));
         }

@@ -9,8 +9,10 @@ mod accounts;
 mod apps;
 mod cluster;
 mod common;
+mod conversations;
 mod credentials;
 mod discovery;
+mod follow_requests;
 mod instance;
 mod interactions;
 mod markers;
@@ -35,8 +37,10 @@ pub(crate) fn routes() -> Routes {
         .merge(accounts::routes())
         .merge(apps::routes())
         .merge(cluster::routes())
+        .merge(conversations::routes())
         .merge(credentials::routes())
         .merge(discovery::routes())
+        .merge(follow_requests::routes())
         .merge(instance::routes())
         .merge(interactions::routes())
         .merge(markers::routes())

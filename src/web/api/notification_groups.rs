@@ -8,7 +8,7 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::Notification;
+use crate::client::v2::Notification;
 use crate::convert::to_usize;
 use crate::web::api::common::inbox::{self, Filter};
 use crate::web::api::common::paging::{Page, PageParams, PageSize, with_links};
@@ -104,7 +104,7 @@ async fn results(
             sample.push(user.id());
             accounts.insert(user.id(), &user.json);
             if let Some(post) = &one.post {
-                statuses.insert(ids::of_timestamp(post.details.made), original(post, &known, &caller.base));
+                statuses.insert(ids::of_timestamp(post.details.created), original(post, &known, &caller.base));
             }
         }
         shown.extend(group(key, members, &sample).filter(|_| !sample.is_empty()));
@@ -131,7 +131,7 @@ fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Valu
         "sample_account_ids": sample,
     });
     if let Some(post) = &newest.post {
-        group["status_id"] = ids::of_timestamp(post.details.made).into();
+        group["status_id"] = ids::of_timestamp(post.details.created).into();
     }
     Some(group)
 }

@@ -5,7 +5,8 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde_json::{Value, json};
 
-use crate::client::{ReadOnes, Setting};
+use crate::client::ReadOnes;
+use crate::client::v2::Collection;
 use crate::web::api::common::inbox::{self, Filter};
 use crate::web::api::common::paging::{PageParams, with_links};
 use crate::web::api::common::writes::set_text;
@@ -60,7 +61,7 @@ async fn policy(_: User) -> ApiResult {
 /// Hides all current notifications.
 async fn clear(User(caller): User) -> ApiResult {
     if let Some(newest) = caller.client.notifications(ReadOnes::Included, None).await?.0.first() {
-        set_text(&caller.client, Setting::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
+        set_text(&caller.client, Collection::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
     }
     Ok(empty_object())
 }

@@ -5,7 +5,7 @@ use axum::routing::get;
 use serde_json::json;
 
 use crate::id::Language;
-use crate::web::entities::account::Preferences;
+use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::error::ApiResult;
 use crate::web::response::json;
 use crate::web::server::caller::User;
@@ -20,7 +20,7 @@ async fn read(User(caller): User, headers: HeaderMap) -> ApiResult {
     // Some apps crash without a language.
     let language = preferences.language.as_deref().unwrap_or(accepted_language(&headers));
     json(&json!({
-        "posting:default:visibility": preferences.privacy,
+        "posting:default:visibility": default_visibility(caller.me()?),
         "posting:default:sensitive": preferences.sensitive,
         "posting:default:language": language,
         "posting:default:quote_policy": "nobody",

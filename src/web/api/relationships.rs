@@ -1,13 +1,14 @@
-//! Relationships between the user and other accounts: follows, mutes and blocks.
+//! Relationships between the user and other accounts: follows, mutes and blocks. Following a locked account
+//! creates a follow request, and unfollowing withdraws it.
 
 use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::{Related, Setting, Value, WriteOp};
+use crate::client::v2::{Collection, Operation, Related, Value};
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::users::{related_response, user_ref, user_refs};
+use crate::web::api::common::users::{related_response, relationship_with, user_ref, user_refs};
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::relationship::relationship;
 use crate::web::error::{ApiError, ApiResult};
@@ -17,21 +18,25 @@ use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
-    let set = |setting: Setting, value: Value| {
+    let set = |collection: Collection, value: Value| {
         post(move |user, id, options| {
-            change(user, id, options, move |name| [WriteOp::set_person(setting, name, value)])
+            change(user, id, options, move |name| [Operation::set_account(collection, name, value)])
         })
     };
     Routes::new()
         .route("/api/v1/accounts/relationships", get(read))
-        .route("/api/v1/accounts/{id}/follow", set(Setting::Join, Value::On))
-        .route("/api/v1/accounts/{id}/unfollow", set(Setting::Join, Value::Off))
-        .route("/api/v1/accounts/{id}/mute", set(Setting::Mute, Value::On))
-        .route("/api/v1/accounts/{id}/unmute", set(Setting::Mute, Value::Off))
-        .route("/api/v1/accounts/{id}/block", post(|user, id, options| change(user, id, options, WriteOp::block)))
-        .route("/api/v1/accounts/{id}/unblock", set(Setting::Block, Value::Off))
-        .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Setting::Mute)))
-        .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Setting::Block)))
+        .route("/api/v1/accounts/{id}/follow", set(Collection::Follow, Value::On))
+        .route("/api/v1/accounts/{id}/unfollow", set(Collection::Follow, Value::Off))
+        .route("/api/v1/accounts/{id}/mute", set(Collection::Mute, Value::On))
+        .route("/api/v1/accounts/{id}/unmute", set(Collection::Mute, Value::Off))
+        .route("/api/v1/accounts/{id}/block", post(|user, id, options| change(user, id, options, Operation::block)))
+        .route("/api/v1/accounts/{id}/unblock", set(Collection::Block, Value::Off))
+        .route(
+            "/api/v1/accounts/{id}/remove_from_followers",
+            post(|user, id, options| change(user, id, options, |name| [Operation::RemoveFollower(name)])),
+        )
+        .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Collection::Mute)))
+        .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Collection::Block)))
 }
 
 #[derive(Deserialize)]
@@ -41,12 +46,12 @@ struct Ids {
 }
 
 async fn read(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    json(&caller.client.relations(user_refs(&id)).await?.iter().map(relationship).collect::<Vec<_>>())
+    json(&caller.client.relationships(user_refs(&id)).await?.iter().map(relationship).collect::<Vec<_>>())
 }
 
 /// The accounts that the user has muted or blocked.
-async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>, setting: Setting) -> ApiResult {
-    related_response(&caller, &uri, &page, Related::Of(None, setting)).await
+async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>, collection: Collection) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::Of(None, collection)).await
 }
 
 /// Mastodon's options for a follow or a mute. Only their default values are supported.
@@ -75,7 +80,7 @@ async fn change<const N: usize>(
     User(caller): User,
     Path(id): Path<String>,
     Params(options): Params<Options>,
-    writes: impl FnOnce(String) -> [WriteOp; N],
+    writes: impl FnOnce(String) -> [Operation; N],
 ) -> ApiResult {
     options.check()?;
     let name = user_ref(&id)?;
@@ -83,5 +88,5 @@ async fn change<const N: usize>(
         toggle(&caller.client, write).await?;
     }
     caller.gateway.forget(&caller.me()?.name);
-    json(&relationship(caller.client.relations(vec![name]).await?.first().ok_or_else(ApiError::not_found)?))
+    json(&relationship(&relationship_with(&caller, &name).await?))
 }

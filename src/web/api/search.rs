@@ -4,15 +4,17 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::{Answer, Part, PostList, Profile, Question, ShownPost, parts};
+use crate::client::v2::{PostView, Profile, Query, QueryResponse, Timeline};
+use crate::client::{Part, parts};
 use crate::convert::to_usize;
+use crate::id::Hashtag;
 use crate::limits;
 use crate::web::api::common::paging::{PageParams, PageSize};
 use crate::web::api::common::posts;
 use crate::web::api::common::users::{accounts_response, local_name};
 use crate::web::entities::account::{Preferences, account};
 use crate::web::entities::status::{names, statuses};
-use crate::web::entities::tag::tag;
+use crate::web::entities::tag::{of_text, tag};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::params::{Number, Params};
@@ -28,7 +30,7 @@ pub(super) fn routes() -> Routes {
 }
 
 #[derive(Deserialize)]
-struct Query {
+struct SearchParams {
     q: String,
     /// `accounts`, `statuses` or `hashtags`. The default is all three.
     r#type: Option<String>,
@@ -57,7 +59,10 @@ impl Window {
     }
 }
 
-async fn search(caller: Caller, Params((query, offset, page)): Params<(Query, Offset, PageParams)>) -> ApiResult {
+async fn search(
+    caller: Caller,
+    Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
+) -> ApiResult {
     let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
     let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
     // An app that resolves a URL would open any post returned, even one that merely contains the URL.
@@ -89,7 +94,7 @@ async fn search(caller: Caller, Params((query, offset, page)): Params<(Query, Of
 
 async fn search_accounts(
     caller: Caller,
-    Params((query, offset, page)): Params<(Query, Offset, PageParams)>,
+    Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
 ) -> ApiResult {
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
     accounts_response(&caller, &find_users(&caller, query.q.trim(), window).await?)
@@ -121,7 +126,7 @@ async fn scan_users(
             // Each further query counts as a request.
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let (mut users, next) = caller.client.people(text.to_owned(), last).await?;
+        let (mut users, next) = caller.client.search_accounts(text.to_owned(), last).await?;
         users.retain(&is_wanted);
         let skipped = skip.min(users.len());
         skip -= skipped;
@@ -142,26 +147,42 @@ async fn find_users(caller: &Caller, text: &str, window: Window) -> ApiResult<Ve
     Ok(exact.into_iter().filter(|_| window.skip == 0).chain(others).take(window.limit).collect())
 }
 
-/// The posts that match a query. Only its author finds an unlisted post.
-async fn find_posts(caller: &Caller, query: &Query, page: &PageParams, window: Window) -> ApiResult<Vec<ShownPost>> {
+/// The posts that match a query.
+async fn find_posts(
+    caller: &Caller,
+    query: &SearchParams,
+    page: &PageParams,
+    window: Window,
+) -> ApiResult<Vec<PostView>> {
     // Skipped posts are read too, so the offset is limited.
     if window.skip >= to_usize(limits::ANSWER_POSTS_MAX) {
         return Ok(Vec::new());
     }
     let (mut page, author) = (page.page(PageSize::POSTS).downwards(), query.account_id.as_deref());
     page.limit = u32::try_from(window.skip + window.limit).unwrap_or(u32::MAX);
-    let me = caller.me().ok().map(|me| me.user);
-    let is_wanted = |post: &ShownPost| {
-        let by = post.post_id().author;
-        (posts::is_listed(post) || me == Some(by)) && author.is_none_or(|id| ids::of_user(by) == id)
+    let text = query.q.trim();
+    let mut lists = vec![Timeline::searched(text)];
+    let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));
+    // A hashtag's timeline has only public posts. The text search adds the others that the user wrote, received or marked.
+    lists.extend((hashtag.is_some() && caller.me().is_ok()).then(|| Timeline::Search(text.to_owned())));
+    let is_wanted = |post: &PostView| {
+        author.is_none_or(|id| ids::of_user(post.details.user) == id)
+            && (!posts::is_unlisted(post) || caller.me().is_ok_and(|me| is_involved(me, post)))
+            && hashtag.as_ref().is_none_or(|hashtag| of_text(&post.text).contains(hashtag))
     };
-    let found = posts::scan(caller, &page, &[PostList::searched(query.q.trim())], is_wanted).await?;
+    let found = posts::scan(caller, &page, &lists, is_wanted).await?;
     Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect())
 }
 
+/// Whether the user wrote a post, marked it or is mentioned in it.
+fn is_involved(me: &Profile, post: &PostView) -> bool {
+    let is_me = |part: &Part| matches!(part, Part::Mention(mention) if mention[1..].eq_ignore_ascii_case(&me.name));
+    post.details.user == me.user || !post.details.marks.is_empty() || parts(&post.text).iter().any(is_me)
+}
+
 async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {
-    let take = |answer| if let Answer::Names { names, .. } = answer { Some(names) } else { None };
-    let names = caller.client.ask(Question::Hashtags(text.to_owned()), take).await?;
+    let take = |response| if let QueryResponse::Names { names, .. } = response { Some(names) } else { None };
+    let names = caller.client.query(Query::Hashtags(text.to_owned()), take).await?;
     let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
     let names = names.iter().skip(window.skip).take(window.limit);
     Ok(names.map(|name| tag(name, &caller.base, &followed)).collect())

@@ -6,16 +6,16 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::{
-    Client, ClientError, ErrorCode, PageOf, Post, PostId, PostList, Presentation, Refusal, Revision, Setting,
-    ShownPost, Value, WriteOp,
+use crate::client::v2::{
+    Change, Client, Collection, NewPost, Operation, PostView, Profile, Revision, Timeline, Value, Visibility,
 };
+use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusal};
 use crate::id::{PostText, RequestId, UserName};
-use crate::web::api::common::posts::{at, find, is_unlisted, status_response, statuses_response};
-use crate::web::entities::account::Preferences;
+use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
+use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult, MEDIA};
-use crate::web::ids;
+use crate::web::ids::{self, StatusId};
 use crate::web::params::{Params, Present};
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
@@ -45,9 +45,9 @@ struct Ids {
 
 async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
     let mut posts = Vec::new();
-    for timestamp in id.iter().take(IDS_MAX).filter_map(|id| ids::timestamp(id)) {
+    for id in id.iter().take(IDS_MAX).filter_map(|id| StatusId::parse(id)) {
         // Apps treat an omitted status as deleted, so an error must fail the whole request.
-        posts.extend(at(&caller.client, timestamp).await?);
+        posts.extend(lookup(&caller.client, &id).await?);
     }
     statuses_response(&caller, &posts).await
 }
@@ -55,12 +55,14 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
 /// The plain text of a post, for editing.
 async fn source(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    json(&json!({"id": id, "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}))
+    json(
+        &json!({"id": ids::of_timestamp(post.timestamp.hlc), "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}),
+    )
 }
 
 /// Every version of a post, oldest first.
 async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    let versions = PostList::Versions(find(&caller.client, &id).await?.post_id());
+    let versions = Timeline::Versions(find(&caller.client, &id).await?.post_id());
     let versions = caller.client.page(versions, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
     let accounts = caller.accounts(status::names(&versions)).await?;
     let versions = versions.iter().filter_map(|version| status::version(version, &accounts, &caller.base));
@@ -75,7 +77,7 @@ struct StatusParams {
     spoiler_text: Option<String>,
     sensitive: Option<bool>,
     language: Option<String>,
-    visibility: Option<String>,
+    visibility: Option<Visibility>,
     in_reply_to_id: Option<String>,
     media_ids: Present,
     poll: PollParams,
@@ -103,17 +105,38 @@ impl StatusParams {
     }
 
     /// The post's presentation, with the defaults for whatever the app did not send.
-    fn presentation(&self, visibility: &str, defaults: Presentation) -> ApiResult<Option<Box<Presentation>>> {
+    fn presentation(
+        &self,
+        visibility: Option<Visibility>,
+        defaults: Presentation,
+    ) -> ApiResult<Option<Box<Presentation>>> {
         let warning = self.spoiler_text.as_ref().map(|text| convert::plain(text).parse());
         let warning = warning.transpose().map_err(ApiError::invalid)?;
         let language = self.language.as_deref().map(str::parse).transpose().map_err(ApiError::invalid)?;
         let presentation = Presentation {
             sensitive: self.sensitive.unwrap_or(defaults.sensitive) || warning.is_some(),
             warning,
-            unlisted: is_unlisted(self.visibility.as_deref().unwrap_or(visibility))?,
+            unlisted: visibility == Some(Visibility::Unlisted),
             language: language.or(defaults.language),
         };
         Ok((presentation != Presentation::default()).then(|| Box::new(presentation)))
+    }
+
+    /// The visibility to request for a new post. `None` leaves it to the cluster, which knows the current default.
+    fn new_visibility(&self, me: &Profile, parent: Option<&PostView>) -> Option<Visibility> {
+        // The cluster does not know a default that is stored only in the preferences.
+        let stored = Some(default_visibility(me))
+            .filter(|stored| me.default_visibility.is_none() && *stored != Visibility::Public);
+        self.visibility.or(stored.map(|stored| parent.map_or(stored, |parent| stored.max(parent.visibility()))))
+    }
+
+    /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
+    fn edited_visibility(&self, before: Visibility) -> ApiResult<Visibility> {
+        let after = self.visibility.unwrap_or(before);
+        if after != before && after.max(before).is_restricted() {
+            return Err(ApiError::invalid("An edit cannot change who can see a post. Delete it and post it again"));
+        }
+        Ok(after)
     }
 
     /// The validated text.
@@ -168,29 +191,31 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
 /// Responds with the post that the user created with this request.
 async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     // Look it up by its id, because its timestamp changes if a host that crashed had accepted the request too.
-    let post = PostList::Versions(PostId { author: caller.me()?.user, request });
+    let post = Timeline::Versions(PostId { author: caller.me()?.user, request });
     let posts = caller.client.page(post, PageOf::Newest { before: None }, 1).await?;
     status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
 }
 
 async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<StatusParams>) -> ApiResult {
-    let defaults = Preferences::of(caller.me()?);
+    let me = caller.me()?;
     params.check_supported()?;
     let request = request_id(&caller.client, &headers);
-    let reply_to = match &params.in_reply_to_id {
+    let parent = match &params.in_reply_to_id {
         Some(id) => match find(&caller.client, id).await {
-            Ok(post) => Some(post.post_id()),
+            Ok(post) => Some(post),
             // The parent may have existed when an earlier attempt was stored, whose response was lost.
             Err(error) => return created_by(&caller, request).await.map_err(|_| error),
         },
         None => None,
     };
-    let post = Post {
-        text: params.text(&caller)?,
-        reply_to,
-        presentation: params.presentation(&defaults.privacy, defaults.presentation())?,
+    let (text, visibility) = (params.text(&caller)?, params.new_visibility(me, parent.as_ref()));
+    let post = NewPost {
+        reply_to: parent.map(|parent| parent.post_id()),
+        presentation: params.presentation(visibility, Preferences::of(me).presentation())?,
+        visibility,
+        ..NewPost::new(text)
     };
-    let written = caller.client.write(WriteOp::Post(post)).id(request.clone()).await;
+    let written = caller.client.write(Operation::Post(post)).id(request.clone()).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::IdReused, .. })) = &written {
         let message = "This Idempotency-Key was already used for a different post. Use a new key for each post";
         return Err(ApiError::unprocessable(message));
@@ -206,14 +231,13 @@ async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<S
 async fn edit(User(caller): User, Path(id): Path<String>, Params(params): Params<StatusParams>) -> ApiResult {
     params.check_supported()?;
     let shown = find(&caller.client, &id).await?;
-    let post = shown.post_id();
+    let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
     let before = shown.details.presentation.map(|before| *before).unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
-    let visibility = if before.unlisted { "unlisted" } else { "public" };
-    let presentation = Some(params.presentation(visibility, before)?.unwrap_or_default());
-    let revision = Revision { post, text: Some(params.text(&caller)?), presentation };
-    caller.client.write(WriteOp::Revision(revision)).await?;
+    let presentation = Some(params.presentation(Some(visibility), before)?.unwrap_or_default());
+    let revision = Revision { post, change: Change { text: Some(params.text(&caller)?), presentation } };
+    caller.client.write(Operation::Revision(revision)).await?;
     read(caller, Path(id)).await
 }
 
@@ -225,9 +249,9 @@ async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
         Err(error) => removed(&caller.client, &id).await?.ok_or(error)?,
     };
     let op = match &post.details.boosted_by {
-        None => WriteOp::delete(post.post_id()),
+        None => Operation::delete(post.post_id()),
         // The user owns the boost, not the post.
-        Some(by) if *by == me.name => WriteOp::set_post(Setting::Boost, post.post_id(), Value::Off),
+        Some(by) if *by == me.name => Operation::set_post(Collection::Boost, post.post_id(), Value::Off),
         Some(_) => return Err(ApiError::not_found()),
     };
     let accounts = caller.accounts(status::names([&post])).await?;
@@ -241,10 +265,11 @@ async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
 }
 
 /// The user's own post that a moderator has removed. Its author can still delete it.
-async fn removed(client: &Client, id: &str) -> ApiResult<Option<ShownPost>> {
-    let list = PostList::Marked(Setting::Remove);
+async fn removed(client: &Client, id: &str) -> ApiResult<Option<PostView>> {
+    let list = Timeline::Marked(Collection::Remove);
     let posts = client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
-    Ok(posts.into_iter().find(|post| Some(post.details.made) == ids::timestamp(id)))
+    let is_named = |post: &PostView| Some(post.details.created) == ids::timestamp(id) || post.post_id().slug() == id;
+    Ok(posts.into_iter().find(is_named))
 }
 
 #[cfg(test)]
@@ -263,10 +288,16 @@ mod tests {
         assert_eq!(shorten_local_mentions(link, is_here), link);
     }
 
-    /// Such a default may have been stored before it was rejected.
     #[test]
-    fn a_private_default_never_makes_a_public_post() {
-        assert!(StatusParams::default().presentation("private", Presentation::default()).is_err());
-        assert_eq!(StatusParams::default().presentation("public", Presentation::default()).unwrap(), None);
+    fn a_default_that_only_the_preferences_hold_is_sent_with_the_post() {
+        let stored =
+            |privacy: &str| Profile { preferences: json!({"privacy": privacy}).to_string(), ..Profile::default() };
+        let unset = StatusParams::default();
+        assert_eq!(unset.new_visibility(&stored("private"), None), Some(Visibility::Private));
+        assert_eq!(unset.new_visibility(&stored("public"), None), None);
+        let replaced = Profile { default_visibility: Some(Visibility::Direct), ..stored("unlisted") };
+        assert_eq!(unset.new_visibility(&replaced, None), None);
+        let public = StatusParams { visibility: Some(Visibility::Public), ..unset };
+        assert_eq!(public.new_visibility(&stored("private"), None), Some(Visibility::Public));
     }
 }

@@ -3,7 +3,7 @@
 use axum::extract::Path;
 use axum::routing::{get, post};
 
-use crate::client::{Set, Setting, Subject, Value, WriteOp};
+use crate::client::v2::{Collection, Operation, RecordKey, Value};
 use crate::id::Hashtag;
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::tag::tag;
@@ -32,7 +32,6 @@ async fn read(caller: Caller, Path(name): Path<String>) -> ApiResult {
 
 async fn follow(User(caller): User, Path(name): Path<String>, value: Value) -> ApiResult {
     let tag = Hashtag::fold(&name).parse().map_err(ApiError::invalid)?;
-    let set = Set { setting: Setting::FollowTag, subject: Subject::Tag(tag), value };
-    toggle(&caller.client, WriteOp::Set(set)).await?;
+    toggle(&caller.client, Operation::set(Collection::FollowTag, RecordKey::Tag(tag), value)).await?;
     read(caller, Path(name)).await
 }

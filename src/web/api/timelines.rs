@@ -7,10 +7,10 @@ use axum::http::Uri;
 use axum::routing::get;
 use serde::Deserialize;
 
-use crate::client::{PostList, Setting};
+use crate::client::v2::{Collection, Timeline};
 use crate::id::Hashtag;
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::posts::{self, timeline_response};
+use crate::web::api::common::posts::{is_reply, is_unlisted, timeline_response};
 use crate::web::entities::tag;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
@@ -22,17 +22,17 @@ use crate::web::server::state::Routes;
 const MORE_TAGS_MAX: usize = 4;
 
 pub(super) fn routes() -> Routes {
-    let of_user = |list: PostList| get(move |user, uri, page| personal(user, uri, page, list));
+    let of_user = |list: Timeline| get(move |user, uri, page| personal(user, uri, page, list));
     Routes::new()
-        .route("/api/v1/timelines/home", of_user(PostList::Home))
+        .route("/api/v1/timelines/home", of_user(Timeline::HomeWithHistory))
         .route("/api/v1/timelines/public", get(public))
         .route("/api/v1/timelines/tag/{tag}", get(hashtag))
-        .route("/api/v1/bookmarks", of_user(PostList::Marked(Setting::Bookmark)))
-        .route("/api/v1/favourites", of_user(PostList::Marked(Setting::Like)))
+        .route("/api/v1/bookmarks", of_user(Timeline::Marked(Collection::Bookmark)))
+        .route("/api/v1/favourites", of_user(Timeline::Marked(Collection::Like)))
 }
 
 /// One of the user's own lists.
-async fn personal(User(caller): User, uri: Uri, Params(page): Params<PageParams>, list: PostList) -> ApiResult {
+async fn personal(User(caller): User, uri: Uri, Params(page): Params<PageParams>, list: Timeline) -> ApiResult {
     timeline_response(&caller, &uri, &page, &[list], |_| true).await
 }
 
@@ -47,7 +47,8 @@ async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PagePa
     if filter.remote == Some(true) || filter.only_media == Some(true) {
         return Ok(empty_list());
     }
-    timeline_response(&caller, &uri, &page, &[PostList::Everybody], posts::is_for_everybody).await
+    // Replies are omitted, because few readers would have their context.
+    timeline_response(&caller, &uri, &page, &[Timeline::Public], |post| !is_reply(post) && !is_unlisted(post)).await
 }
 
 #[derive(Default, Deserialize)]
@@ -72,10 +73,10 @@ async fn hashtag(
     let fold = |names: &[String]| names.iter().map(|name| Hashtag::fold(name)).collect::<BTreeSet<_>>();
     let (mut any, all, none) = (fold(&filter.any), fold(&filter.all), fold(&filter.none));
     any.insert(Hashtag::fold(&name));
-    let lists: Vec<PostList> = any.into_iter().map(PostList::Hashtag).collect();
+    let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {
         let tags = tag::of_text(&post.text);
-        posts::is_listed(post) && all.iter().all(|tag| tags.contains(tag)) && !none.iter().any(|tag| tags.contains(tag))
+        !is_unlisted(post) && all.iter().all(|tag| tags.contains(tag)) && !none.iter().any(|tag| tags.contains(tag))
     })
     .await
 }

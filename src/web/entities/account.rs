@@ -7,8 +7,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::{Presentation, Profile};
+use crate::client::Presentation;
+use crate::client::v2::{Profile, Visibility};
 use crate::convert;
+use crate::id::UserId;
 use crate::web::entities::approval::Approval;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::day;
@@ -21,13 +23,13 @@ pub(crate) const FIELDS_MAX: usize = 4;
 pub(crate) const FIELD_CHARS_MAX: usize = 100;
 
 /// The account settings that only apps use. The cluster stores them as opaque JSON.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
 pub(crate) struct Preferences {
     pub(crate) bot: bool,
     pub(crate) discoverable: bool,
-    /// The default visibility of the user's posts.
+    /// The default visibility of the user's posts, as stored before cluster version 4. See [`default_visibility`].
     pub(crate) privacy: String,
     pub(crate) sensitive: bool,
     pub(crate) language: Option<String>,
@@ -97,9 +99,22 @@ pub(crate) fn handle(name: &str) -> String {
     name.to_ascii_lowercase()
 }
 
+/// The URL of a profile that names the account by its id, so that it survives a change of name.
+pub(super) fn permanent_url(user: UserId, base: &str) -> String {
+    format!("{base}/@~{user}")
+}
+
+/// The visibility of the user's posts if an app names none. Until the user sets it in the cluster, the older value in
+/// the preferences applies.
+pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
+    profile
+        .default_visibility
+        .unwrap_or_else(|| Preferences::of(profile).privacy.parse().unwrap_or(Visibility::Private))
+}
+
 /// The `Account` entity.
 pub(crate) fn account(profile: &Profile, base: &str) -> Value {
-    let Profile { user, name, display_name, about, preferences: _, last_post, posts, joined, joined_by, since } =
+    let Profile { user, name, display_name, about, last_post, posts, following, followers, since, locked, .. } =
         profile;
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");
@@ -111,7 +126,7 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "username": name,
         "acct": name,
         "display_name": display_name,
-        "locked": false,
+        "locked": locked,
         "bot": preferences.bot,
         "discoverable": preferences.discoverable,
         "indexable": true,
@@ -119,15 +134,15 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "created_at": format!("{}T00:00:00.000Z", day(*since)),
         "note": Renderer::without_mentions(base).paragraphs(about),
         "url": url,
-        "uri": url,
+        "uri": permanent_url(*user, base),
         "avatar": avatar,
         "avatar_static": avatar,
         "avatar_description": "",
         "header": header,
         "header_static": header,
         "header_description": "",
-        "followers_count": joined_by,
-        "following_count": joined,
+        "followers_count": followers,
+        "following_count": following,
         "statuses_count": posts,
         "last_status_at": last_post.map(day),
         "hide_collections": false,
@@ -160,7 +175,7 @@ pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
     let fields =
         preferences.fields.iter().map(|(name, value)| json!({"name": name, "value": value, "verified_at": null}));
     let source = json!({
-        "privacy": preferences.privacy,
+        "privacy": default_visibility(profile),
         "sensitive": preferences.sensitive,
         // Some apps crash at login if this is `null`.
         "language": preferences.language.unwrap_or_default(),
@@ -168,7 +183,7 @@ pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
         "attribution_domains": [],
         "note": profile.about,
         "fields": fields.collect::<Vec<_>>(),
-        "follow_requests_count": 0,
+        "follow_requests_count": profile.follow_requests,
         "hide_collections": false,
         "discoverable": preferences.discoverable,
         "indexable": true,
@@ -186,23 +201,22 @@ pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Hlc;
 
     #[test]
     fn handles_are_lowercase() {
-        let profile = Profile {
-            user: crate::id::UserId::default(),
-            name: "Iena".to_owned(),
-            display_name: String::new(),
-            about: String::new(),
-            preferences: String::new(),
-            last_post: None,
-            posts: 0,
-            joined: 0,
-            joined_by: 0,
-            since: Hlc::ZERO,
-        };
+        let profile = Profile { name: "Iena".to_owned(), ..Profile::default() };
         let account = account(&profile, "http://g");
         assert_eq!([&account["acct"], &account["username"], &account["url"]], ["iena", "iena", "http://g/@iena"]);
+    }
+
+    #[test]
+    fn a_default_visibility_in_the_preferences_applies_until_the_cluster_has_one() {
+        let stored = |preferences: &str| Profile { preferences: preferences.to_owned(), ..Profile::default() };
+        let unlisted = stored(r#"{"privacy": "unlisted"}"#);
+        assert_eq!(default_visibility(&stored("")), Visibility::Public);
+        assert_eq!(default_visibility(&unlisted), Visibility::Unlisted);
+        assert_eq!(default_visibility(&stored(r#"{"privacy": "friends"}"#)), Visibility::Private);
+        let replaced = Profile { default_visibility: Some(Visibility::Public), ..unlisted };
+        assert_eq!(default_visibility(&replaced), Visibility::Public);
     }
 }

@@ -6,6 +6,7 @@
 pub(crate) mod account;
 mod approval;
 mod content;
+pub(crate) mod conversation;
 pub(crate) mod dates;
 pub(crate) mod notification;
 pub(crate) mod relationship;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::client::{Notification, NotificationKind};
+use crate::client::v2::{Notification, NotificationKind};
 use crate::time::{Hlc, Wall};
 use crate::web::entities::account::{Accounts, named};
 use crate::web::entities::dates::time;
@@ -15,7 +15,7 @@ use crate::web::entities::status::{self, original};
 use crate::web::ids;
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub(crate) const KINDS: [&str; 4] = ["mention", "follow", "favourite", "reblog"];
+pub(crate) const KINDS: [&str; 5] = ["mention", "follow", "follow_request", "favourite", "reblog"];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
@@ -25,7 +25,8 @@ const NUMBER_STEP: u64 = 1_024;
 pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
     match kind {
         NotificationKind::Mention | NotificationKind::Reply => "mention",
-        NotificationKind::Join => "follow",
+        NotificationKind::Follow => "follow",
+        NotificationKind::FollowRequest => "follow_request",
         NotificationKind::Like => "favourite",
         NotificationKind::Boost => "reblog",
     }
@@ -55,9 +56,9 @@ pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) 
 pub(crate) fn group_key(one: &Notification) -> String {
     let (kind, span) = (type_name(one.kind), one.timestamp.hlc.wall().0 / SPAN_US);
     match (one.kind, &one.post) {
-        (NotificationKind::Join, _) => format!("{kind}-{span}"),
+        (NotificationKind::Follow, _) => format!("{kind}-{span}"),
         (NotificationKind::Like | NotificationKind::Boost, Some(post)) => {
-            format!("{kind}-{}-{span}", ids::of_timestamp(post.details.made))
+            format!("{kind}-{}-{span}", ids::of_timestamp(post.details.created))
         }
         (_, _) => ungrouped_key(one),
     }

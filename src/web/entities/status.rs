@@ -7,10 +7,10 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::client::text::{Part, parts};
-use crate::client::{Setting, ShownPost};
+use crate::client::v2::{Collection, PostView, Visibility};
 use crate::id::{Language, PostText};
 use crate::limits;
-use crate::web::entities::account::{Accounts, handle, named};
+use crate::web::entities::account::{Accounts, handle, named, permanent_url};
 use crate::web::entities::approval::Approval;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::time;
@@ -27,7 +27,7 @@ pub(crate) struct Status<'a> {
     in_reply_to_account_id: Option<String>,
     sensitive: bool,
     spoiler_text: &'a str,
-    visibility: &'static str,
+    visibility: Visibility,
     language: Option<&'a str>,
     uri: String,
     url: String,
@@ -72,30 +72,33 @@ struct Tag {
 }
 
 /// The names of all accounts that the statuses of these posts refer to.
-pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a ShownPost>) -> BTreeSet<String> {
+pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for post in posts {
         names.insert(post.author.clone());
         names.extend(post.details.boosted_by.clone());
-        names.extend(mentioned(&post.text).map(ToOwned::to_owned));
+        names.extend(mentioned(post));
     }
     names
 }
 
-/// The names that a text mentions, up to the number that are notified.
-fn mentioned(text: &str) -> impl Iterator<Item = &str> {
-    let names =
-        parts(text).into_iter().filter_map(|part| if let Part::Mention(name) = part { Some(&name[1..]) } else { None });
-    names.take(limits::POST_TOPICS_MAX)
+/// The lowercase names in a status's `mentions`: the recipients of a restricted post, or else the names in the text, up to
+/// the number that are notified.
+fn mentioned(post: &PostView) -> BTreeSet<String> {
+    if post.visibility().is_restricted() {
+        return post.details.recipient_names.iter().map(|name| name.to_lowercase()).collect();
+    }
+    let name = |part| if let Part::Mention(mention) = part { Some(mention[1..].to_lowercase()) } else { None };
+    parts(&post.text).into_iter().filter_map(name).take(limits::POST_TOPICS_MAX).collect()
 }
 
 /// The statuses of these posts, in order.
-pub(crate) fn statuses<'a>(posts: &'a [ShownPost], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
+pub(crate) fn statuses<'a>(posts: &'a [PostView], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
     posts.iter().filter_map(|post| status(post, accounts, base)).collect()
 }
 
 /// The status of a post or boost. `None` if its author is not in `accounts`.
-pub(crate) fn status<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let original = original(post, accounts, base)?;
     let Some(booster) = &post.details.boosted_by else { return Some(original) };
     let id = ids::of_timestamp(post.timestamp.hlc);
@@ -117,10 +120,9 @@ pub(crate) fn status<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &str
 }
 
 /// The status of the post itself, even if it was delivered as a boost.
-pub(crate) fn original<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let (details, how) = (&post.details, post.details.presentation.as_deref());
-    let id = ids::of_timestamp(details.made);
-    let url = format!("{base}/@{}/{id}", handle(&post.author));
+    let slug = post.post_id().slug();
     let mut tags: Vec<Tag> = Vec::new();
     for name in tag::of_text(&post.text).into_iter().take(limits::POST_TOPICS_MAX) {
         if tags.iter().all(|tag| tag.name != name) {
@@ -134,37 +136,33 @@ pub(crate) fn original<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &s
     };
     let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
     Some(Status {
-        in_reply_to_id: details.reply_to_made.map(ids::of_timestamp),
+        id: ids::of_timestamp(details.created),
+        in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
-        created_at: time(details.made),
+        created_at: time(details.created),
         sensitive: how.is_some_and(|how| how.sensitive),
         spoiler_text: how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str),
-        visibility: if how.is_some_and(|how| how.unlisted) { "unlisted" } else { "public" },
+        visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
-        uri: url.clone(),
-        url,
+        uri: format!("{}/{slug}", permanent_url(details.user, base)),
+        url: format!("{base}/@{}/{slug}", handle(&post.author)),
         replies_count: details.replies,
         reblogs_count: details.boosts,
         favourites_count: details.likes,
         quotes_count: 0,
         edited_at: details.edited.map(time),
-        favourited: details.mine.contains(&Setting::Like),
-        reblogged: details.mine.contains(&Setting::Boost),
+        favourited: details.marks.contains(&Collection::Like),
+        reblogged: details.marks.contains(&Collection::Boost),
         muted: false,
-        bookmarked: details.mine.contains(&Setting::Bookmark),
-        pinned: details.mine.contains(&Setting::Pin),
+        bookmarked: details.marks.contains(&Collection::Bookmark),
+        pinned: details.marks.contains(&Collection::Pin),
         content: Renderer::new(base, &resolve).paragraphs(&post.text),
         filtered: [],
         reblog: None,
         application: None,
         account: &named(accounts, &post.author)?.json,
         media_attachments: [],
-        mentions: mentioned(&post.text)
-            .map(str::to_lowercase)
-            .collect::<BTreeSet<_>>()
-            .iter()
-            .filter_map(mention)
-            .collect(),
+        mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
         emojis: [],
         card: None,
@@ -172,14 +170,13 @@ pub(crate) fn original<'a>(post: &'a ShownPost, accounts: &'a Accounts, base: &s
         quote: None,
         quote_approval: Approval::DENIED,
         tagged_collections: [],
-        id,
     })
 }
 
 /// The `StatusEdit` entity: one version in a post's edit history.
-pub(crate) fn version(post: &ShownPost, accounts: &Accounts, base: &str) -> Option<Value> {
+pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
     let Status { content, spoiler_text, sensitive, account, .. } = original(post, accounts, base)?;
-    let created_at = time(post.details.edited.unwrap_or(post.details.made));
+    let created_at = time(post.details.edited.unwrap_or(post.details.created));
     Some(json!({
         "content": content,
         "spoiler_text": spoiler_text,

@@ -3,7 +3,8 @@
 use axum::http::{HeaderMap, header};
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Answer, ClientError, ErrorCode, Question, Refusal};
+use crate::client::v2::{Query, QueryResponse};
+use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::web::error::ApiResult;
 use crate::web::oauth::error::oauth_error;
@@ -33,12 +34,12 @@ impl App {
 pub(crate) async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
     let app: UserId = id.parse().map_err(|_| unknown())?;
-    let take = |answer| if let Answer::Text(text) = answer { Some(text) } else { None };
-    let text = gateway.client().ask(Question::App(app), take).await;
+    let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
+    let text = gateway.client().query(Query::App(app), take).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::UnknownUser, .. })) = text {
         return Err(unknown());
     }
-    serde_json::from_str(&text?).map_err(|_| unknown())
+    serde_json::from_str(text?.ok_or_else(unknown)?.as_str()).map_err(|_| unknown())
 }
 
 /// The token in the `Authorization` header.

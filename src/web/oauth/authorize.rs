@@ -7,7 +7,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use serde::Deserialize;
 
-use crate::client::{ClientError, ErrorCode, WriteOp};
+use crate::client::v2::Operation;
+use crate::client::{ClientError, ErrorCode};
 use crate::convert::is_unseen;
 use crate::id::UserId;
 use crate::web::entities::account::handle;
@@ -154,7 +155,7 @@ async fn grant(visitor: Visitor, Params((params, credentials)): Params<(Authoriz
     let code = new_code(caller.me()?.user, &request.scope)?;
     let challenge = params.code_challenge.as_deref().unwrap_or_default();
     let offered = device_code(&code, request.client_id, request.redirect_uri, challenge);
-    let op = WriteOp::offer_code(&offered, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::bad_request)?;
+    let op = Operation::offer_code(&offered, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::bad_request)?;
     caller.client.write(op).await?;
     // The user authorized the app, not this browser, which may belong to someone else. Revoke the temporary session.
     if let (None, Some(token)) = (session, &caller.token) {

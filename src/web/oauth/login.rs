@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use crate::client::{ClientError, ErrorCode, WriteOp, read_code};
+use crate::client::v2::Operation;
+use crate::client::{ClientError, ErrorCode, read_code};
 use crate::convert::is_unseen;
 use crate::id::{UserId, UserName};
 use crate::topology::Registration;
@@ -48,17 +49,17 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
     let password = credentials.password.as_deref().unwrap_or_default();
     let op = match &credentials.code {
         // An app's device code cannot be entered here, because it contains a space.
-        Some(code) => WriteOp::add_device(name, read_code(code)?),
+        Some(code) => Operation::add_device(name, read_code(code)?),
         None => {
             let proof = gateway.passwords.proof(Principal::Address(*addr), name, password).await?;
-            WriteOp::add_device_by_password(name, proof)
+            Operation::add_device_by_password(name, proof)
         }
     };
     add_device(visitor, token, op, "The username, password or code is wrong").await
 }
 
 /// Activates a token by writing `op`. Wrong credentials all get the message `wrong`.
-pub(super) async fn add_device(visitor: &Visitor, token: Token, op: WriteOp, wrong: &str) -> ApiResult<Caller> {
+pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, wrong: &str) -> ApiResult<Caller> {
     let Visitor { gateway, base, .. } = visitor;
     gateway.client().on_behalf_of(token.key()).write(op).await.map_err(|error| {
         let is = |code| matches!(&error, ClientError::Refused(error) if error.code == code);
@@ -74,7 +75,7 @@ pub(crate) async fn name_device(gateway: &Gateway, token: &Token, name: &str) ->
     let name: String = name.chars().filter(|char| !is_unseen(*char)).take(100).collect();
     if let Ok(name) = name.parse() {
         let key = token.key();
-        gateway.client().on_behalf_of(key).write(WriteOp::name_device(UserId::of(&key), name)).await?;
+        gateway.client().on_behalf_of(key).write(Operation::name_device(UserId::of(&key), name)).await?;
     }
     Ok(())
 }
@@ -117,8 +118,8 @@ pub(crate) async fn sign_up(visitor: &Visitor, credentials: &Credentials, token:
     // Store the password first, so that the owner of the name can log in whichever later step fails.
     if let Some(password) = password {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
-        client.write(WriteOp::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+        client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
     }
-    client.write(WriteOp::register_with(name, invite)).await?;
+    client.write(Operation::register_with(name, invite)).await?;
     Ok(())
 }

@@ -7,7 +7,7 @@ use ring::digest;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::WriteOp;
+use crate::client::v2::Operation;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::apps::find_app;
 use crate::web::oauth::codes::{OUT_OF_BAND, device_code, parse_code};
@@ -92,7 +92,7 @@ async fn exchange(visitor: &Visitor, params: &TokenParams, client_id: &str) -> A
     let offered =
         device_code(code, client_id, redirect_uri, &params.code_verifier.as_deref().map(hash).unwrap_or_default());
     let token = Token::new(Scopes::from_names(&scope), Some(client_id))?;
-    let op = WriteOp::add_device(user, offered.parse().map_err(ApiError::bad_request)?);
+    let op = Operation::add_device(user, offered.parse().map_err(ApiError::bad_request)?);
     add_device(visitor, token.clone(), op, INVALID_CODE).await?;
     name_device(&visitor.gateway, &token, &find_app(&visitor.gateway, client_id).await?.name).await?;
     token_response(token.text(), &scope)

@@ -1,5 +1,8 @@
 //! A short-lived cache of public account entities. Every status embeds its author's account, so a timeline would
 //! otherwise look up the same profiles again and again. A profile change made through this gateway is visible at once.
+//!
+//! All callers share the cache. That is safe because `Query::Profiles` returns the same for every viewer: its post count
+//! and date of the last post ignore restricted posts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::client::{Client, Question};
+use crate::client::v2::{Client, Query};
 use crate::web::entities::account::{Account, Accounts};
 use crate::web::error::ApiResult;
 
@@ -44,7 +47,7 @@ impl AccountCache {
             }
         }
         for names in unknown.chunks(QUERY_MAX) {
-            let profiles = client.profiles(Question::Profiles(names.to_vec())).await?;
+            let profiles = client.profiles(Query::Profiles(names.to_vec())).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
             for profile in profiles {
                 let user = Arc::new(Account::new(profile, base)?);

@@ -9,7 +9,8 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::client::{Client, Place, Profile, token_key};
+use crate::client::v2::{Client, Profile};
+use crate::client::{Place, token_key};
 use crate::topology::Readers;
 use crate::web::entities::account::Accounts;
 use crate::web::error::{ApiError, ApiResult};

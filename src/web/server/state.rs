@@ -11,7 +11,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
-use crate::client::{Client, ClientError, ErrorCode, HostStatus, Profile, Refusal};
+use crate::client::v2::{Client, Profile};
+use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
 use crate::id::PublicKey;
 use crate::topology::Topology;
 use crate::web::error::{ApiError, ApiResult};

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use crate::client::{Client, Notification, ReadOnes, Setting, first_of};
+use crate::client::ReadOnes;
+use crate::client::v2::{Client, Collection, Notification, first_of};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
@@ -70,7 +71,7 @@ pub(crate) async fn collect(
     group: impl Fn(&Notification) -> String,
 ) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
     let (limit, cleared) =
-        (to_usize(page.limit), stored_timestamp(&caller.client, Setting::NotificationsCleared).await?);
+        (to_usize(page.limit), stored_timestamp(&caller.client, Collection::NotificationsCleared).await?);
     let (mut found, mut before) = (Vec::new(), page.before());
     for queries in 1.. {
         if queries > 1 {
@@ -120,13 +121,13 @@ pub(crate) async fn find(caller: &Caller, timestamp: Hlc) -> ApiResult<Option<No
 
 /// The notifications of the requested types that are neither read nor cleared.
 pub(crate) async fn unread(caller: &Caller, filter: &Filter) -> ApiResult<Vec<Notification>> {
-    let cleared = stored_timestamp(&caller.client, Setting::NotificationsCleared).await?;
+    let cleared = stored_timestamp(&caller.client, Collection::NotificationsCleared).await?;
     let mut found = caller.client.notifications(ReadOnes::LeftOut, None).await?.0;
     found.retain(|one| one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)));
     Ok(found)
 }
 
 /// The timestamp in one of the user's settings, or zero if it is not set.
-pub(crate) async fn stored_timestamp(client: &Client, setting: Setting) -> ApiResult<Hlc> {
-    Ok(ids::timestamp(&client.own_text(setting).await?).unwrap_or(Hlc::ZERO))
+pub(crate) async fn stored_timestamp(client: &Client, collection: Collection) -> ApiResult<Hlc> {
+    Ok(ids::timestamp(&client.own_text(collection).await?).unwrap_or(Hlc::ZERO))
 }

@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use axum::http::Uri;
 
-use crate::client::{Client, PageOf, PostList, ShownPost};
+use crate::client::PageOf;
+use crate::client::v2::{Client, PostView, Timeline, Visibility};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::{Hlc, micros};
 use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
+use crate::web::ids::StatusId;
 use crate::web::response::json;
 use crate::web::server::caller::Caller;
 
@@ -24,15 +25,16 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// it for the end of the list. Each query asks for twice as many posts as the one before.
 const QUERIES_MAX: u32 = 10;
 
-/// The post or boost with this id. Waits briefly for a recent one, because another gateway may have returned its id before
-/// this host has received it.
-pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<ShownPost> {
-    let timestamp = ids::timestamp(id).ok_or_else(ApiError::not_found)?;
+/// The post or boost with this id. A post that the caller may not read is a 404, exactly like a missing one.
+///
+/// Waits briefly for a recent timestamp, because another gateway may have returned it before this host has the post.
+pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<PostView> {
+    let id = StatusId::parse(id).ok_or_else(ApiError::not_found)?;
     let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
-    let is_new = timestamp.wall().0.abs_diff(now) < micros(REPLICATING);
+    let is_new = matches!(id, StatusId::Timestamp(at) if at.wall().0.abs_diff(now) < micros(REPLICATING));
     let mut pause = RETRY_PAUSE;
     loop {
-        match at(client, timestamp).await? {
+        match lookup(client, &id).await? {
             Some(post) => return Ok(post),
             None if is_new && pause < limits::TOKEN_WAIT => tokio::time::sleep(pause).await,
             None => return Err(ApiError::not_found()),
@@ -41,43 +43,39 @@ pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<ShownPost> {
     }
 }
 
-/// The post or boost with this timestamp.
-pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<ShownPost>> {
-    Ok(client.page(PostList::At(timestamp), PageOf::Newest { before: None }, 1).await?.pop())
+/// The post or boost with this id, if the caller may read it.
+pub(crate) async fn lookup(client: &Client, id: &StatusId) -> ApiResult<Option<PostView>> {
+    let list = match id {
+        StatusId::Timestamp(timestamp) => Timeline::At(*timestamp),
+        StatusId::Permanent(post) => Timeline::One(post.clone()),
+    };
+    Ok(client.page(list, PageOf::Newest { before: None }, 1).await?.pop())
+}
+
+/// The post or boost with this timestamp, if the caller may read it.
+pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<PostView>> {
+    lookup(client, &StatusId::Timestamp(timestamp)).await
 }
 
 /// Whether a post replies to another user. Continuing one's own thread does not count.
-pub(crate) fn is_reply(post: &ShownPost) -> bool {
+pub(crate) fn is_reply(post: &PostView) -> bool {
     post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
 }
 
-/// Whether a post may appear in public timelines and search results.
-pub(crate) fn is_listed(post: &ShownPost) -> bool {
-    !post.details.presentation.as_ref().is_some_and(|how| how.unlisted)
-}
-
-/// Whether a post belongs in the public timeline, which omits replies.
-pub(crate) fn is_for_everybody(post: &ShownPost) -> bool {
-    is_listed(post) && !is_reply(post)
-}
-
-/// Whether a visibility is `unlisted`. Fails for an unsupported one.
-pub(crate) fn is_unlisted(visibility: &str) -> ApiResult<bool> {
-    match visibility {
-        "public" => Ok(false),
-        "unlisted" => Ok(true),
-        _ => Err(ApiError::unsupported("private posts")),
-    }
+/// Whether a post is unlisted. During a rolling upgrade, a process older than cluster version 4 still returns those in
+/// public timelines and searches, and relies on the gateway to drop them. It never returns a restricted post.
+pub(crate) fn is_unlisted(post: &PostView) -> bool {
+    post.visibility() == Visibility::Unlisted
 }
 
 /// Responds with one status.
-pub(crate) async fn status_response(caller: &Caller, post: &ShownPost) -> ApiResult {
+pub(crate) async fn status_response(caller: &Caller, post: &PostView) -> ApiResult {
     let accounts = caller.accounts(status::names([post])).await?;
     json(&status::status(post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
 }
 
 /// Responds with a list of statuses.
-pub(crate) async fn statuses_response(caller: &Caller, posts: &[ShownPost]) -> ApiResult {
+pub(crate) async fn statuses_response(caller: &Caller, posts: &[PostView]) -> ApiResult {
     let accounts = caller.accounts(status::names(posts)).await?;
     json(&status::statuses(posts, &accounts, &caller.base))
 }
@@ -87,8 +85,8 @@ pub(crate) async fn timeline_response(
     caller: &Caller,
     uri: &Uri,
     params: &PageParams,
-    lists: &[PostList],
-    is_wanted: impl Fn(&ShownPost) -> bool,
+    lists: &[Timeline],
+    is_wanted: impl Fn(&PostView) -> bool,
 ) -> ApiResult {
     let Scan { posts, ends } = scan(caller, &params.page(PageSize::POSTS), lists, is_wanted).await?;
     let (newest, oldest) = ends.unzip();
@@ -98,7 +96,7 @@ pub(crate) async fn timeline_response(
 /// One page of posts.
 pub(crate) struct Scan {
     /// The wanted posts, newest first.
-    pub(crate) posts: Vec<ShownPost>,
+    pub(crate) posts: Vec<PostView>,
     /// The newest and the oldest timestamp examined, from which the neighbouring pages continue.
     ends: Option<(Hlc, Hlc)>,
 }
@@ -107,8 +105,8 @@ pub(crate) struct Scan {
 pub(crate) async fn scan(
     caller: &Caller,
     page: &Page,
-    lists: &[PostList],
-    is_wanted: impl Fn(&ShownPost) -> bool,
+    lists: &[Timeline],
+    is_wanted: impl Fn(&PostView) -> bool,
 ) -> ApiResult<Scan> {
     let found = scan_once(caller, page, lists, &is_wanted).await?;
     match page.wait_for_late_items(found.ends.map(|(newest, _)| newest)).await {
@@ -120,8 +118,8 @@ pub(crate) async fn scan(
 async fn scan_once(
     caller: &Caller,
     page: &Page,
-    lists: &[PostList],
-    is_wanted: &impl Fn(&ShownPost) -> bool,
+    lists: &[Timeline],
+    is_wanted: &impl Fn(&PostView) -> bool,
 ) -> ApiResult<Scan> {
     let (limit, mut found, mut ends) = (to_usize(page.limit), Vec::new(), None);
     let mut part = page.after().map_or(PageOf::Newest { before: page.before() }, PageOf::After);
@@ -158,11 +156,11 @@ async fn scan_once(
 async fn next_batch(
     caller: &Caller,
     page: &Page,
-    lists: &[PostList],
+    lists: &[Timeline],
     part: PageOf,
     count: u32,
-) -> ApiResult<Vec<ShownPost>> {
-    let position = |post: &ShownPost| {
+) -> ApiResult<Vec<PostView>> {
+    let position = |post: &PostView| {
         let timestamp = post.timestamp.hlc.0;
         if page.is_upwards() { timestamp } else { u64::MAX - timestamp }
     };

@@ -2,7 +2,7 @@
 
 use axum::http::Uri;
 
-use crate::client::{Profile, Question, Related};
+use crate::client::v2::{Profile, Query, Related, Relationship};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
@@ -36,20 +36,25 @@ pub(crate) fn local_name(caller: &Caller, acct: &str) -> Option<String> {
     (is_here && !name.is_empty()).then(|| name.to_owned())
 }
 
+/// The caller's relationship with a user.
+pub(crate) async fn relationship_with(caller: &Caller, user: &str) -> ApiResult<Relationship> {
+    caller.client.relationships(vec![user.to_owned()]).await?.pop().ok_or_else(ApiError::not_found)
+}
+
 /// Responds with a list of accounts.
 pub(crate) fn accounts_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
     json(&profiles.iter().map(|profile| account(profile, &caller.base)).collect::<Vec<_>>())
 }
 
 /// Responds with one page of the users who are related to a user or a post.
-pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PageParams, people: Related) -> ApiResult {
+pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
     // The list is ordered by account id, not by time, so nothing new appears before the first page.
     if params.since_id.is_some() || params.min_id.is_some() {
         return Ok(empty_list());
     }
     let limit = params.limit(PageSize::ACCOUNTS);
     let before = params.max_id.as_deref().and_then(ids::first_user);
-    let found = caller.client.profiles(Question::Related { people, before, limit }).await?;
+    let found = caller.client.profiles(Query::Related { accounts, before, limit }).await?;
     let id = |profile: &Profile| ids::of_user(profile.user);
     // The `prev` link is always empty, but some libraries fail on a page without links.
     let links = Links {

@@ -1,11 +1,12 @@
 //! Idempotent writes of toggles and text settings.
 
-use crate::client::{Client, ClientError, ErrorCode, Setting, Value, WriteOp};
+use crate::client::v2::{Client, Collection, Operation, Value};
+use crate::client::{ClientError, ErrorCode};
 use crate::time::Hlc;
 use crate::web::error::{ApiError, ApiResult};
 
 /// Turns something on or off. Returns the timestamp of the change, or `None` if it was already in that state.
-pub(crate) async fn toggle(client: &Client, op: WriteOp) -> ApiResult<Option<Hlc>> {
+pub(crate) async fn toggle(client: &Client, op: Operation) -> ApiResult<Option<Hlc>> {
     match client.write(op).await {
         Ok(written) => Ok(Some(written.accepted.hlc)),
         Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::AlreadyJoined | ErrorCode::NotJoined) => {
@@ -16,15 +17,15 @@ pub(crate) async fn toggle(client: &Client, op: WriteOp) -> ApiResult<Option<Hlc
 }
 
 /// Sets one of the user's text settings. An empty text clears it.
-pub(crate) async fn set_text(client: &Client, setting: Setting, text: &str) -> ApiResult<()> {
-    toggle(client, text_op(setting, text)?).await.map(drop)
+pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str) -> ApiResult<()> {
+    toggle(client, text_op(collection, text)?).await.map(drop)
 }
 
 /// Validates a text setting, and returns the write that stores it.
-pub(crate) fn text_op(setting: Setting, text: &str) -> ApiResult<WriteOp> {
+pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
     let value = match text {
         "" => Value::Off,
         text => Value::Text(text.parse().map_err(ApiError::invalid)?),
     };
-    Ok(WriteOp::set_own(setting, value))
+    Ok(Operation::set_own(collection, value))
 }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Feed, FeedItem, LiveList, ShownPost};
+use crate::client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 use crate::convert;
 use crate::id::Hashtag;
-use crate::web::api::common::posts;
+use crate::web::api::common::posts::{is_reply, is_unlisted};
+use crate::web::entities::conversation::conversation;
 use crate::web::entities::{notification, status};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
@@ -38,28 +39,27 @@ pub(super) struct Event {
 
 impl Subscription {
     /// The list that feeds the stream. Fails for an unsupported stream.
-    pub(super) fn list(&self) -> ApiResult<LiveList> {
+    pub(super) fn list(&self) -> ApiResult<StreamKind> {
         if self.only_media.as_deref().is_some_and(|flag| ["1", "true"].contains(&flag)) {
             return Err(ApiError::unsupported("media-only streams"));
         }
         let tag = || self.tag.clone().ok_or_else(|| ApiError::unprocessable("tag is missing"));
         Ok(match self.stream.as_str() {
-            "user" => LiveList::Home,
-            "user:notification" => LiveList::Notifications,
-            "public" | "public:local" | "public:replies" => LiveList::Everybody,
-            "hashtag" | "hashtag:local" => LiveList::Hashtag(Hashtag::fold(&tag()?)),
-            // Apps open this stream next to their empty list of conversations, and reopen it if it ends. No post has this tag.
-            "direct" => LiveList::Hashtag(String::new()),
+            "user" => StreamKind::Home,
+            "user:notification" => StreamKind::Notifications,
+            "public" | "public:local" | "public:replies" => StreamKind::Public,
+            "hashtag" | "hashtag:local" => StreamKind::Hashtag(Hashtag::fold(&tag()?)),
+            "direct" => StreamKind::Direct,
             other => return Err(ApiError::unsupported(&format!("the stream {other:?}"))),
         })
     }
 
-    /// Whether the stream delivers this post of its list.
-    fn delivers(&self, post: &ShownPost) -> bool {
+    /// Whether the stream omits this post. Like the public timeline, the public stream has no replies.
+    fn omits(&self, post: &PostView) -> bool {
         match self.stream.as_str() {
-            "user" | "user:notification" => true,
-            "public" | "public:local" => posts::is_for_everybody(post),
-            _ => posts::is_listed(post),
+            "user" | "user:notification" | "direct" => false,
+            "public" | "public:local" => is_unlisted(post) || is_reply(post),
+            _ => is_unlisted(post),
         }
     }
 
@@ -69,9 +69,9 @@ impl Subscription {
     }
 
     /// Opens the feed, at the requested cursor or at the present.
-    pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Feed> {
+    pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Stream> {
         let list = self.list()?;
-        if matches!(list, LiveList::Home | LiveList::Notifications) {
+        if matches!(list, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct) {
             caller.me()?;
         }
         let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
@@ -90,12 +90,12 @@ impl Subscription {
                 query.await.map_err(ApiError::internal)??
             }
         };
-        Ok(caller.client.follow(list, since).await)
+        Ok(caller.client.subscribe(list, since).await)
     }
 }
 
 /// The next event of a feed, or `None` when it has ended.
-pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mut Feed) -> Option<Event> {
+pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mut Stream) -> Option<Event> {
     loop {
         let item = match feed.next().await? {
             Ok(item) => item,
@@ -105,12 +105,12 @@ pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mu
             }
         };
         caller.gateway.rate_limits.item(caller.principal).await;
-        if let FeedItem::Post(post) | FeedItem::Edited(post) = &item
-            && !subscription.delivers(post)
+        if let StreamEvent::Post(post) | StreamEvent::Edited(post) = &item
+            && subscription.omits(post)
         {
             continue;
         }
-        match event(caller, &item).await {
+        match event(caller, subscription, &item).await {
             Ok(Some((kind, payload))) => {
                 let cursor = convert::to_text(item.cursor());
                 return Some(Event { kind, payload, cursor });
@@ -126,18 +126,27 @@ pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mu
 }
 
 /// The name and payload of an item's event.
-async fn event(caller: &Caller, item: &FeedItem) -> ApiResult<Option<(&'static str, String)>> {
+async fn event(
+    caller: &Caller,
+    subscription: &Subscription,
+    item: &StreamEvent,
+) -> ApiResult<Option<(&'static str, String)>> {
     Ok(match item {
-        FeedItem::Post(post) | FeedItem::Edited(post) => {
+        StreamEvent::Post(post) if subscription.stream == "direct" => {
+            conversation_payload(caller, post).await?.map(|payload| ("conversation", payload))
+        }
+        StreamEvent::Post(post) | StreamEvent::Edited(post) => {
             let accounts = caller.accounts(status::names([post])).await?;
-            let kind = if matches!(item, FeedItem::Post(_)) { "update" } else { "status.update" };
+            let kind = if matches!(item, StreamEvent::Post(_)) { "update" } else { "status.update" };
             match status::status(post, &accounts, &caller.base) {
                 Some(status) => Some((kind, text(&status)?)),
                 None => None,
             }
         }
-        FeedItem::Deleted { made, .. } | FeedItem::Gone { made, .. } => Some(("delete", ids::of_timestamp(*made))),
-        FeedItem::Notification { notification: one, .. } => {
+        StreamEvent::Deleted { created, .. } | StreamEvent::Gone { created, .. } => {
+            Some(("delete", ids::of_timestamp(*created)))
+        }
+        StreamEvent::Notification { notification: one, .. } => {
             let accounts = caller.accounts(notification::names([one])).await?;
             match notification::notification(one, &accounts, &caller.base) {
                 Some(notification) => Some(("notification", text(&notification)?)),
@@ -145,6 +154,16 @@ async fn event(caller: &Caller, item: &FeedItem) -> ApiResult<Option<(&'static s
             }
         }
     })
+}
+
+/// The conversation with this message as its last status, so that a stream that catches up delivers every message once.
+/// `None` if the user has removed the conversation since.
+async fn conversation_payload(caller: &Caller, message: &PostView) -> ApiResult<Option<String>> {
+    let Some(id) = message.conversation() else { return Ok(None) };
+    let Some(current) = caller.client.conversation(id).await? else { return Ok(None) };
+    let updated = Conversation { last: message.clone(), ..current };
+    let accounts = caller.accounts(status::names([message])).await?;
+    conversation(&updated, caller.me()?.user, &accounts, &caller.base).as_ref().map(text).transpose()
 }
 
 fn text(value: &impl Serialize) -> ApiResult<String> {

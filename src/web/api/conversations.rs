@@ -1,0 +1,78 @@
+//! Conversations: the user's direct messages, grouped by their participants.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{delete, get, post};
+
+use crate::client::v2::{Conversation, Operation};
+use crate::convert::to_usize;
+use crate::time::Hlc;
+use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::conversation::conversation;
+use crate::web::entities::status::names;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::{empty_object, json};
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/conversations", get(list))
+        .route("/api/v1/conversations/{id}", delete(remove))
+        .route("/api/v1/conversations/{id}/read", post(mark_read))
+}
+
+/// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages.
+async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let (me, found) = (caller.me()?.user, read_page(&caller, &params.page(PageSize::POSTS)).await?);
+    let accounts = caller.accounts(names(found.iter().map(|one| &one.last))).await?;
+    let entities: Vec<_> = found.iter().filter_map(|one| conversation(one, me, &accounts, &caller.base)).collect();
+    let links = Links::of_timestamps(found.first().map(position), found.last().map(position));
+    Ok(with_links(json(&entities)?, &caller, &uri, links))
+}
+
+fn position(conversation: &Conversation) -> Hlc {
+    conversation.last.details.created
+}
+
+/// The conversations in a range, newest first.
+async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>> {
+    let (mut found, mut before) = (Vec::new(), page.before());
+    loop {
+        let batch = caller.client.conversations(before, page.limit).await?;
+        let is_last = batch.len() < to_usize(page.limit);
+        before = batch.last().map(position);
+        found.extend(batch.into_iter().filter(|one| page.contains(position(one))));
+        // The cluster returns the newest first. A page that is read upwards keeps going, and keeps the oldest.
+        found.drain(..found.len().saturating_sub(to_usize(page.limit)));
+        if is_last || !page.is_upwards() || before.is_none_or(|before| page.is_past(before)) {
+            return Ok(found);
+        }
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+}
+
+/// The caller's conversation with this id. Anyone else's is a 404.
+async fn find(caller: &Caller, id: &str) -> ApiResult<Conversation> {
+    let id = id.parse().map_err(|_| ApiError::not_found())?;
+    caller.client.conversation(id).await?.ok_or_else(ApiError::not_found)
+}
+
+async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &id).await?;
+    if found.unread {
+        toggle(&caller.client, Operation::read_conversation(found.id, position(&found))).await?;
+        found.unread = false;
+    }
+    let accounts = caller.accounts(names([&found.last])).await?;
+    json(&conversation(&found, caller.me()?.user, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
+}
+
+/// Removes a conversation from the caller's list until its next message. No message is deleted.
+async fn remove(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let found = find(&caller, &id).await?;
+    toggle(&caller.client, Operation::remove_conversation(found.id, position(&found))).await?;
+    Ok(empty_object())
+}

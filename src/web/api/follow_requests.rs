@@ -1,0 +1,39 @@
+//! Follow requests to a locked account.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+
+use crate::client::v2::{FollowState, Operation, Related};
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::users::{related_response, relationship_with, user_ref};
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::relationship::relationship;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::json;
+use crate::web::server::caller::User;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/follow_requests", get(list))
+        .route("/api/v1/follow_requests/{id}/authorize", post(|user, id| decide(user, id, Operation::approve_follower)))
+        .route("/api/v1/follow_requests/{id}/reject", post(|user, id| decide(user, id, Operation::RemoveFollower)))
+}
+
+async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::FollowRequests).await
+}
+
+/// Writes the decision on a pending request, and responds with the new relationship.
+async fn decide(User(caller): User, Path(id): Path<String>, decision: fn(String) -> Operation) -> ApiResult {
+    let name = user_ref(&id)?;
+    // Otherwise rejecting from a stale list would remove a follower who has been accepted since.
+    if relationship_with(&caller, &name).await?.incoming != FollowState::Requested {
+        return Err(ApiError::not_found());
+    }
+    toggle(&caller.client, decision(name.clone())).await?;
+    caller.gateway.forget(&caller.me()?.name);
+    json(&relationship(&relationship_with(&caller, &name).await?))
+}

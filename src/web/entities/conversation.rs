@@ -1,0 +1,39 @@
+//! The `Conversation` entity.
+
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::client::v2::Conversation;
+use crate::id::UserId;
+use crate::web::entities::account::{Accounts, named};
+use crate::web::entities::status::{Status, original};
+
+/// A conversation, as one of its participants sees it.
+#[derive(Serialize)]
+pub(crate) struct Entity<'a> {
+    id: String,
+    unread: bool,
+    /// The other participants. In a conversation with oneself it holds the viewer, because apps expect an account.
+    accounts: Vec<&'a RawValue>,
+    last_status: Status<'a>,
+}
+
+/// The entity of a conversation of the user `me`. `accounts` must hold those that its last message refers to.
+pub(crate) fn conversation<'a>(
+    one: &'a Conversation,
+    me: UserId,
+    accounts: &'a Accounts,
+    base: &str,
+) -> Option<Entity<'a>> {
+    let names = std::iter::once(&one.last.author).chain(&one.last.details.recipient_names);
+    let mut participants: Vec<_> = names.filter_map(|name| named(accounts, name)).collect();
+    if participants.len() > 1 {
+        participants.retain(|account| account.profile.user != me);
+    }
+    Some(Entity {
+        id: one.id.to_string(),
+        unread: one.unread,
+        accounts: participants.into_iter().map(|account| &*account.json).collect(),
+        last_status: original(&one.last, accounts, base)?,
+    })
+}
