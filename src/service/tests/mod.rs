@@ -10,6 +10,7 @@ mod merge;
 mod operators;
 mod people;
 mod posts;
+mod privacy;
 mod reading;
 mod search;
 mod sweep;

@@ -148,6 +148,9 @@ pub struct Audience {
 }
 
 impl Audience {
+    /// The audience that is assumed when the real one is unknown: only the author.
+    pub(crate) const NOBODY: Self = Self { visibility: Visibility::Direct, recipients: Vec::new() };
+
     /// The conversation of a direct message with this audience: the hash of the set of participants.
     pub fn conversation(&self, author: UserId) -> Option<ConversationId> {
         let participants = self.recipients.iter().copied().chain([author]);
@@ -285,8 +288,7 @@ impl Post {
 
     /// The inverse of [`Self::subject`]. Unreadable bytes give an audience of nobody.
     pub(crate) fn audience_in(subject: &[u8]) -> Option<Audience> {
-        let nobody = || Audience { visibility: Visibility::Direct, recipients: Vec::new() };
-        (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or_else(|_| nobody()))
+        (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Audience::NOBODY))
     }
 
     /// Rejects a post that is too long, with its content warning, or has an invalid audience.

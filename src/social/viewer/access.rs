@@ -7,7 +7,7 @@ use super::follows::Follows;
 use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::UserId;
 use crate::social::model::collection::Collection;
-use crate::social::model::post::{Audience, PostId, Visibility};
+use crate::social::model::post::{Audience, Post, PostId, Visibility};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostDetails, PostView};
@@ -81,9 +81,12 @@ impl<'a> Viewer<'a> {
                 || (audience.visibility == Visibility::Private && self.follows(author)))
     }
 
-    /// [`Self::may_know`] for a post by its id, also a deleted one.
+    /// [`Self::may_know`] for a post by its id, also a deleted one. A post that retention has forgotten may have been
+    /// restricted, so it counts as such.
     pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
-        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
+        let audience =
+            posts::request(self.view.rows, post).map_or(Some(Audience::NOBODY), |row| Post::audience_in(&row.subject));
+        self.may_know(post.author, audience.as_ref())
     }
 
     /// Whether the viewer may read a post with this audience.

@@ -27,7 +27,7 @@ pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rendered {
     post: PostView,
-    /// The audience of the post that it replies to.
+    /// The audience of the post that it replies to; nobody if that is no longer known.
     parent_audience: Option<Audience>,
 }
 
@@ -182,7 +182,7 @@ impl<'a> Renderer<'a> {
             ]
         });
         [post.details.likes, post.details.boosts, post.details.replies] = *counts;
-        let mut parent_audience = None;
+        let mut parent_audience = Some(Audience::NOBODY);
         if let Some(parent) = &post.details.reply_to
             && let Some(request) = posts::request(rows, parent)
         {
