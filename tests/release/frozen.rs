@@ -13,6 +13,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("backup-1.txt", "4374a8054ee076e1a20648ecdd7af6474c5be83bab03c28b1d9a5a70956ed423"),
     ("disk-1.txt", "af909163df0a0a7d5cd4c39f59b36c8af140e76e847b3bc77693bd3b449d9679"),
     ("wire-1.txt", "00702df476a8b74f1687c6179095a4a79fe6c5dfd08385ac8a39a776c617d9d6"),
+    ("wire-4.txt", "de105298e76b69b42f1db73d61984d7a28ccc08019666e127126eee76b43cfb7"),
     ("early-disk-retired.txt", "1c20c1c889b5cf074dfd822674a1d5df6c61df59a7e35b5966512c30cec763c9"),
     ("early-disk-trimmed.txt", "fdfd85d22b0c82f1724da3ee5a7074108a2ae56906e917f7bff70bbe8d45d945"),
     ("early-disk.txt", "334408d1add5b49ab1b795cf429b3a7bd351fb5e0c1cee2add01e6643a727444"),

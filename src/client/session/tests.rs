@@ -6,6 +6,7 @@ mod far;
 mod feeds;
 mod opinion;
 mod seen;
+mod versions;
 
 use std::net::SocketAddr;
 
@@ -569,7 +570,7 @@ fn an_anonymous_session_asks_any_process_and_drains_the_named_one() {
     assert_eq!(rig.hello(2, "W8"), [ask(2, 1, SessionToken::default(), drain)]);
     let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Draining));
     assert_eq!(out, [answer(2, Response::Draining), close(2)]);
-    let refusal = Refusal::new(ErrorCode::NotLoggedIn, "this client was made without an identity");
+    let refusal = Refusal::new(ErrorCode::NotLoggedIn, "this client has no identity");
     let refused = Output::Answer { call: CallId(3), result: Err(ClientError::Refused(refusal)) };
     assert_eq!(rig.call(3, post_body("a")), [refused]);
 }

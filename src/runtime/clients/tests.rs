@@ -235,3 +235,19 @@ async fn a_client_that_opens_a_stream_in_one_direction_is_closed() {
     soon(stream.write_all(&[1])).await.unwrap();
     assert!(matches!(soon(caller.link.closed()).await, CloseReason::Peer { code: Some(CloseCode::BadFrame), .. }));
 }
+
+#[tokio::test]
+async fn a_request_of_a_later_version_leaves_the_connection_open() {
+    let [mut end, _other] = pair();
+    let mut caller = Caller::new(&end).await;
+    let (_, _frames) = opened(&mut end).await;
+    // A request is its number, token and key, and then the body, which starts with its variant.
+    let head = |number: u64| (1_u32, number, SessionToken::default(), None::<u8>);
+    let unknown_body = crate::wire::frame::encode(&(head(1), 99_u32)).unwrap();
+    let unknown_query = crate::wire::frame::encode(&(head(2), 7_u32, vec![0x82_u8, 0x18, 99, 0xa0])).unwrap();
+    caller.say(&[&unknown_body[..], &unknown_query[..], &bytes(&request(3, "ann".into()))].concat()).await;
+    for number in 1..=3 {
+        let Some(Event::Request { request, .. }) = soon(end.client_events.recv()).await else { panic!("no request") };
+        assert_eq!((request.number, request.body == RequestBody::Unsupported), (number, number < 3));
+    }
+}
