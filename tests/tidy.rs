@@ -4,7 +4,10 @@
 //! noticed. Each finding names its cure. There is no list of exceptions: a rule that is wrong is changed here, with
 //! its reason.
 
-use std::collections::{BTreeMap, BTreeSet};
+#[path = "tidy/cycles.rs"]
+mod cycles;
+
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Lines of a file: more cannot be held in mind.
@@ -25,21 +28,20 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("limits", &[]),
     ("topology", &[]),
     ("error", &[]),
-    ("service", &[]),
-    ("wire", &["service"]),
-    ("core", &["service", "wire"]),
-    ("store", &["service"]),
+    ("replica", &[]),
+    ("social", &["replica"]),
+    ("wire", &["replica", "social"]),
+    ("service", &["replica", "social", "wire"]),
+    ("core", &["social", "service", "wire"]),
+    ("store", &["social", "service"]),
     ("net", &["wire"]),
-    ("runtime", &["service", "wire", "core", "store", "net"]),
-    ("client", &["service", "wire", "net"]),
+    ("runtime", &["social", "service", "wire", "core", "store", "net"]),
+    ("client", &["replica", "social", "service", "wire", "net"]),
     ("web", &["client"]),
     ("ops", &["client", "runtime", "web"]),
     ("cli", &["client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
-
-/// Folders whose modules must not import each other in circles. Add a room when it has none.
-const WITHOUT_CIRCLES: &[&str] = &["src/cli", "src/cli/verbs", "src/client", "src/client/session", "src/core"];
 
 /// Words that a pure room must not hold, each with the cure.
 const IMPURE: &[(&str, &str)] = &[
@@ -215,60 +217,9 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
     findings
 }
 
-/// The module of this folder that a file belongs to; `mod` is the folder's own.
-fn module_in(folder: &str, path: &str) -> Option<String> {
-    let inner = path.strip_prefix(folder)?.strip_prefix('/')?;
-    let is_test = inner.split('/').any(|part| part == "tests" || part == "tests.rs");
-    (!is_test).then(|| inner.split('/').next().unwrap_or_default().trim_end_matches(".rs").to_owned())
-}
-
-/// The modules of this folder that a file imports. Tests inside the file may import anything.
-fn modules_imported(folder: &str, path: &str, code: &str, modules: &BTreeSet<String>) -> BTreeSet<String> {
-    let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    if path == format!("{folder}/mod.rs") {
-        let is_used = |module: &&String| !words_after(code, &format!("{module}::")).is_empty();
-        return modules.iter().filter(is_used).cloned().collect();
-    }
-    let depth = path[folder.len() + 1..].trim_end_matches("/mod.rs").split('/').count();
-    let absolute = format!("{}::", folder.replacen("src", "crate", 1).replace('/', "::"));
-    let words = [absolute, "super::".repeat(depth)].into_iter().flat_map(|prefix| words_after(code, &prefix));
-    // What is no module is an item of the folder's own.
-    let module = |(_, word): (usize, String)| if modules.contains(&word) { word } else { "mod".to_owned() };
-    words.filter(|(_, word)| word != "super").map(module).collect()
-}
-
-/// Finds modules of a folder that import each other in a circle.
-fn check_circles(folder: &str, sources: &[(String, String)]) -> Vec<String> {
-    let modules: BTreeSet<String> = sources.iter().filter_map(|(path, _)| module_in(folder, path)).collect();
-    let mut imports = BTreeMap::<String, BTreeSet<String>>::new();
-    for (path, code) in sources {
-        let Some(module) = module_in(folder, path) else { continue };
-        let mut imported = modules_imported(folder, path, code, &modules);
-        imported.remove(&module);
-        imports.entry(module).or_default().extend(imported);
-    }
-    // Take away, again and again, what imports nothing that is left. Whatever stays leads to a circle.
-    while let Some(done) = imports.iter().find(|(_, imported)| imported.is_empty()).map(|(module, _)| module.clone()) {
-        imports.remove(&done);
-        for imported in imports.values_mut() {
-            imported.remove(&done);
-        }
-    }
-    let Some(mut module) = imports.keys().next() else { return Vec::new() };
-    let mut way = vec![module];
-    while let Some(next) = imports[module].iter().next() {
-        if let Some(start) = way.iter().position(|seen| *seen == next) {
-            let circle: Vec<&str> = way[start..].iter().chain([&next]).map(|module| module.as_str()).collect();
-            return vec![format!("{folder}: {}: move what they share into a module of its own", circle.join(" -> "))];
-        }
-        (module, way) = (next, [way, vec![next]].concat());
-    }
-    Vec::new()
-}
-
 /// Whether a file is held to the core's bans.
 fn is_pure(path: &str) -> bool {
-    path.starts_with("src/service/")
+    ["src/replica/", "src/social/", "src/service/"].iter().any(|folder| path.starts_with(folder))
         || path.starts_with("src/core/")
         || path.starts_with("src/client/session")
         || PLAIN.iter().any(|word| path == format!("src/{word}.rs"))
@@ -298,6 +249,15 @@ fn holds_word(line: &str, word: &str) -> bool {
         let close = word.ends_with("Udp") || word.ends_with("Tcp") || !line[at + word.len()..].starts_with(is_word);
         open && close
     })
+}
+
+/// Responses carry posts only as `PostView`s. If only the renderer builds one, every post passes the viewer (P12).
+fn check_viewer(path: &str, code: &str) -> Vec<String> {
+    let is_checked = path.starts_with("src/social/")
+        && !["src/social/viewer/render.rs", "src/social/model/response.rs"].contains(&path);
+    let is_literal = |line: &str| holds_word(line, "PostView {") && !line.contains("-> PostView {");
+    let lines = code.lines().enumerate().filter(|(_, line)| is_checked && is_literal(line));
+    lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }
 
 fn check_unsafe(path: &str, code: &str) -> Vec<String> {
@@ -450,20 +410,10 @@ fn the_source_is_tidy() {
             findings.extend(check_unsafe(&path, &code));
             findings.extend(check_imports(&path, &code));
             findings.extend(check_purity(&path, &code));
+            findings.extend(check_viewer(&path, &code));
             findings.extend(check_module_docs(&path, &text));
         }
     }
-    assert!(findings.is_empty(), "\n{}\n", findings.join("\n"));
-}
-
-#[test]
-fn modules_do_not_import_each_other_in_circles() {
-    let read = |path: String| {
-        let code = code_of(&std::fs::read_to_string(root().join(&path)).unwrap());
-        (path, code)
-    };
-    let sources: Vec<(String, String)> = files(&root(), "src", ".rs").into_iter().map(read).collect();
-    let findings: Vec<String> = WITHOUT_CIRCLES.iter().flat_map(|folder| check_circles(folder, &sources)).collect();
     assert!(findings.is_empty(), "\n{}\n", findings.join("\n"));
 }
 
@@ -496,33 +446,13 @@ fn comments_and_literals_are_not_code() {
 
 #[test]
 fn imports_against_the_direction_are_found() {
-    let found = check_imports("src/service/feed.rs", "use crate::wire::frame;\nuse crate::id::Seq;\n");
+    let found = check_imports("src/social/feed.rs", "use crate::wire::frame;\nuse crate::id::Seq;\n");
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].starts_with("src/service/feed.rs:1: service may not import wire"));
+    assert!(found[0].starts_with("src/social/feed.rs:1: social may not import wire"));
     assert_eq!(check_imports("src/core/node.rs", "use crate::{id::Seq, store::Store, wire::{frame, peer}};").len(), 1);
     assert_eq!(check_imports("src/net/mod.rs", "fn f() { crate::core::io::go() }").len(), 1);
     assert_eq!(check_imports("src/id.rs", "use crate::limits::X;"), Vec::<String>::new());
     assert_eq!(check_imports("src/cellar.rs", "").len(), 1);
-}
-
-#[test]
-fn circles_of_imports_are_found() {
-    let check = |sources: &[(&str, &str)]| {
-        let sources = sources.iter().map(|(path, code)| (format!("src/core/{path}"), (*code).to_owned()));
-        check_circles("src/core", &sources.collect::<Vec<_>>()).concat()
-    };
-    let root = ("mod.rs", "mod a;\nmod b;\nuse a::go;");
-    assert_eq!(check(&[root, ("a.rs", "use crate::core::b::B;"), ("b.rs", "use crate::id::Seq;")]), "");
-    assert!(
-        check(&[("a.rs", "use super::b::B;"), ("b.rs", "use crate::core::{a::A, c};")]).contains(": a -> b -> a: ")
-    );
-    assert!(check(&[root, ("a.rs", "use super::Item;")]).contains(": a -> mod -> a: "));
-    assert!(
-        check(&[("a.rs", "use super::b;"), ("b.rs", ""), ("b/x.rs", "use super::super::a;")]).contains("a -> b -> a")
-    );
-    // Inside one module, and in tests, everything may be used.
-    assert_eq!(check(&[("a.rs", "use b::B;"), ("a/b.rs", "use super::A;")]), "");
-    assert_eq!(check(&[("a.rs", "use super::b;"), ("b.rs", "#[cfg(test)]\nmod tests { use crate::core::a; }")]), "");
 }
 
 #[test]
@@ -534,6 +464,13 @@ fn effects_in_pure_rooms_are_found() {
         assert!(check_purity("src/runtime/mod.rs", sample).is_empty(), "{sample}");
     }
     assert!(check_purity("src/core/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
+}
+
+#[test]
+fn posts_that_bypass_the_viewer_are_found() {
+    assert_eq!(check_viewer("src/social/search/mod.rs", "let post = PostView { id, text };").len(), 1);
+    assert!(check_viewer("src/social/viewer/render.rs", "let post = PostView { id, text };").is_empty());
+    assert!(check_viewer("src/social/search/mod.rs", "fn marked(post: PostView) -> PostView {").is_empty());
 }
 
 #[test]

@@ -46,6 +46,7 @@ use crate::wire::peer::PeerMessage;
 mod clients;
 mod heartbeats;
 mod peers;
+mod schedule;
 
 /// What a node is told at its start.
 #[derive(Debug, Clone)]
@@ -118,7 +119,7 @@ pub struct Node {
     hearing: Hearing,
     clock_error: ClockError,
     steady_clock: SteadyClock,
-    heartbeats: heartbeats::Schedule,
+    heartbeats: schedule::Schedule,
     /// When timeouts were last looked at: silences that were suspicious then are not news.
     looked_at: Instant,
 }
@@ -150,7 +151,7 @@ impl Node {
             hearing: Hearing::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
             steady_clock: SteadyClock::new(now),
-            heartbeats: heartbeats::Schedule::new(at),
+            heartbeats: schedule::Schedule::new(at),
             looked_at: at,
             config,
         }
@@ -182,7 +183,7 @@ impl Node {
         self.trim_posts(now, out);
         self.relay.handle_timeout(now.mono, out);
         for host in self.members.take_silent_hosts(now.mono) {
-            tracing::info!(%host, "silent: taken for down");
+            tracing::info!(%host, "host is down: no heartbeats");
             self.on_host_changed(now, host, out);
         }
         self.decide(now, out);
@@ -393,8 +394,8 @@ impl Node {
     fn on_verdict(&mut self, now: Now, duty: Duty, verdict: Verdict, out: &mut Outputs) {
         match verdict {
             // A primary tells of itself once the store has given it the epoch.
-            Verdict::Won if duty != Duty::Serve => tracing::info!(?duty, "taken"),
-            Verdict::Lost => tracing::info!(?duty, "given up"),
+            Verdict::Won if duty != Duty::Serve => tracing::info!(?duty, "won the election"),
+            Verdict::Lost => tracing::info!(?duty, "stepped down"),
             Verdict::Won | Verdict::Follow | Verdict::Same => {}
         }
         match (duty, verdict) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Node;
+use super::schedule::Schedule;
 use crate::core::duties::Duties;
 use crate::core::io::{Output, Outputs};
 use crate::core::membership::{Ended, relay_order};
@@ -13,30 +14,6 @@ use crate::time::{Hlc, Instant, Now};
 use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord};
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::HeardHost;
-
-/// When the next heartbeats of each kind are due.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Schedule {
-    /// To siblings and the masters of other hosts.
-    processes: Instant,
-    relays: Instant,
-    /// Counts those to relays.
-    turn: usize,
-    /// Whether the last ones said that the host serves nobody.
-    were_quiet: bool,
-}
-
-impl Schedule {
-    pub(super) fn new(now: Instant) -> Self {
-        Self { processes: now, relays: now, turn: 0, were_quiet: false }
-    }
-
-    /// Another host has a new relay, or the link to the old one is gone. It knows nobody until it is called, and meanwhile writes
-    /// there wait for their copies.
-    pub(super) fn call_relays(&mut self, now: Instant) {
-        self.relays = now;
-    }
-}
 
 impl Node {
     /// When the next heartbeat is due. The first person to come is told of at once.
