@@ -1,4 +1,4 @@
-//! Shared by the fuzz targets, each of which tests one decoder: see docs/hostile.md.
+//! Shared by the fuzz targets, each of which tests one decoder: see docs/design/testing.md.
 
 use std::fmt::Debug;
 

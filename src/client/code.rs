@@ -15,7 +15,7 @@ pub fn read_code(typed: &str) -> Result<PostText, ClientError> {
         }
         code.push(letter.to_ascii_lowercase());
     }
-    code.parse().map_err(|_| ClientError::Invalid("this is not a code".to_owned()))
+    code.parse().map_err(|_| ClientError::Invalid("this is not a valid code".to_owned()))
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ pub(super) fn start(
     cancel: CancellationToken,
 ) -> Result<(mpsc::Sender<Command>, TaskTracker), ClientError> {
     if options.servers.is_empty() {
-        return Err(ClientError::Invalid("the options name no server".into()));
+        return Err(ClientError::Invalid("no server is configured".into()));
     }
     let (endpoint, owned) = match options.endpoint.clone() {
         Some(endpoint) => (endpoint, None),
@@ -324,7 +324,7 @@ impl Driver {
                 if let Some(task) = self.feeds.get_mut(&feed)
                     && let Some((present, stop)) = task.stream.take_if(|(present, _)| *present == stream)
                 {
-                    tracing::trace!(stream = present.0, "a feed's stream is closed");
+                    tracing::trace!(stream = present.0, "stream closed");
                     stop.cancel();
                 }
             }

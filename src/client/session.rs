@@ -393,7 +393,7 @@ impl Session {
                 Some((ErrorCode::UnknownProcess, format!("the address of {process} is not known")))
             }
             Route::Server if self.login == Login::Anonymous => {
-                Some((ErrorCode::NotLoggedIn, "this client was made without an identity".to_owned()))
+                Some((ErrorCode::NotLoggedIn, "this client has no identity".to_owned()))
             }
             Route::Session | Route::Any | Route::Process(_) | Route::Server => None,
         };

@@ -21,7 +21,7 @@ impl StoppedReaders {
             let before = since.get(&process).copied().unwrap_or(bytes);
             let grown = bytes.saturating_sub(before);
             if grown > limits::STOPPED_GROWTH_MAX {
-                tracing::warn!(%process, grown, "is stopped, and the store grows: killed");
+                tracing::warn!(%process, grown, "killed a stopped process whose open read made the store grow");
                 out.push(Output::Kill { process });
             } else {
                 self.0.insert(process, before);
@@ -34,7 +34,7 @@ impl StoppedReaders {
 pub(crate) fn kill_lock_holders(members: &Membership, suspect: Option<ProcessId>, out: &mut Outputs) {
     for (process, life) in members.siblings() {
         if life == Life::Stopped || (life == Life::Up && Some(process) == suspect) {
-            tracing::warn!(%process, "holds the store's lock: killed");
+            tracing::warn!(%process, "killed a process that held the store's write lock");
             out.push(Output::Kill { process });
         }
     }

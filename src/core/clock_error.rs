@@ -101,7 +101,7 @@ impl ClockError {
         }
         let error = self.bounds.error(now);
         if error.abs_diff(self.logged) > micros(limits::CLOCK_ERROR_MAX) {
-            tracing::warn!(ahead_s = error / 1_000_000, "this machine's clock, as most hosts see it");
+            tracing::warn!(ahead_s = error / 1_000_000, "this machine's clock differs from most hosts");
             self.logged = error;
         }
     }

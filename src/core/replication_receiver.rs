@@ -343,7 +343,7 @@ impl Stream {
             self.tell_at = Some(now);
             match (item, outcome) {
                 (_, WriteOutcome::Refused(reason)) => {
-                    tracing::warn!(%from, reason, "entries refused");
+                    tracing::warn!(%from, reason, "rejected replicated entries");
                     return Health::Broken;
                 }
                 (Item::Batch(place, batch), WriteOutcome::Waits { on }) => {

@@ -531,7 +531,7 @@ impl Stream {
             let seconds = self.patience.as_secs();
             tracing::warn!(
                 %host, to = ?self.to, batches, ?first, ?held,
-                "the receiver acknowledged nothing of what is in flight for {seconds} s: sent again"
+                "no acknowledgement for {seconds} s: sending the entries again"
             );
             self.patience = (self.patience * 2).min(limits::REPLICATION_STALL_MAX);
         }

@@ -73,7 +73,7 @@ impl Reports {
         for upto in compared.differing {
             let has_room = self.differing.len() < limits::LOG_DIFFERENCES_MAX;
             if has_room && self.differing.insert(Difference { upto, with }) {
-                tracing::error!(?upto, %with, "that host's log differs from ours in the block that ends here");
+                tracing::error!(?upto, %with, "another host's log differs from ours in the block that ends at this entry");
             }
         }
     }
@@ -102,7 +102,7 @@ impl Reports {
             if is_comparable && other.digest != own.digest {
                 let seen = StateDiffers { at: now, epoch: other.epoch, vector: other.vector.clone() };
                 if self.state_differs.insert(other.host, seen).is_none() {
-                    tracing::error!(with = %other.host, "that host holds the same entries and different state");
+                    tracing::error!(with = %other.host, "another host has the same entries but different state");
                 }
             } else {
                 let is_over = |seen: &StateDiffers| {

@@ -92,7 +92,7 @@ impl SteadyClock {
     pub(crate) fn look(&mut self, now: Now) -> Duration {
         let by = now.ahead(now.wall).saturating_sub(self.ahead);
         if by.unsigned_abs() > micros(limits::TRIM_SKEW_MAX) {
-            tracing::warn!(by_s = by / 1_000_000, "the clock was set: no posts are removed by age for a day");
+            tracing::warn!(by_s = by / 1_000_000, "the clock jumped, so retention by age is paused for a day");
             *self = Self::new(now);
         }
         now.boot.since(self.since)
@@ -143,7 +143,7 @@ impl Trimming {
             return false;
         }
         self.trim = trim;
-        tracing::info!(before = ?trim.wall(), "posts are trimmed");
+        tracing::info!(before = ?trim.wall(), "trimmed old posts");
         match self.asked {
             Asked::No => self.rest(now),
             // Perhaps there is more than one trim takes.

@@ -8,7 +8,7 @@
 //! empty disk or a restored backup has no log to go on with, and begins a new incarnation. A disk may also have been put back
 //! to an older state by hand, and then the next entries would get the names of lost ones. So the first primary after its
 //! whole host was down asks the other hosts what they hold of its log, and begins a new incarnation if one holds more. It
-//! waits only for hosts that can be reached (`docs/backup.md` says what that means for operators). A host that finds another one in
+//! waits only for hosts that can be reached (`docs/how-to/back-up.md` says what that means for operators). A host that finds another one in
 //! its lane (`Origin::lane`) begins a new one, too.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -318,7 +318,7 @@ impl Serving {
         let heard = doubt.map(|(_, heard)| heard).unwrap_or_default();
         let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
         if is_put_back {
-            tracing::warn!("another host holds more of this host's log: was the machine put back?");
+            tracing::warn!("another host holds more of this host's log: was this machine rolled back?");
             heard.values().for_each(|vector| leadership.wanted.merge(vector));
         } else {
             heard.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
@@ -398,7 +398,7 @@ impl Serving {
         while own.vector.get(origin).max(leadership.wanted.get(origin)) > Seq::ZERO {
             origin = draw();
         }
-        tracing::info!(%origin, "this host begins a new log");
+        tracing::info!(%origin, "started a new log for this host");
         leadership.primary.begin(origin, out);
     }
 
@@ -430,7 +430,7 @@ impl Serving {
     }
 
     fn no_longer(&self) -> Refusal {
-        Refusal::new(ErrorCode::NotServing, format!("{} no longer serves: ask again", self.me))
+        Refusal::new(ErrorCode::NotServing, format!("{} is no longer the primary: try again", self.me))
     }
 
     /// Sends everybody elsewhere while the disk hangs, as long as another host is ready for them.
@@ -453,14 +453,14 @@ impl Serving {
         }
         match disk {
             Disk::Works => {
-                tracing::info!("the disk goes on");
+                tracing::info!("the disk responds again");
                 // Meanwhile, nothing was stored here of what others did.
                 leadership.catch_up(now, members);
             }
             Disk::IsFull => {}
-            Disk::Hangs => tracing::warn!("the disk hangs, and no other host is ready"),
+            Disk::Hangs => tracing::warn!("the disk does not respond, and no other host is ready"),
             Disk::IsReplaced => {
-                tracing::warn!("the disk hangs: other hosts serve meanwhile");
+                tracing::warn!("the disk does not respond, so other hosts serve the clients");
                 leadership.primary.hand_back(&refusal, out);
             }
         }

@@ -93,12 +93,12 @@ impl Sessions {
     ) -> Result<(PublicKey, Share), Refusal> {
         let client = self.clients.get_mut(&client).filter(|client| client.key.is_some());
         let Some(Client { key: Some(own), rank, share, session, asked_at, .. }) = client else {
-            return Err(Refusal::new(ErrorCode::NotLoggedIn, "this connection proves no key of a person"));
+            return Err(Refusal::new(ErrorCode::NotLoggedIn, "this connection has no user key: log in first"));
         };
         if named.is_some() && *rank != Rank::Operator {
             return Err(Refusal::new(
                 ErrorCode::NotOperator,
-                "only processes of the cluster may ask for somebody else",
+                "only processes of the cluster may send requests for another user",
             ));
         }
         if *session == Session::None {
@@ -134,7 +134,7 @@ impl Sessions {
         };
         self.codes.take(now, client.addr, 1).map_err(|wait| {
             let wait = wait.as_secs() + 1;
-            let message = format!("too many passwords and codes came from your address: try again in {wait} s");
+            let message = format!("too many passwords and codes were tried from your address: try again in {wait} s");
             Refusal::new(ErrorCode::OverBudget, message)
         })
     }

@@ -24,7 +24,7 @@ pub enum FrameError {
         max: usize,
     },
     /// The body is not the expected message.
-    #[error("a frame that cannot be read: {0}")]
+    #[error("invalid frame: {0}")]
     Malformed(String),
 }
 

@@ -1,7 +1,7 @@
 //! What a host's primary tells of its host every second, beside the heartbeats, which have no room for more.
 //!
 //! A report reaches `gaggle status` as it is: a new column is a field here, and the place in [`crate::core`] that fills it. After the
-//! first release, it needs a message of its own, too (`docs/formats.md`).
+//! first release, it needs a message of its own, too (`docs/reference/compatibility.md`).
 
 use serde::{Deserialize, Serialize};
 

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! The program runs itself again in a network and a mount namespace, so that it can neither harm nor leave behind
-//! anything on this machine. What the machine does not allow is skipped, and named. `docs/drills.md` tells more.
+//! anything on this machine. What the machine does not allow is skipped, and named. `docs/design/testing.md` tells more.
 
 #![expect(clippy::unwrap_used, reason = "test code: what fails here fails the test")]
 #![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Attacks a temporary cluster with a hostile QUIC peer: see docs/hostile.md. Arguments are the names of attacks; the default is all.
+# Attacks a temporary cluster with a hostile QUIC peer: see docs/design/testing.md. Arguments are the names of attacks; the default is all.
 # HOSTILE_VENV: a folder in which to keep the Python environment. GAGGLE: the binary to test.
 set -euo pipefail
 

@@ -19,7 +19,7 @@
 //! | `RollBack` | a disk is put back to an older state by hand, or as a snapshot of a virtual machine: nothing says so |
 //!
 //! A host that was rolled back settles only when all others have answered: whatever may happen otherwise is not promised
-//! (`docs/backup.md`). A `Batch` stays in flight until its receiver's process ends: so in some run it is lost, late, overtaken
+//! (`docs/how-to/back-up.md`). A `Batch` stays in flight until its receiver's process ends: so in some run it is lost, late, overtaken
 //! or taken twice. An answer (`Held`, `Answered`) is one step, since an older one says less of the same. Inside a host,
 //! processes are one: the fence is the other model's. A write is acknowledged, as in the code, in the same step that finds its
 //! copies.

@@ -289,7 +289,7 @@ impl Calls {
         }
         match key {
             CallKey::Caller(call) => cx.out.push(Output::Answer { call, result }),
-            CallKey::Own(number) => tracing::debug!(number, ok = result.is_ok(), "an own call has ended"),
+            CallKey::Own(number) => tracing::debug!(number, ok = result.is_ok(), "internal call finished"),
         }
     }
 

@@ -273,7 +273,7 @@ impl Connections {
             return Err(Trouble { kind: TroubleKind::Protocol, why });
         };
         if conn.process != process {
-            let why = format!("the process at its address calls itself {process}");
+            let why = format!("the process at its address identifies as {process}");
             return Err(Trouble { kind: TroubleKind::Identity, why });
         }
         if let State::Greeting { from } = conn.state {

@@ -151,7 +151,7 @@ impl Node {
             if self.relay.is_active() {
                 changed = self.members.on_remote_relay(now.mono, host);
                 if changed == Changed::Yes {
-                    tracing::info!(%host, "can be reached");
+                    tracing::info!(%host, "host is reachable");
                 }
             }
             let source = if self.relay.is_active() { ViewSource::Itself } else { ViewSource::Overheard };
