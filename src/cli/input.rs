@@ -107,7 +107,9 @@ pub(crate) fn is_option(text: &str) -> bool {
 /// An option in a text, if it is one without which the text must not be posted.
 pub(crate) fn option_in(text: &str) -> Option<&str> {
     let mut names = text.split_whitespace().filter_map(|word| word.split('=').next());
-    names.find(|name| ["--warning", "--as"].contains(name))
+    let narrows =
+        |name: &str| ["--vis", "--private", "--followers", "--direct"].iter().any(|one| name.starts_with(one));
+    names.find(|name| ["--warning", "--as", "--unlisted"].contains(name) || narrows(name))
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ impl Chat {
                 let (typed, until) = pending.map_or_else(Default::default, |pending| (pending.typed, pending.until));
                 // Other commands do no harm twice, and typed again later they may mean something else.
                 let verb = typed.trim_start_matches('/').split_whitespace().next().unwrap_or_default().to_lowercase();
-                let is_post = until == Until::Shown || verb == "post" || verb == "reply";
+                let is_post = until == Until::Shown || ["post", "reply", "dm"].contains(&verb.as_str());
                 if is_post && failure.kind == Kind::OutcomeUnknown {
                     self.unsure.insert(typed.clone(), id.clone());
                 }

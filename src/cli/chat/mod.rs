@@ -9,6 +9,7 @@ mod completion;
 mod editor;
 mod history;
 pub(crate) mod live_area;
+pub(crate) mod mistakes;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -22,7 +23,7 @@ pub(crate) use history::History;
 
 use crate::cli::escape::{escape, escape_lines};
 use crate::cli::failure::Failure;
-use crate::cli::input::{option_in, post_text};
+use crate::cli::input::post_text;
 use crate::cli::output::{Output, Paint};
 use crate::cli::session::notice_text;
 use crate::client::{HostId, Notice, PostId, ProcessId};
@@ -31,6 +32,7 @@ use crate::id::{PostText, RequestId, UserId};
 use crate::time::{Hlc, Wall};
 use completion::{Completion, Known};
 use editor::{Editor, Way};
+use mistakes::{is_private, needs_confirmation, not_a_post, recipient};
 
 /// What the help of CHAT ends with.
 const ELSE_IN_CHAT: &str = "Any other line is posted. Alt-Enter inserts a line break, // starts a post with a slash, and Tab completes @names, commands and post ids.";
@@ -66,28 +68,6 @@ impl<'a> Said<'a> {
 
 /// The question before a post that [`needs_confirmation`].
 const MEANT_AS_POST: &str = "commands start with /; press Enter again to post this";
-
-/// Whether a line typed in chat is more likely a command without its slash than a post.
-pub(crate) fn needs_confirmation(line: &str) -> bool {
-    is_private(line) || ["quit", "exit", "help"].contains(&line.trim().to_ascii_lowercase().as_str())
-}
-
-/// Whether a line reads like a command that others must not see, not even until it is deleted.
-fn is_private(line: &str) -> bool {
-    let line = line.trim().trim_start_matches(['.', '/']).to_lowercase();
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let hides_user = |command: &str| ["block", "mute", "unblock", "unmute"].contains(&command);
-    match words[..] {
-        ["password", ..] | ["gaggle", "password" | "login", ..] => true,
-        ["gaggle", command, ..] | [command, _] | [command, _, "--undo"] | [command, "--undo", _]
-            if hides_user(command) =>
-        {
-            true
-        }
-        ["login", ref rest @ ..] => rest.iter().any(|word| word.starts_with("--")),
-        _ => option_in(&line).is_some(),
-    }
-}
 
 /// How the person left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -325,7 +305,8 @@ impl Chat {
     }
 
     fn would_publish(&self, typed: &str) -> bool {
-        self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if needs_confirmation(text))
+        let is_doubtful = |text| needs_confirmation(text) && recipient(text).is_none();
+        self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if is_doubtful(text))
     }
 
     /// Takes what was pasted. Several lines may belong together, or each be a post or a command: unless they go on with what was typed,
@@ -474,6 +455,9 @@ impl Chat {
     }
 
     fn post(&mut self, text: &str, now: Wall) -> Vec<Effect> {
+        if recipient(text).is_some() {
+            return self.give_back(text, &not_a_post());
+        }
         match post_text(text.trim_end()) {
             Ok(post) => vec![Effect::Post(self.begin(text, Until::Shown, now), post)],
             Err(failure) => self.give_back(text, &failure),

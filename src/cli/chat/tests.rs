@@ -93,6 +93,22 @@ fn quit_exit_and_help_are_posted_only_after_confirmation() {
 }
 
 #[test]
+fn a_mistyped_direct_message_is_never_posted_or_saved() {
+    for line in ["dm ann secret", "//dm ann secret", ".dm @ann secret", "gaggle dm ann 'secret'"] {
+        let mut chat = chat(Place::Chat);
+        assert_eq!(say(&mut chat, line), [], "{line}");
+        assert_eq!([(); 3].map(|()| press(&mut chat, KeyCode::Enter).len()), [0; 3], "{line}");
+        assert!(drawn(&mut chat, 80, NOON).0[1].contains("looks like a direct message"));
+        assert_eq!(chat.input.take(), line, "it stays in the input, to be corrected");
+    }
+    let mut chat = chat(Place::Chat);
+    chat.handle_paste("hello\n/dm ann secret");
+    assert_eq!(press(&mut chat, KeyCode::Tab), [Effect::Post(id("id-1"), "hello".parse().unwrap())]);
+    chat.input.take();
+    assert_eq!(say(&mut chat, "/dm ann secret"), [Effect::Run(id("id-2"), "dm ann secret".into())]);
+}
+
+#[test]
 fn a_secret_is_neither_posted_nor_kept_by_mistake() {
     let mut chat = chat(Place::Chat);
     for text in [
@@ -101,6 +117,7 @@ fn a_secret_is_neither_posted_nor_kept_by_mistake() {
         "block bob",
         "mute bob --undo",
         "unblock bob",
+        "for friends --visibility followers",
         "he dies --warning film",
     ] {
         assert_eq!(say(&mut chat, text), [], "{text}");

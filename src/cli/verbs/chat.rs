@@ -9,7 +9,8 @@ use clap::Args;
 use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 
-use crate::cli::chat::{Bell, CommandHelp, Place, Said, needs_confirmation};
+use crate::cli::chat::mistakes::{needs_confirmation, not_a_post, recipient};
+use crate::cli::chat::{Bell, CommandHelp, Place, Said};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
@@ -19,7 +20,8 @@ use crate::cli::session::Session;
 use crate::cli::tasks::print_aside;
 use crate::cli::verbs::post::WAITING_MAX;
 use crate::cli::verbs::{commands, prompt};
-use crate::client::{FeedItem, LiveList, WriteOp};
+use crate::client::{ClientError, FeedItem, LiveList, WriteOp};
+use crate::error::ErrorCode;
 use crate::id::RequestId;
 use crate::limits;
 
@@ -41,6 +43,19 @@ impl Verb for Chat {
             return prompt::run(context, Place::Chat, if self.bell { Bell::On } else { Bell::Off });
         }
         as_person(context, async |session| Lines::new(context.output).run(session).await)
+    }
+}
+
+/// Whether a piped line is meant as a direct message: somebody may be typing through `ssh` without a terminal. A script's
+/// "dm me for details" is still posted, because it names no user.
+async fn is_piped_message(session: &Session, line: &str) -> bool {
+    let Some(name) = recipient(line) else { return false };
+    if line.trim_start().starts_with('/') {
+        return true;
+    }
+    match session.client().profile(Some(name.to_owned())).await {
+        Err(ClientError::Refused(refusal)) => refusal.code != ErrorCode::UnknownUser,
+        Ok(_) | Err(_) => true,
     }
 }
 
@@ -107,6 +122,10 @@ impl Lines {
         {
             match Said::of(text) {
                 Said::Command(command) => return self.command(session, command).await,
+                Said::Post(post) if recipient(post).is_some() => {
+                    self.output.failure(&not_a_post());
+                    return Ok(true);
+                }
                 Said::Post(post) if needs_confirmation(post) && asked.as_deref() != Some(post) => {
                     self.output.notice(
                         "not-posted",
@@ -117,6 +136,11 @@ impl Lines {
                 }
                 Said::Post(post) => *text = post.to_owned(),
             }
+        }
+        if let Ok(text) = &line.text
+            && is_piped_message(session, text).await
+        {
+            line.text = Err(not_a_post().hint("send it with `gaggle dm NAME TEXT`, or publish it with `gaggle post`"));
         }
         self.post(session, line);
         Ok(true)

@@ -119,16 +119,14 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
     }
     let last = command.get_positionals().last();
     if last.is_some_and(clap::Arg::is_allow_hyphen_values_set) {
-        let texts = rest.trim().splitn(command.get_positionals().count(), char::is_whitespace);
-        words.push("--");
-        words.extend(texts.map(str::trim).filter(|word| !word.is_empty()));
+        words.extend(up_to_text(&command, rest));
         if let Some(text) = words.last().filter(|text| is_option(text)) {
             return Err(Failure::usage(format!("option {text} is not available here"))
                 .hint("to use it as the text, put it in quotes"));
         }
         let is_open = |text: &&&str| quoted(text).is_none_or(|(_, after)| !after.is_empty());
         if let Some(option) = words.last().filter(is_open).and_then(|text| option_in(text)) {
-            let hint = "use it from a shell, or put the whole text in quotes if it is part of the text";
+            let hint = format!("{options}, which go before the text; to post it as text, put the whole text in quotes");
             return Err(Failure::usage(format!("option {option} is not available here")).hint(hint));
         }
         if let Some((text, after)) = words.last().copied().and_then(quoted) {
@@ -155,6 +153,33 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
         return Err(Failure::usage("--follow is not available here").hint("chat shows your timeline live"));
     }
     Ok(Parsed { entry, matches })
+}
+
+/// Splits the arguments of a command whose last one is a text: options, `--`, then the positional arguments. Options before
+/// the text are recognised only if their value is one word from a fixed set, as for `--visibility`.
+fn up_to_text<'a>(command: &Command, line: &'a str) -> Vec<&'a str> {
+    let is_choice = |word: &str| {
+        let name = word.split('=').next().and_then(|name| name.strip_prefix("--"));
+        let mut choices = command.get_opts().filter(|option| !option.get_possible_values().is_empty());
+        name.is_some() && choices.any(|option| option.get_long() == name)
+    };
+    let next =
+        |rest: &'a str| rest.split_once(char::is_whitespace).map_or((rest, ""), |(word, rest)| (word, rest.trim()));
+    let (mut options, mut positionals, mut rest) = (Vec::new(), vec!["--"], line.trim());
+    while !rest.is_empty() {
+        let (word, after) = next(rest);
+        if is_choice(word) {
+            let (value, after) = if word.contains('=') { ("", after) } else { next(after) };
+            options.extend([word, value].into_iter().filter(|word| !word.is_empty()));
+            rest = after;
+        } else if positionals.len() < command.get_positionals().count() {
+            positionals.push(word);
+            rest = after;
+        } else {
+            positionals.push(std::mem::take(&mut rest));
+        }
+    }
+    [options, positionals].concat()
 }
 
 /// What stands between the quotes with which a text begins, and what comes after them.
