@@ -22,7 +22,8 @@ use crate::cli::profile::Profiles;
 use crate::cli::runner::on_one_thread;
 use crate::cli::session::{Credentials, Session};
 use crate::cli::short_id::short_id;
-use crate::client::{ListPart, Profile};
+use crate::client::ListPart;
+use crate::client::v2::Profile;
 
 /// The variable with the name of the shell that wants a completion.
 pub(crate) const VARIABLE: &str = "GAGGLE_COMPLETE";
@@ -46,7 +47,8 @@ pub(crate) fn attach(command: Command) -> Command {
     let command = command.mut_args(|argument| complete(argument, "", &verbs));
     command.mut_subcommands(|verb| {
         let name = verb.get_name().to_owned();
-        verb.mut_args(|argument| complete(argument, &name, &verbs))
+        let with_completers = |command: Command| command.mut_args(|argument| complete(argument, &name, &verbs));
+        with_completers(verb).mut_subcommands(with_completers)
     })
 }
 
@@ -97,7 +99,7 @@ fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
 
 fn people(typed: &OsStr) -> Vec<CompletionCandidate> {
     let text = typed.to_string_lossy().into_owned();
-    let found = ask(async |session| Ok(session.client().people(text, String::new()).await?.0));
+    let found = ask(async |session| Ok(session.client().search_accounts(text, String::new()).await?.0));
     let shown = |one: Profile| (one.name, Some(escape(&one.display_name)).filter(|name| !name.is_empty()));
     matching(typed, found.into_iter().map(shown))
 }

@@ -368,6 +368,6 @@ mod tests {
         assert_eq!(Failure::from(file(ErrorKind::StorageFull)).kind, Kind::Failed);
         let failure = Failure::from(file(ErrorKind::PermissionDenied));
         assert_eq!(failure.kind, Kind::Identity);
-        assert_eq!(failure.hint.as_deref(), Some("check who owns it, and its folder"));
+        assert_eq!(failure.hint.as_deref(), Some("check the owner of the file and its folder"));
     }
 }

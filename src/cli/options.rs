@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tracing_subscriber::EnvFilter;
 
 use crate::cli::failure::Failure;
 use crate::cli::output::Output;
-use crate::client::Client;
+use crate::client::v2::{Client, Visibility};
 use crate::id::{HostId, RequestId, UserName};
 use crate::topology::AckLevel;
 
@@ -73,6 +73,13 @@ impl RequestOptions {
     pub(crate) fn id(self, client: &Client) -> RequestId {
         self.id.unwrap_or_else(|| client.new_request_id())
     }
+}
+
+/// Parses a visibility. The command line calls Mastodon's `private` `followers`, and accepts both.
+pub(crate) fn visibility() -> impl TypedValueParser<Value = Visibility> {
+    let followers = PossibleValue::new("followers").alias("private");
+    PossibleValuesParser::new(["public".into(), "unlisted".into(), followers, "direct".into()])
+        .try_map(|text| text.parse::<Visibility>())
 }
 
 /// `--log`, for verbs that start processes.

@@ -10,7 +10,7 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::short_id::short_id;
 use crate::cli::when::{self, Reading};
 use crate::cli::wrap::{columns, painted_rows};
-use crate::client::{Notification, NotificationKind, PostDetails, ShownPost};
+use crate::client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
 use crate::convert;
 use crate::limits;
 pub(crate) use crate::ops::clock::rfc3339;
@@ -260,16 +260,16 @@ impl Output {
     }
 
     /// Prints posts, a line each.
-    pub(crate) fn posts(self, posts: &[ShownPost], reading: Reading) -> Result<(), Failure> {
+    pub(crate) fn posts(self, posts: &[PostView], reading: Reading) -> Result<(), Failure> {
         posts.iter().try_for_each(|post| self.text_line(&self.post_line(post, reading)))
     }
 
     /// A post that has just come, as `timeline --follow` and `chat` print it.
-    pub(crate) fn post(self, post: &ShownPost) -> String {
+    pub(crate) fn post(self, post: &PostView) -> String {
         self.post_line(post, Reading::Later)
     }
 
-    fn post_line(self, post: &ShownPost, reading: Reading) -> String {
+    fn post_line(self, post: &PostView, reading: Reading) -> String {
         if self.is_json() {
             return versioned(post_json(post));
         }
@@ -277,7 +277,7 @@ impl Output {
     }
 
     /// A post for people, with its time in these words. One that concerns the reader has a mark, too, if there are no colours.
-    pub(crate) fn post_at(self, time: &str, name: Paint, post: &ShownPost) -> String {
+    pub(crate) fn post_at(self, time: &str, name: Paint, post: &PostView) -> String {
         let details = &post.details;
         let time = self.paint(Paint::Dim, time);
         let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
@@ -288,11 +288,24 @@ impl Output {
         let [to, by] = [to, by].map(Option::unwrap_or_default);
         let text = self.text(post);
         let counts = self.counts(details);
-        format!("{time}  {id}  {author}{to}{by}: {text}{counts}")
+        format!("{time}  {id}  {author}{to}{by}{}: {text}{counts}", self.audience(details))
+    }
+
+    /// The mark of a post that is not public. It goes before the colon, where the text cannot imitate it.
+    fn audience(self, details: &PostDetails) -> String {
+        let recipients = escape(&details.recipient_names.join(", "));
+        let (paint, mark) = match (details.visibility(), recipients.as_str()) {
+            (Visibility::Public, _) => return String::new(),
+            (Visibility::Unlisted, _) => (Paint::Dim, "unlisted".to_owned()),
+            (Visibility::Private, _) => (Paint::Attention, "followers only".to_owned()),
+            (Visibility::Direct, "") => (Paint::Attention, "direct, no recipients".to_owned()),
+            (Visibility::Direct, names) => (Paint::Attention, format!("direct to {names}")),
+        };
+        format!(" {}", self.paint(paint, &format!("[{mark}]")))
     }
 
     /// What a post says, or the warning that its author has put before that. On a terminal, a long one leaves room for others.
-    fn text(self, post: &ShownPost) -> String {
+    fn text(self, post: &PostView) -> String {
         let mut text = match (post.warning(), self.warned) {
             (Some(warning), Warned::Open) => escape_lines(&format!("{warning}\n{}", post.text)),
             (warning, _) => escape_lines(warning.unwrap_or(&post.text)),
@@ -314,15 +327,22 @@ impl Output {
 
     /// What somebody did that concerns the reader, for people, with its time in these words.
     pub(crate) fn notification_at(self, time: &str, notification: &Notification) -> String {
+        let is_direct = notification.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct);
         let words = match notification.kind {
+            NotificationKind::Mention if is_direct => "sent you a message",
+            NotificationKind::FollowRequest => {
+                &format!("requested to follow you ({}requests accept {})", prefix(), escape(&notification.by))
+            }
             NotificationKind::Mention => "mentioned you",
             NotificationKind::Reply => "replied to you",
-            NotificationKind::Join => "followed you",
+            NotificationKind::Follow => "followed you",
             NotificationKind::Like => "liked your post",
             NotificationKind::Boost => "boosted your post",
         };
-        let about =
-            |post: &ShownPost| format!(" {}: {}", self.paint(Paint::Dim, &short_id(post.id.as_str())), self.text(post));
+        let about = |post: &PostView| {
+            let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
+            format!(" {id}{}: {}", self.audience(&post.details), self.text(post))
+        };
         let about = notification.post.as_ref().map(about).unwrap_or_default();
         let by = self.paint(Paint::Name, &escape(&notification.by));
         format!("{}  {by} {words}{about}", self.paint(Paint::Dim, time))
@@ -377,12 +397,13 @@ fn versioned(mut value: Value) -> String {
 }
 
 /// When a post was made, or boosted if that is why it is shown. Its timestamp may say when it was bookmarked.
-fn time_of(post: &ShownPost) -> Wall {
+fn time_of(post: &PostView) -> Wall {
     let details = &post.details;
-    if details.boosted_by.is_some() { post.timestamp.hlc.wall() } else { details.made.wall() }
+    if details.boosted_by.is_some() { post.timestamp.hlc.wall() } else { details.created.wall() }
 }
 
-fn post_json(post: &ShownPost) -> Value {
+/// A post in `--json`.
+pub(crate) fn post_json(post: &PostView) -> Value {
     let details = &post.details;
     let value = json!({
         "id": post.id.as_str(),
@@ -397,11 +418,15 @@ fn post_json(post: &ShownPost) -> Value {
         "replies": details.replies,
         "edited": details.edited.map(|edited| rfc3339(edited.wall())),
     });
-    with_warning(value, post)
+    with_audience_and_warning(value, post)
 }
 
-/// Adds the warning of a post, if it has one.
-pub(crate) fn with_warning(mut value: Value, post: &ShownPost) -> Value {
+/// Adds the visibility of a post, its recipients if it is restricted, and its content warning if it has one.
+pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Value {
+    value["visibility"] = json!(post.visibility().name());
+    if post.visibility().is_restricted() {
+        value["recipients"] = json!(post.details.recipient_names);
+    }
     if let Some(warning) = post.warning() {
         value["warning"] = json!(warning);
     }
@@ -463,14 +488,14 @@ mod tests {
     fn posts_have_the_shape_of_the_contract() {
         let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 7 };
         let made = Hlc::at(Wall(1_700_000_000_000_001));
-        let post = ShownPost {
+        let post = PostView {
             id: "x/1".parse().unwrap(),
             author: "ann".into(),
             timestamp: Timestamp { hlc: Hlc::at(Wall(1_800_000_000_000_000)), origin },
             seq: Seq(9),
             text: "hi \u{202e}".into(),
             cursor: vector(),
-            details: PostDetails { made, ..Default::default() },
+            details: PostDetails { created: made, ..Default::default() },
         };
         let line = Output::for_programs().post(&post);
         let value: Value = serde_json::from_str(&line).unwrap();
@@ -478,19 +503,19 @@ mod tests {
             value,
             json!({"v": 1, "id": "x/1", "author": "ann", "at": "2023-11-14T22:13:20.000001Z", "text": "hi \u{202e}",
                    "cursor": convert::to_text(&vector()), "reply_to": null, "boosted_by": null, "likes": 0, "boosts": 0, "replies": 0,
-                   "edited": null})
+                   "edited": null, "visibility": "public"})
         );
         let plain = Output::plain();
         let time = seconds_text(made.wall());
         assert_eq!(plain.post(&post), format!("{time}  x/1  ann: hi \\u{{202e}}"));
-        let details = PostDetails { made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() };
+        let details = PostDetails { created: made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() };
         let id = "06h8710l2lpbhar1054tetukp4".parse().unwrap();
-        let post = ShownPost { id, text: "one\ntwo".into(), details, ..post };
+        let post = PostView { id, text: "one\ntwo".into(), details, ..post };
         let shown = plain.post(&post);
         assert_eq!(shown, format!("{time}  etukp4  ann: one\n    two  [edited, 1 like, 2 replies]"));
         let presentation =
             Some(Box::new(Presentation { warning: Some("the end".parse().unwrap()), ..Default::default() }));
-        let post = ShownPost { details: PostDetails { made, presentation, ..Default::default() }, ..post };
+        let post = PostView { details: PostDetails { created: made, presentation, ..Default::default() }, ..post };
         assert_eq!(
             plain.post(&post),
             format!("{time}  etukp4  ann: the end  [content warning: open with 'gaggle thread etukp4']")
@@ -498,7 +523,7 @@ mod tests {
         assert_eq!(post_json(&post)["warning"], "the end");
         assert_eq!(plain.opened().post(&post), format!("{time}  etukp4  ann: the end\n    one\n    two"));
         let terminal = Output::new(Reader::Plain, Times::Short);
-        let long = ShownPost { text: "a\n".repeat(99), details: PostDetails::default(), ..post };
+        let long = PostView { text: "a\n".repeat(99), details: PostDetails::default(), ..post };
         assert!(terminal.post(&long).ends_with("a\n    a  [long post: open with 'gaggle thread etukp4']"));
         assert_eq!(terminal.post(&long).lines().count(), LINES_MAX);
         assert_eq!(terminal.opened().post(&long).lines().count(), 99);

@@ -12,7 +12,8 @@ use std::path::Path;
 use crate::cli::failure::Failure;
 use crate::cli::profile;
 use crate::cli::short_id::{harmless, is_made_up, short_id};
-use crate::client::{PostId, ShownPost};
+use crate::client::PostId;
+use crate::client::v2::PostView;
 use crate::id::RequestId;
 use crate::time::Hlc;
 
@@ -38,8 +39,8 @@ pub(crate) struct KnownPost {
     pub(crate) text: String,
 }
 
-impl From<&ShownPost> for KnownPost {
-    fn from(post: &ShownPost) -> Self {
+impl From<&PostView> for KnownPost {
+    fn from(post: &PostView) -> Self {
         let text =
             post.headline().chars().take(TEXT_CHARS).map(|one| if one.is_control() { ' ' } else { one }).collect();
         Self { id: post.post_id(), author: post.author.clone(), text }
@@ -70,7 +71,7 @@ fn parse_id(author: &str, request: &str) -> Option<PostId> {
 }
 
 /// Adds posts to the file. A failure costs little: the cluster is asked instead.
-pub(crate) fn keep(path: &Path, posts: &[ShownPost]) {
+pub(crate) fn keep(path: &Path, posts: &[PostView]) {
     let posts = &posts[posts.len().saturating_sub(KEPT)..];
     if posts.is_empty() {
         return;
@@ -138,11 +139,20 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Resul
     Ok(found.pop_first().map(|(id, _)| id))
 }
 
-/// The clock of the post that has this link on the page: `https://HOST/@NAME/NUMBER`.
+/// The post of a permanent link: `https://HOST/@NAME/ID`.
+pub(crate) fn id_of_link(text: &str) -> Option<PostId> {
+    PostId::from_slug(post_in_link(text)?)
+}
+
+/// The timestamp of the post or boost of a numeric link: `https://HOST/@NAME/NUMBER`.
 pub(crate) fn clock_of_link(text: &str) -> Option<Hlc> {
+    post_in_link(text)?.parse().ok().map(Hlc)
+}
+
+fn post_in_link(text: &str) -> Option<&str> {
     let (_, place) = text.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
     let (_, post) = place.split_once("/@")?;
-    post.split(['/', '?', '#']).nth(1)?.parse().ok().map(Hlc)
+    post.split(['/', '?', '#']).nth(1)
 }
 
 /// Names a request with the word by which it named a post.
@@ -246,6 +256,9 @@ mod tests {
         for link in ["https://social.example/@ann/117", "http://127.0.0.1:6080/@ann~3f2a/117?x=1#top"] {
             assert_eq!(clock_of_link(link), Some(Hlc(117)), "{link}");
         }
+        let id = post(1, "batch/7").id;
+        assert_eq!(id_of_link(&format!("https://social.example/@ann/{}#top", id.slug())), Some(id));
+        assert_eq!(id_of_link("https://social.example/@ann/117"), None);
         for other in [
             "etukp4",
             "httpfan/http://x/@ann/117",
@@ -296,7 +309,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("posts");
         assert_eq!(kept(&path), []);
-        let shown = |number: u32| ShownPost {
+        let shown = |number: u32| PostView {
             id: format!("a-rather-long-id-that-somebody-chose-{number}").parse().unwrap(),
             author: "ann".into(),
             timestamp: crate::client::Timestamp {

@@ -21,10 +21,10 @@ use crate::cli::reach;
 use crate::cli::short_id::short_id;
 use crate::cli::tasks::spawn;
 use crate::cli::when::Reading;
-use crate::client::{
-    Client, ClientOptions, FeedItem, Identity, Notice, PostId, PostList, Revision, ServerAddr, Setting, ShownPost,
-    Standby, TimelinePage, WriteOp, Written, read_code,
+use crate::client::v2::{
+    Client, Collection, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline, TimelinePage,
 };
+use crate::client::{self, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
 use crate::convert::{self, to_usize};
 use crate::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, UserName, VersionVector};
 use crate::limits;
@@ -201,9 +201,13 @@ pub(crate) fn options(context: &Context, target: &Target) -> Result<ClientOption
 }
 
 /// Connects, or says early that nothing runs.
-pub(crate) async fn connect(output: Output, target: &Target, options: ClientOptions) -> Result<Client, Failure> {
+pub(crate) async fn connect(
+    output: Output,
+    target: &Target,
+    options: ClientOptions,
+) -> Result<client::Client, Failure> {
     tokio::select! {
-        client = Client::connect(options) => Ok(client?),
+        client = client::Client::connect(options) => Ok(client?),
         failure = reach::watch(output, target) => Err(failure),
     }
 }
@@ -233,7 +237,7 @@ impl Session {
             Some(file) => file.topology.hosts.len(),
             None => target.processes.iter().map(|row| row.host).collect::<BTreeSet<_>>().len(),
         };
-        let client = connect(context.output, target, options).await?;
+        let client = connect(context.output, target, options).await?.into();
         Ok(Self(Arc::new(Inner {
             saved: Mutex::new(token),
             client,
@@ -267,7 +271,7 @@ impl Session {
     /// Registers the name, perhaps with an invite, or confirms it.
     pub(crate) async fn login(&self, name: &UserName, invite: Option<&str>) -> Result<Account, Failure> {
         let invite = invite.map(read_code).transpose()?;
-        let answer = self.write_anew(WriteOp::register_with(name.clone(), invite), None).await?;
+        let answer = self.write_anew(Operation::register_with(name.clone(), invite), None).await?;
         if answer.lacks_copies() {
             let message =
                 "some hosts are unreachable: if this name was registered there first, yours will get a suffix";
@@ -278,7 +282,7 @@ impl Session {
     }
 
     /// Adds this key to the devices of the person who has this name.
-    pub(crate) async fn login_as_device(&self, name: &str, op: WriteOp) -> Result<Account, Failure> {
+    pub(crate) async fn login_as_device(&self, name: &str, op: Operation) -> Result<Account, Failure> {
         // An earlier attempt may have succeeded without an answer. Its code is used up.
         if let Ok(account) = self.who_am_i().await
             && account.name.eq_ignore_ascii_case(name)
@@ -304,14 +308,14 @@ impl Session {
     pub(crate) async fn write(
         &self,
         id: RequestId,
-        op: WriteOp,
+        op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
         self.write_with(Retry::ById, id, op, ack).await
     }
 
     /// Writes for a command that has no `--id`, because it may as well be run twice.
-    pub(crate) async fn write_anew(&self, op: WriteOp, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
+    pub(crate) async fn write_anew(&self, op: Operation, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
         self.write_with(Retry::Anew, self.new_id(), op, ack).await
     }
 
@@ -320,20 +324,25 @@ impl Session {
         &self,
         retry: Retry,
         id: RequestId,
-        op: WriteOp,
+        op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
         // Nobody asked for the marker of what was read.
-        let is_marker = matches!(&op, WriteOp::Set(set) if set.setting == Setting::NotificationsRead);
+        let is_marker = matches!(&op, Operation::Record(record) if [Collection::NotificationsRead, Collection::ConversationRead].contains(&record.collection));
         if let Some(profile) = &self.0.profile
             && !is_marker
             && self.0.tells_source.swap(false, Ordering::Relaxed)
         {
             self.0.output.aside(&format!("{} at {}", profile.file.name, self.0.cluster));
         }
-        let is_post = matches!(op, WriteOp::Post(_));
-        let deleted =
-            if let WriteOp::Revision(Revision { post, text: None, .. }) = &op { Some(post.clone()) } else { None };
+        let is_post = matches!(op, Operation::Post(_));
+        let deleted = if let Operation::Revision(Revision { post, change }) = &op
+            && change.is_delete()
+        {
+            Some(post.clone())
+        } else {
+            None
+        };
         self.pending(|pending| pending.insert(id.clone(), retry));
         let result = self.0.client.write(op).id(id.clone()).ack(ack).await;
         self.pending(|pending| pending.remove(&id));
@@ -361,7 +370,7 @@ impl Session {
     pub(crate) fn begin_write(
         &self,
         id: RequestId,
-        op: WriteOp,
+        op: Operation,
         ack: Option<AckLevel>,
     ) -> JoinHandle<Result<Acknowledged, Failure>> {
         let session = self.clone();
@@ -386,56 +395,70 @@ impl Session {
     /// A timeline, or another list of posts.
     pub(crate) async fn timeline(
         &self,
-        of: impl Into<PostList>,
+        of: Timeline,
         limit: u32,
         since: Option<VersionVector>,
     ) -> Result<TimelinePage, Failure> {
-        self.timeline_in(of.into(), limit, Period { since, ..Period::default() }).await
+        self.timeline_in(of, limit, Period { since, ..Period::default() }).await
+    }
+
+    /// The names in a list of accounts, sorted without case.
+    pub(crate) async fn names(&self, accounts: Related) -> Result<Vec<String>, Failure> {
+        let (mut names, mut before) = (Vec::new(), None);
+        loop {
+            let query = Query::Related { accounts: accounts.clone(), before, limit: u32::MAX };
+            let page = self.0.client.profiles(query).await?;
+            let Some(last) = page.last() else { break };
+            before = Some(last.user);
+            names.extend(page.into_iter().map(|profile| profile.name));
+        }
+        names.sort_by_key(|name| name.to_lowercase());
+        Ok(names)
     }
 
     /// What a list of posts holds of a period.
-    pub(crate) async fn timeline_in(&self, of: PostList, limit: u32, period: Period) -> Result<TimelinePage, Failure> {
+    pub(crate) async fn timeline_in(&self, of: Timeline, limit: u32, period: Period) -> Result<TimelinePage, Failure> {
         let Period { since, from, until, upto } = period;
         let request = self.0.client.timeline().posts(of).limit(limit);
         Ok(request.since(since).not_before(from).before(until).upto(upto).await?)
     }
 
     /// Prints posts that have just come, and keeps them, so that people can name them in the next commands.
-    pub(crate) fn show(&self, posts: &[ShownPost]) -> Result<(), Failure> {
+    pub(crate) fn show(&self, posts: &[PostView]) -> Result<(), Failure> {
         self.show_list(posts, Reading::Later)
     }
 
     /// As [`show`](Self::show), for a list that somebody has asked for.
-    pub(crate) fn show_list(&self, posts: &[ShownPost], reading: Reading) -> Result<(), Failure> {
+    pub(crate) fn show_list(&self, posts: &[PostView], reading: Reading) -> Result<(), Failure> {
         self.keep_ids(posts);
         self.0.output.posts(posts, reading)
     }
 
     /// Keeps posts that are shown.
-    pub(crate) fn keep_ids(&self, posts: &[ShownPost]) {
+    pub(crate) fn keep_ids(&self, posts: &[PostView]) {
         if let Some(profile) = &self.0.profile {
             posts::keep(&profile.posts_path(), posts);
         }
         let mut shown = self.0.shown.lock().unwrap_or_else(PoisonError::into_inner);
-        shown.extend(posts.iter().map(ShownPost::post_id));
+        shown.extend(posts.iter().map(PostView::post_id));
         let surplus = shown.len().saturating_sub(to_usize(limits::TIMELINE_POSTS_MAX));
         shown.drain(..surplus);
     }
 
     /// The line that tells an item of a feed of posts, if it has one. Keeps the id of a post.
-    pub(crate) fn line_of(&self, item: &FeedItem) -> Option<String> {
+    pub(crate) fn line_of(&self, item: &StreamEvent) -> Option<String> {
         match item {
             // A bot would take it for a new post.
-            FeedItem::Edited(post) if !self.was_shown(&post.post_id()) => None,
-            FeedItem::Post(post) | FeedItem::Edited(post) => {
+            StreamEvent::Edited(post) if !self.was_shown(&post.post_id()) => None,
+            StreamEvent::Post(post) | StreamEvent::Edited(post) => {
                 self.keep_ids(std::slice::from_ref(post));
                 Some(self.0.output.post(post))
             }
             // Feeds tell of every delete; the person knows only the posts that were shown.
-            FeedItem::Deleted { post, .. } => {
+            StreamEvent::Deleted { post, .. } => {
                 self.was_shown(post).then(|| self.0.output.deleted(post.request.as_str()))
             }
-            FeedItem::Gone { .. } | FeedItem::Notification { .. } => None,
+            StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => None,
         }
     }
 

@@ -343,8 +343,8 @@ async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
     cluster.start_what_can();
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     let log = std::fs::read_to_string(cluster.path("lenss1.log")).unwrap();
-    let line = log.lines().find(|line| line.contains("lenss3 does not run")).expect("a line about the host");
-    assert!(line.contains("disk format 2") && line.contains("tried again"), "{line}");
+    let line = log.lines().find(|line| line.contains("lenss3 is not running")).expect("a line about the host");
+    assert!(line.contains("disk format 2") && line.contains("will be retried"), "{line}");
     cluster.stop();
     std::fs::write(&data, good).unwrap();
 

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::harness::{Chat, Cluster, HOSTS, PATIENCE, Ups, cli};
+use crate::private_posts::Site;
 
 /// A terminal that shows, and answers nothing.
 struct Terminal {
@@ -138,6 +139,34 @@ async fn chat_shows_posts_takes_lines_and_gives_the_terminal_back() {
     ann.signal(Signal::TERM);
     assert_eq!(ann.status().await, Some(130));
     assert!(ann.is_given_back());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn chat_sends_marks_and_never_publishes_private_posts() {
+    let mut site = Site::start().await;
+    let mut ann = Terminal::start(&site.cluster, &["chat", "--as", "ann"]);
+    let mut eve = Terminal::of_kind("dumb", (24, 80), &site.cluster, &["chat", "--as", "eve"]);
+    ann.shows("your timeline is empty").await;
+    ann.types("dm bob mistake\r\r");
+    ann.shows("looks like a direct message").await;
+    ann.types("\u{15}/md bob mistake\r/dm bob lunch\r");
+    ann.shows("[direct to bob]").await;
+    ann.types("/post --visibility followers dinner\r");
+    ann.shows("[followers only]").await;
+    ann.types("/profile --locked\r");
+    ann.shows("[locked]").await;
+    site.json("ann", &["profile"]).await;
+
+    // Ann does not follow eve.
+    eve.types("dm ann mistake\ndm ann mistake\n/dm ann breakfast\n");
+    ann.shows("[direct to ann]").await;
+    ann.shows("breakfast").await;
+    eve.types("/join ann\n");
+    ann.shows("requested to follow you (/requests accept eve)").await;
+    ann.types("/requests accept eve\r");
+    ann.shows("accepted the follow request of eve").await;
+    assert_eq!(site.column("ann", &["timeline", "--all"], "text").await, [""; 0]);
+    assert_eq!(site.column("ann", &["timeline", "--direct"], "text").await, ["lunch", "breakfast"]);
 }
 
 /// As in Emacs, or for somebody who reads by ear.

@@ -7,7 +7,8 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{Paint, at_place, day_text, minutes_text, told_deleted};
 use crate::cli::posts::KnownPost;
 use crate::cli::short_id::short_id;
-use crate::client::{FeedItem, NotificationKind, Part, PostId, ShownPost, parts};
+use crate::client::v2::{NotificationKind, PostView, StreamEvent};
+use crate::client::{Part, PostId, parts};
 use crate::id::RequestId;
 
 /// People of whom the live area may tell that they posted.
@@ -64,15 +65,15 @@ impl Chat {
     }
 
     /// Takes what the feed of the timeline and the notifications tells.
-    pub(crate) fn handle_item(&mut self, item: &FeedItem) -> Vec<Effect> {
+    pub(crate) fn handle_item(&mut self, item: &StreamEvent) -> Vec<Effect> {
         match item {
-            FeedItem::Post(post) => self.handle_post(post),
-            FeedItem::Edited(post) => self.handle_edit(post),
-            FeedItem::Deleted { post, .. } if self.is_printed(post) && !self.is_deleting(post) => {
+            StreamEvent::Post(post) => self.handle_post(post),
+            StreamEvent::Edited(post) => self.handle_edit(post),
+            StreamEvent::Deleted { post, .. } if self.is_printed(post) && !self.is_deleting(post) => {
                 vec![Effect::Print(self.output.deleted(post.request.as_str()))]
             }
-            FeedItem::Deleted { .. } | FeedItem::Gone { .. } => Vec::new(),
-            FeedItem::Notification { notification, .. } => match (notification.kind, &notification.post) {
+            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => Vec::new(),
+            StreamEvent::Notification { notification, .. } => match (notification.kind, &notification.post) {
                 // It may be somebody's whom the person has not joined.
                 (NotificationKind::Mention | NotificationKind::Reply, Some(post)) => self.handle_post(post),
                 _ => {
@@ -89,7 +90,7 @@ impl Chat {
         self.printed.iter().any(|(printed, _)| printed == post)
     }
 
-    fn note_printed(&mut self, post: &ShownPost) {
+    fn note_printed(&mut self, post: &PostView) {
         self.printed.push_front((post.post_id(), post.details.edited));
         self.printed.truncate(PRINTED_MAX);
     }
@@ -102,7 +103,7 @@ impl Chat {
     }
 
     /// After a pause, the feed tells a post with its newest text, and then the edits.
-    fn handle_edit(&mut self, post: &ShownPost) -> Vec<Effect> {
+    fn handle_edit(&mut self, post: &PostView) -> Vec<Effect> {
         let id = post.post_id();
         let known = self.printed.iter().find(|(printed, _)| *printed == id).map(|(_, edited)| *edited);
         // Of one's own posts, an older one may be edited, too.
@@ -115,7 +116,7 @@ impl Chat {
         vec![self.line(post)]
     }
 
-    pub(super) fn handle_post(&mut self, post: &ShownPost) -> Vec<Effect> {
+    pub(super) fn handle_post(&mut self, post: &PostView) -> Vec<Effect> {
         self.pending.retain(|pending| pending.id != post.id);
         self.unsure.retain(|_, unsure| *unsure != post.id);
         if self.is_printed(&post.post_id()) && post.details.boosted_by.is_none() {
@@ -148,17 +149,18 @@ impl Chat {
         effects
     }
 
-    fn line(&self, post: &ShownPost) -> Effect {
+    fn line(&self, post: &PostView) -> Effect {
         let name = if self.is_for_me(post) { Paint::Attention } else { Paint::Name };
         let line = || self.output.post_at(&minutes_text(post.timestamp.hlc.wall()), name, post);
         Effect::Print(at_place(self.prefix(), line))
     }
 
-    /// Whether a post names the person, or answers one of the person's posts.
-    fn is_for_me(&self, post: &ShownPost) -> bool {
+    /// Whether a post mentions the user, is addressed to the user, or replies to one of the user's posts.
+    fn is_for_me(&self, post: &PostView) -> bool {
         let is_reply = post.details.reply_to.as_ref().is_some_and(|to| to.author == self.me.user);
         let names_me =
             |part: &Part<'_>| matches!(part, Part::Mention(name) if name[1..].eq_ignore_ascii_case(&self.me.name));
-        post.author != self.me.name && (is_reply || parts(&post.text).iter().any(names_me))
+        let is_recipient = post.details.recipients().contains(&self.me.user);
+        post.author != self.me.name && (is_reply || is_recipient || parts(&post.text).iter().any(names_me))
     }
 }

@@ -7,7 +7,8 @@ use super::*;
 use crate::cli::failure::Kind;
 use crate::cli::output::minutes_text;
 use crate::cli::posts::KnownPost;
-use crate::client::{FeedItem, Notification, NotificationKind, PostDetails, ShownPost, Timestamp};
+use crate::client::Timestamp;
+use crate::client::v2::{Notification, NotificationKind, PostDetails, PostView, StreamEvent};
 use crate::id::{Origin, Seq};
 use crate::time::Hlc;
 
@@ -41,9 +42,9 @@ fn say(chat: &mut Chat, text: &str) -> Vec<Effect> {
     press(chat, KeyCode::Enter)
 }
 
-fn post(id: &str, author: &str, text: &str) -> ShownPost {
+fn post(id: &str, author: &str, text: &str) -> PostView {
     let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 1 };
-    ShownPost {
+    PostView {
         id: id.parse().unwrap(),
         author: author.into(),
         timestamp: Timestamp { hlc: Hlc::at(NOON), origin },
@@ -318,7 +319,7 @@ fn a_space_before_a_command_does_not_make_it_a_post() {
 fn what_concerns_the_person_stands_out_and_rings() {
     let mut chat = chat(Place::Chat);
     chat.set_bell(Bell::On);
-    let mut printed = |post: &ShownPost| match chat.handle_post(post).as_slice() {
+    let mut printed = |post: &PostView| match chat.handle_post(post).as_slice() {
         [.., Effect::Print(text), Effect::Ring] => format!("ring {}", &text[7..]),
         [.., Effect::Print(text)] => text[7..].to_owned(),
         other => format!("{other:?}"),
@@ -337,21 +338,21 @@ fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
     let mut chat = chat(Place::Chat);
     let mut bobs = post("id-a", "bob", "hi");
     let cursor = crate::id::VersionVector::new();
-    let edited = FeedItem::Edited(bobs.clone());
+    let edited = StreamEvent::Edited(bobs.clone());
     assert_eq!(chat.handle_item(&edited), [], "it was not shown");
-    let own = FeedItem::Edited(post("id-b", "ann", "hello"));
+    let own = StreamEvent::Edited(post("id-b", "ann", "hello"));
     assert_eq!(chat.handle_item(&own), [Effect::Print(format!("{}  id-b  ann: hello", minutes_text(NOON)))]);
-    chat.handle_item(&FeedItem::Post(bobs.clone()));
+    chat.handle_item(&StreamEvent::Post(bobs.clone()));
     bobs.details.edited = Some(bobs.timestamp.hlc);
     let at = minutes_text(NOON);
     let line = Effect::Print(format!("{at}  id-a  bob: hi  [edited]"));
-    assert_eq!(chat.handle_item(&FeedItem::Edited(bobs.clone())), [line]);
-    assert_eq!(chat.handle_item(&FeedItem::Edited(bobs.clone())), [], "this text was shown");
-    let deleted = FeedItem::Deleted { post: bobs.post_id(), made: bobs.timestamp.hlc, cursor: cursor.clone() };
+    assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [line]);
+    assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [], "this text was shown");
+    let deleted = StreamEvent::Deleted { post: bobs.post_id(), created: bobs.timestamp.hlc, cursor: cursor.clone() };
     assert_eq!(chat.handle_item(&deleted), [Effect::Print("id-a was deleted or hidden".into())]);
     let notification =
-        Notification { kind: NotificationKind::Join, by: "carl".into(), timestamp: bobs.timestamp, post: None };
-    let joined = FeedItem::Notification { notification, cursor };
+        Notification { kind: NotificationKind::Follow, by: "carl".into(), timestamp: bobs.timestamp, post: None };
+    let joined = StreamEvent::Notification { notification, cursor };
     assert_eq!(chat.handle_item(&joined), [Effect::Print(format!("{at}  carl followed you"))]);
 }
 
@@ -360,7 +361,7 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
     let mut chat = chat(Place::Chat);
     let deleted = |name: &str| {
         let post = post(name, "ann", "hello");
-        FeedItem::Deleted { post: post.post_id(), made: post.timestamp.hlc, cursor: post.cursor }
+        StreamEvent::Deleted { post: post.post_id(), created: post.timestamp.hlc, cursor: post.cursor }
     };
     for name in ["id-a", "id-b", "id-c"] {
         chat.handle_post(&post(name, "ann", "hello"));

@@ -8,7 +8,8 @@ use crate::cli::output::prefix;
 use crate::cli::posts::{self, KnownPost};
 use crate::cli::profile::Profile;
 use crate::cli::short_id::short_id;
-use crate::client::{PostId, PostList, Setting};
+use crate::client::PostId;
+use crate::client::v2::{Collection, Timeline};
 use crate::error::{ErrorCode, WHY_MISSING};
 use crate::id::RequestId;
 use crate::time::Hlc;
@@ -25,7 +26,7 @@ impl Session {
     }
 
     /// The same for a reply, which has failed if there is none.
-    pub(crate) async fn question_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
+    pub(crate) async fn parent_for(&self, request: &RequestId, text: &str) -> Result<PostId, Failure> {
         let found = self.post_for(request, text).await;
         // A reply to `last` must find it at its next attempt.
         self.0.has_post_failed.fetch_or(found.is_err() && text != "last", Ordering::Relaxed);
@@ -36,10 +37,14 @@ impl Session {
     pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
         let text = text.trim();
         let unknown = |message: String| Failure::new(Kind::Refused(ErrorCode::UnknownPost), message);
+        if let Some(post) = posts::id_of_link(text) {
+            return Ok(post);
+        }
         if let Some(made) = posts::clock_of_link(text) {
-            for list in [PostList::At(made), PostList::Marked(Setting::Remove)] {
+            for list in [Timeline::At(made), Timeline::Marked(Collection::Remove)] {
                 let posts = self.timeline(list, posts::ASKED_MAX, None).await?.posts;
-                if let Some(post) = posts.iter().find(|post| [post.details.made, post.timestamp.hlc].contains(&made)) {
+                if let Some(post) = posts.iter().find(|post| [post.details.created, post.timestamp.hlc].contains(&made))
+                {
                     return Ok(post.post_id());
                 }
             }
@@ -56,26 +61,26 @@ impl Session {
             return Ok(post);
         }
         let own = match &self.0.profile {
-            Some(_) => PostList::By(self.who_am_i().await?.name),
+            Some(_) => Timeline::By(self.who_am_i().await?.name),
             // Operators have no name. What they removed is theirs.
-            None => PostList::Marked(Setting::Remove),
+            None => Timeline::Marked(Collection::Remove),
         };
         if text == "last" {
             // Operators may have removed it, or its host is down: an older post must not be taken for it, and perhaps be deleted.
             let post = self.timeline(own, 1, None).await?.posts.pop();
             let removed = match self.0.profile {
-                Some(_) => self.timeline(PostList::Marked(Setting::Remove), posts::ASKED_MAX, None).await?.posts,
+                Some(_) => self.timeline(Timeline::Marked(Collection::Remove), posts::ASKED_MAX, None).await?.posts,
                 None => Vec::new(),
             };
-            let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.made);
-            if let Some(newer) = removed.iter().find(|removed| removed.details.made > made) {
+            let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.created);
+            if let Some(newer) = removed.iter().find(|removed| removed.details.created > made) {
                 let id = short_id(newer.id.as_str());
                 let message = format!("your last post, {id}, was removed by an operator");
                 return Err(unknown(message).hint("specify the post by its id"));
             }
             let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
             if let Some((at, newest)) = noted
-                && post.as_ref().is_none_or(|post| post.details.made < at && post.post_id() != newest)
+                && post.as_ref().is_none_or(|post| post.details.created < at && post.post_id() != newest)
             {
                 let id = short_id(newest.request.as_str());
                 return Err(unknown(format!("your last post, {id}, was not found: {WHY_MISSING}"))
@@ -85,7 +90,7 @@ impl Session {
             return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
         }
         // People can delete what operators have removed.
-        for list in [own, PostList::Everybody, PostList::Marked(Setting::Remove)] {
+        for list in [own, Timeline::Readable, Timeline::Marked(Collection::Remove)] {
             let page = self.timeline(list, posts::ASKED_MAX, None).await?;
             if let Some(post) = posts::find(page.posts.iter().map(KnownPost::from).collect(), text, me)? {
                 return Ok(post);

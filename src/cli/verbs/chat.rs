@@ -20,7 +20,8 @@ use crate::cli::session::Session;
 use crate::cli::tasks::print_aside;
 use crate::cli::verbs::post::WAITING_MAX;
 use crate::cli::verbs::{commands, prompt};
-use crate::client::{ClientError, FeedItem, LiveList, WriteOp};
+use crate::client::ClientError;
+use crate::client::v2::{Operation, StreamEvent, StreamKind, Timeline};
 use crate::error::ErrorCode;
 use crate::id::RequestId;
 use crate::limits;
@@ -84,13 +85,13 @@ impl Lines {
     }
 
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
-        let page = session.timeline(None, limits::TIMELINE_POSTS, None).await?;
+        let page = session.timeline(Timeline::Home, limits::TIMELINE_POSTS, None).await?;
         self.unless_input_waits(session.show(&page.posts))?;
         if !stdin().is_terminal() && !self.output.is_json() {
             let told = "input is not a terminal, so every line is posted, even /quit (with ssh, use -t)";
             self.output.notice("no-terminal", told);
         }
-        let mut feed = session.client().follow(LiveList::Home, page.cursor).await;
+        let mut feed = session.client().subscribe(StreamKind::Home, page.cursor).await;
         let (mut lines, mut is_input_open) = (input::lines(), true);
         let mut last_wait = None;
         while is_input_open || !self.writes.is_empty() || !self.unseen.is_empty() {
@@ -185,7 +186,7 @@ impl Lines {
             Ok(text) => {
                 let id = session.new_id();
                 self.unseen.insert(id.clone());
-                let write = session.begin_write(id.clone(), WriteOp::post(text), None);
+                let write = session.begin_write(id.clone(), Operation::post(text), None);
                 let output = self.output;
                 self.writes.spawn(async move {
                     match write.await {
@@ -201,8 +202,8 @@ impl Lines {
         }
     }
 
-    async fn show(&mut self, session: &Session, item: &FeedItem) -> Result<(), Failure> {
-        if let FeedItem::Post(post) = item {
+    async fn show(&mut self, session: &Session, item: &StreamEvent) -> Result<(), Failure> {
+        if let StreamEvent::Post(post) = item {
             self.unseen.remove(&post.id);
         }
         let (Some(line), output) = (session.line_of(item), self.output) else { return Ok(()) };

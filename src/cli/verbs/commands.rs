@@ -13,7 +13,8 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::switches::Un;
 use crate::cli::verbs::{
-    delete, edit, join, leave, list, notifications, post, profile, reply, search, switches, thread, timeline, whoami,
+    delete, dm, edit, followers, join, leave, list, notifications, post, profile, reply, search, switches, thread,
+    timeline, whoami,
 };
 use crate::id::RequestId;
 
@@ -24,6 +25,7 @@ const ALL: &[Entry] = &[
     entry::<leave::Leave>("leave"),
     entry::<post::PostText>("post"),
     entry::<reply::Reply>("reply"),
+    entry::<dm::Dm>("dm"),
     entry::<edit::Edit>("edit"),
     entry::<delete::Delete>("delete"),
     entry::<switches::Like>("like"),
@@ -31,10 +33,12 @@ const ALL: &[Entry] = &[
     entry::<switches::Bookmark>("bookmark"),
     entry::<switches::Pin>("pin"),
     entry::<thread::Thread>("thread"),
-    entry::<timeline::Timeline>("timeline"),
+    entry::<timeline::ShowTimeline>("timeline"),
     entry::<search::Search>("search"),
     entry::<notifications::Notifications>("notifications"),
     entry::<profile::ShowProfile>("profile"),
+    entry::<followers::Requests>("requests"),
+    entry::<followers::Followers>("followers"),
     entry::<switches::Mute>("mute"),
     entry::<switches::Block>("block"),
     entry::<Un<switches::Like>>("unlike"),
@@ -74,14 +78,17 @@ pub(super) struct Parsed {
 }
 
 impl Parsed {
-    /// The verb.
+    /// The name of the command.
     pub(super) fn name(&self) -> &'static str {
         self.entry.name
     }
 
-    /// Whether it takes no request id: such commands show something.
+    /// Whether it only shows something: it takes no request id, or it lacks the subcommand or text that would make it a write.
     pub(super) fn is_question(&self) -> bool {
-        !is_write(&self.entry.command())
+        let command = self.entry.command();
+        let lacks_subcommand = command.has_subcommands() && self.matches.subcommand().is_none();
+        let has_text = command.get_positionals().any(|argument| argument.get_id() == "text");
+        !is_write(&command) || lacks_subcommand || (has_text && !self.matches.contains_id("text"))
     }
 
     pub(super) fn run(&self, session: &Session) -> Running {
@@ -156,19 +163,19 @@ pub(super) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
 }
 
 /// Splits the arguments of a command whose last one is a text: options, `--`, then the positional arguments. Options before
-/// the text are recognised only if their value is one word from a fixed set, as for `--visibility`.
+/// the text are recognised only if their value is always one word, as for `--visibility` and `-n`.
 fn up_to_text<'a>(command: &Command, line: &'a str) -> Vec<&'a str> {
-    let is_choice = |word: &str| {
-        let name = word.split('=').next().and_then(|name| name.strip_prefix("--"));
-        let mut choices = command.get_opts().filter(|option| !option.get_possible_values().is_empty());
-        name.is_some() && choices.any(|option| option.get_long() == name)
+    let flag = |option: &clap::Arg| match option.get_short() {
+        Some(short) => Some(format!("-{short}")),
+        None => option.get_long().filter(|_| !option.get_possible_values().is_empty()).map(|long| format!("--{long}")),
     };
+    let flags: Vec<String> = command.get_arguments().filter_map(flag).collect();
     let next =
         |rest: &'a str| rest.split_once(char::is_whitespace).map_or((rest, ""), |(word, rest)| (word, rest.trim()));
     let (mut options, mut positionals, mut rest) = (Vec::new(), vec!["--"], line.trim());
     while !rest.is_empty() {
         let (word, after) = next(rest);
-        if is_choice(word) {
+        if flags.iter().any(|flag| word.split('=').next() == Some(flag)) {
             let (value, after) = if word.contains('=') { ("", after) } else { next(after) };
             options.extend([word, value].into_iter().filter(|word| !word.is_empty()));
             rest = after;
@@ -231,10 +238,20 @@ pub(super) fn help() -> Vec<CommandHelp> {
                 Some("post") => Names::Post,
                 Some(_) | None => Names::Other,
             },
-            options: command.get_arguments().filter_map(option).collect(),
+            options: command
+                .get_subcommands()
+                .map(subcommand)
+                .chain(command.get_arguments().filter_map(option))
+                .collect(),
         }
     };
     ALL.iter().map(help).collect()
+}
+
+/// A subcommand with its arguments, and what it does.
+fn subcommand(command: &Command) -> String {
+    let usage = format!("{} {}", command.get_name(), usage(command));
+    format!("{usage:<20} {}", command.get_about().unwrap_or_default())
 }
 
 /// An option that can be used here, and what it does.
@@ -243,7 +260,10 @@ fn option(argument: &clap::Arg) -> Option<String> {
     let name = argument.get_long().filter(is_usable)?;
     let value = argument.get_value_names().filter(|_| argument.get_action().takes_values()).and_then(<[_]>::first);
     let usage = format!("--{name} {}", value.map(ToString::to_string).unwrap_or_default());
-    Some(format!("{usage:<20} {}", argument.get_help()?))
+    let values = argument.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
+    let values = values.map(|value| value.get_name().to_owned()).collect::<Vec<_>>().join(", ");
+    let values = if values.is_empty() { values } else { format!(" [{values}]") };
+    Some(format!("{usage:<20} {}{values}", argument.get_help()?))
 }
 
 /// The arguments, such as `POST TEXT`.
@@ -254,7 +274,7 @@ fn usage(command: &Command) -> String {
 
 impl Entry {
     fn command(&self) -> Command {
-        (self.add_arguments)(Command::new(self.name)).disable_help_flag(true)
+        (self.add_arguments)(Command::new(self.name)).disable_help_flag(true).disable_help_subcommand(true)
     }
 }
 
@@ -285,6 +305,36 @@ mod tests {
         assert_eq!(text("post 'tis the season, isn't it").unwrap(), "'tis the season, isn't it");
         assert_eq!(text("post 'a' and 'b'").unwrap(), "'a' and 'b'");
         assert!(text("post 'Hello, world' --as ann").is_err());
+    }
+
+    #[test]
+    fn a_visibility_goes_before_the_text_and_is_never_published_as_text() {
+        for line in [
+            "post --visibility followers for  you",
+            "reply last --visibility=private for  you",
+            "reply --visibility followers last 'for  you'",
+        ] {
+            let matches = parsed(line).unwrap().matches;
+            assert_eq!(matches.get_one("visibility"), Some(&crate::client::v2::Visibility::Private), "{line}");
+            assert_eq!(matches.get_one::<String>("text").unwrap(), "for  you");
+        }
+        for mistake in ["hi --visibility direct", "--visibilty direct hi", "--private hi", "--visibility friends hi"] {
+            assert!(parsed(&format!("post {mistake}")).is_err(), "{mistake}");
+        }
+    }
+
+    #[test]
+    fn dm_and_requests_read_or_write_depending_on_their_arguments() {
+        for (line, reads) in [
+            ("dm", true),
+            ("dm bob -n 50", true),
+            ("dm bob see you", false),
+            ("requests", true),
+            ("requests accept bob", false),
+            ("followers remove bob", false),
+        ] {
+            assert_eq!(parsed(line).unwrap().is_question(), reads, "{line}");
+        }
     }
 
     #[test]

@@ -12,7 +12,8 @@ use crate::cli::posts;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::short_id::short_id;
-use crate::client::{PostDetails, PostId, PostList, ShownPost, WriteOp};
+use crate::client::PostId;
+use crate::client::v2::{Operation, PostDetails, PostView, Timeline};
 use crate::limits;
 
 /// Delete one of your posts permanently
@@ -32,11 +33,11 @@ impl PersonVerb for Delete {
         let post = session.post_for(&id, &self.post).await?;
         let output = session.output();
         if output.is_json() {
-            return session.write(id, WriteOp::delete(post), None).await?.print_post(output, "deleted");
+            return session.write(id, Operation::delete(post), None).await?.print_post(output, "deleted");
         }
         // Whoever did not mean this one can post it again. A retry finds nothing.
         let text = text_of(session, &post).await.map(|text| format!(": {}", escape_lines(&text))).unwrap_or_default();
-        let answer = session.write(id, WriteOp::delete(post), None).await?;
+        let answer = session.write(id, Operation::delete(post), None).await?;
         let deleted = &answer.written.accepted.name;
         answer.print(output, json!({"id": deleted}), &(told_deleted(deleted) + &text))?;
         if self.post == "last" {
@@ -50,8 +51,8 @@ impl PersonVerb for Delete {
 /// Refuses the link of a boost: whoever wants to be rid of that would lose the post.
 async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
     let Some(made) = posts::clock_of_link(text) else { return Ok(()) };
-    let found = session.timeline(PostList::At(made), 1, None).await?.posts.pop();
-    let Some(ShownPost { id, details: PostDetails { boosted_by: Some(name), .. }, .. }) = found else { return Ok(()) };
+    let found = session.timeline(Timeline::At(made), 1, None).await?.posts.pop();
+    let Some(PostView { id, details: PostDetails { boosted_by: Some(name), .. }, .. }) = found else { return Ok(()) };
     let (id, prefix) = (short_id(id.as_str()), prefix());
     let message = format!("this URL points to a boost by {}, not to the post {id}", escape(&name));
     let hint = format!("`{prefix}unboost {id}` removes your boost; `{prefix}delete {id}` deletes the post");
@@ -67,6 +68,6 @@ async fn tell_last(session: &Session) -> Result<(), Failure> {
 }
 
 async fn text_of(session: &Session, post: &PostId) -> Option<String> {
-    let versions = session.timeline(PostList::Versions(post.clone()), limits::TIMELINE_POSTS_MAX, None).await;
+    let versions = session.timeline(Timeline::Versions(post.clone()), limits::TIMELINE_POSTS_MAX, None).await;
     versions.ok()?.posts.pop().map(|post| post.text)
 }

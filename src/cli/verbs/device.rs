@@ -15,7 +15,8 @@ use crate::cli::output::{rfc3339, seconds_text};
 use crate::cli::runner::{Verb, as_person};
 use crate::cli::session::{Acknowledged, Session};
 use crate::cli::wrap::columns;
-use crate::client::{AckLevel, WriteOp, random_bytes};
+use crate::client::v2::Operation;
+use crate::client::{AckLevel, random_bytes};
 use crate::error::ErrorCode;
 use crate::id::UserId;
 use crate::time::Wall;
@@ -101,7 +102,7 @@ pub(crate) struct Offer {
 pub(crate) async fn offer_code(session: &Session) -> Result<Offer, Failure> {
     let code = new_code(3)?;
     let until = session.client().time_in(CODE);
-    let op = WriteOp::offer_code(&code, until).map_err(|error| Failure::failed(error.to_string()))?;
+    let op = Operation::offer_code(&code, until).map_err(|error| Failure::failed(error.to_string()))?;
     Ok(Offer { stored: session.write_anew(op, None).await?, code, until })
 }
 
@@ -149,7 +150,7 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
     let is_this = device.key == this_key(context)?;
     let id = device.key.to_string();
     let (value, text) = (json!({"id": id}), format!("revoked {}", &id[..SHORT_CHARS]));
-    match session.write_anew(WriteOp::revoke_device(device.key), Some(AckLevel::All)).await {
+    match session.write_anew(Operation::revoke_device(device.key), Some(AckLevel::All)).await {
         // The answer to an earlier attempt was lost.
         Err(failure) if is_this && failure.kind == Kind::Refused(ErrorCode::NotRegistered) => {
             context.output.print(value, &text)

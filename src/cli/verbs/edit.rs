@@ -7,7 +7,7 @@ use crate::cli::input::post_text;
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
-use crate::client::WriteOp;
+use crate::client::v2::Operation;
 
 /// Edit one of your posts; earlier versions stay visible until you delete it
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub(crate) struct Edit {
 impl PersonVerb for Edit {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let (text, id) = (post_text(&self.text)?, self.request.id(session.client()));
-        let op = WriteOp::edit(session.post_for(&id, &self.post).await?, text);
+        let op = Operation::edit(session.post_for(&id, &self.post).await?, text);
         session.write(id, op, None).await?.print_post(session.output(), "edited")
     }
 }

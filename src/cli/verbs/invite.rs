@@ -11,7 +11,8 @@ use crate::cli::output::rfc3339;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::verbs::device::{login_link, new_code};
-use crate::client::{AckLevel, WriteOp, read_code};
+use crate::client::v2::Operation;
+use crate::client::{AckLevel, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
@@ -55,10 +56,10 @@ fn invalid(error: InvalidName) -> Failure {
 async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(), Failure> {
     let code = read_code(text)?;
     let (person, used) = match back {
-        Some(name) => (Some(find(session, name).await?), WriteOp::add_device(name, code.clone()).fixed_id()),
+        Some(name) => (Some(find(session, name).await?), Operation::add_device(name, code.clone()).fixed_id()),
         None => (None, None),
     };
-    let (id, op) = (used.unwrap_or_else(|| session.new_id()), WriteOp::end_invite(person, code.as_str()));
+    let (id, op) = (used.unwrap_or_else(|| session.new_id()), Operation::end_invite(person, code.as_str()));
     let ended = session.write_with(Retry::Anew, id, op, Some(AckLevel::All)).await;
     let ended = ended.map_err(|failure| {
         if failure.kind != Kind::Refused(ErrorCode::NotJoined) {
@@ -73,7 +74,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
 
 /// Who has this name. People who are suspended have no profile.
 async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
-    let found = session.client().relations(vec![name.to_owned()]).await?;
+    let found = session.client().relationships(vec![name.to_owned()]).await?;
     let unknown = || Failure::new(Kind::Refused(ErrorCode::UnknownUser), format!("unknown user {name}"));
     found.first().map(|relation| relation.user).ok_or_else(unknown)
 }
@@ -88,10 +89,10 @@ async fn invite_back(
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);
     let write =
-        async |op: Result<WriteOp, InvalidName>| session.write_anew(op.map_err(invalid)?, Some(AckLevel::All)).await;
+        async |op: Result<Operation, InvalidName>| session.write_anew(op.map_err(invalid)?, Some(AckLevel::All)).await;
     // Somebody else may be logged in, and know the password.
-    let shut_out = write(WriteOp::shut_out(person)).await?;
-    let mut invited = write(WriteOp::invite_back(person, &code, until)).await?;
+    let shut_out = write(Operation::lockout(person)).await?;
+    let mut invited = write(Operation::invite_back(person, &code, until)).await?;
     invited.written.copies = invited.written.copies.min(shut_out.written.copies);
     let before = if invited.lacks_copies() {
         format!(
@@ -119,7 +120,7 @@ async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str
             .hint("set registration = \"invite\" under [people] in the topology file, then run `gaggle restart`"));
     }
     let text = new_code(4)?;
-    let op = WriteOp::invite(&text, until).map_err(invalid)?;
+    let op = Operation::invite(&text, until).map_err(invalid)?;
     // Whoever is invited may ask any host.
     session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));

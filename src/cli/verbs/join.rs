@@ -1,12 +1,14 @@
 //! `join`.
 
 use clap::Args;
+use serde_json::json;
 
+use crate::cli::escape::escape;
 use crate::cli::failure::Failure;
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
-use crate::client::{Set, Setting, Subject, Value, WriteOp};
+use crate::client::v2::{Collection, FollowState, Operation, RecordKey, Value};
 use crate::id::Hashtag;
 
 /// Follow a user or hashtag; your timeline shows their posts from now on
@@ -22,16 +24,32 @@ pub(crate) struct Join {
 impl PersonVerb for Join {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let answer = session.write(self.request.id(session.client()), join(self.name, Value::On)?, None).await?;
-        answer.print_person(session.output(), "following")
+        let name = &answer.written.accepted.name;
+        let requested = is_requested(session, name).await;
+        let text = match requested {
+            Some(false) => format!("following {}", escape(name)),
+            Some(true) => format!("sent a follow request to {}, whose account is locked", escape(name)),
+            None => format!("following {}, subject to approval if the account is locked", escape(name)),
+        };
+        answer.print(session.output(), json!({"name": name, "requested": requested}), &text)
     }
 }
 
-/// Joins or leaves whoever, or whatever, this names.
-pub(super) fn join(name: String, value: Value) -> Result<WriteOp, Failure> {
+/// Whether the follow awaits approval; `None` if the lookup fails, which must not fail a follow that is stored.
+async fn is_requested(session: &Session, name: &str) -> Option<bool> {
+    if name.starts_with('#') {
+        return Some(false);
+    }
+    let found = session.client().relationships(vec![name.to_owned()]).await.ok()?;
+    Some(found.iter().any(|relationship| relationship.outgoing == FollowState::Requested))
+}
+
+/// Follows or unfollows a user or a `#hashtag`.
+pub(super) fn join(name: String, value: Value) -> Result<Operation, Failure> {
     if !name.starts_with('#') {
-        return Ok(WriteOp::set_person(Setting::Join, name, value));
+        return Ok(Operation::set_account(Collection::Follow, name, value));
     }
     let tag =
         Hashtag::fold(&name).parse().map_err(|error| Failure::usage(format!("invalid hashtag {name}: {error}")))?;
-    Ok(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(tag), value }))
+    Ok(Operation::set(Collection::FollowTag, RecordKey::Tag(tag), value))
 }

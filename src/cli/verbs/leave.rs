@@ -7,9 +7,9 @@ use crate::cli::options::RequestOptions;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::join::join;
-use crate::client::Value;
+use crate::client::v2::Value;
 
-/// Unfollow a user or hashtag
+/// Unfollow a user or hashtag, or withdraw a follow request
 #[derive(Debug, Args)]
 #[command(visible_alias = "unfollow", after_help = "Example:\n  gaggle leave bob")]
 pub(crate) struct Leave {

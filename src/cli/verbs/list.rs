@@ -8,7 +8,8 @@ use crate::cli::failure::Failure;
 use crate::cli::output::Paint;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
-use crate::client::{Client, ListPart, Question, Related, Setting};
+use crate::client::ListPart;
+use crate::client::v2::{Collection, Related};
 
 /// List all users, the users you follow, your followers, and your mutes and blocks
 #[derive(Debug, Args)]
@@ -23,8 +24,8 @@ impl PersonVerb for List {
             ("joined", client.list(ListPart::Joined).await?),
             ("joined_by", client.list(ListPart::JoinedBy).await?),
         ];
-        for (part, setting) in [("muted", Setting::Mute), ("blocked", Setting::Block)] {
-            let names = hidden(client, setting).await?;
+        for (part, setting) in [("muted", Collection::Mute), ("blocked", Collection::Block)] {
+            let names = session.names(Related::Of(None, setting)).await?;
             // Most people hide nobody, and need no empty line about it.
             if !names.is_empty() {
                 parts.push((part, names));
@@ -48,18 +49,4 @@ impl PersonVerb for List {
         let value = parts.into_iter().map(|(part, names)| (part.to_owned(), json!(names))).collect::<Map<_, _>>();
         output.print(value.into(), &text)
     }
-}
-
-/// Whom the person has muted or blocked, sorted without case.
-async fn hidden(client: &Client, setting: Setting) -> Result<Vec<String>, Failure> {
-    let (mut names, mut before) = (Vec::new(), None);
-    loop {
-        let question = Question::Related { people: Related::Of(None, setting), before, limit: u32::MAX };
-        let people = client.profiles(question).await?;
-        let Some(last) = people.last() else { break };
-        before = Some(last.user);
-        names.extend(people.into_iter().map(|person| person.name));
-    }
-    names.sort_by_key(|name| name.to_lowercase());
-    Ok(names)
 }

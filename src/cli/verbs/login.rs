@@ -10,7 +10,8 @@ use crate::cli::profile::{Profile, ProfileFile};
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::cli::session::{Account, Credentials, Session};
 use crate::cli::verbs::password::read;
-use crate::client::{Identity, WriteOp, read_code, stretch_password};
+use crate::client::v2::Operation;
+use crate::client::{Identity, read_code, stretch_password};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId, UserName};
 
@@ -66,14 +67,14 @@ impl Verb for Login {
 
 impl Login {
     /// What makes this key a device of somebody who has the name already, if that is asked for.
-    fn device(&self, target: &Target) -> Result<Option<WriteOp>, Failure> {
+    fn device(&self, target: &Target) -> Result<Option<Operation>, Failure> {
         let name = &*self.name.shown;
         if self.password {
             let proof = stretch_password(&target.cluster, &self.name.registered, &read("Password: ")?)?;
-            return Ok(Some(WriteOp::add_device_by_password(name, proof)));
+            return Ok(Some(Operation::add_device_by_password(name, proof)));
         }
         let Some(code) = &self.code else { return Ok(None) };
-        Ok(Some(WriteOp::add_device(name, read_code(code)?)))
+        Ok(Some(Operation::add_device(name, read_code(code)?)))
     }
 }
 
@@ -151,7 +152,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
 async fn name_device(session: &Session, key: UserId) {
     let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     if let Ok(name) = format!("gaggle on {}", machine.trim()).parse() {
-        let _ = session.write_anew(WriteOp::name_device(key, name), None).await;
+        let _ = session.write_anew(Operation::name_device(key, name), None).await;
     }
 }
 
@@ -160,7 +161,7 @@ async fn log_in(
     target: &Target,
     profile: &Profile,
     Login { name, invite, .. }: &Login,
-    device: &Option<WriteOp>,
+    device: &Option<Operation>,
 ) -> Result<(Session, Result<Account, Failure>), Failure> {
     let identity = Identity::load_or_make(&profile.key_path())?;
     let session = Session::open(context, target, Credentials::Profile(identity, profile.clone())).await?;

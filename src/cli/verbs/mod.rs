@@ -13,11 +13,13 @@ mod completion;
 mod config;
 mod delete;
 mod device;
+mod dm;
 mod doctor;
 mod drain;
 mod drill;
 mod edit;
 mod export;
+mod followers;
 mod import;
 mod invite;
 mod join;
@@ -69,14 +71,18 @@ const GROUPS: &[Group] = &[
             Row {
                 summary: "Read and find posts",
                 entries: &[
-                    entry::<timeline::Timeline>("timeline"),
+                    entry::<timeline::ShowTimeline>("timeline"),
                     entry::<thread::Thread>("thread"),
                     entry::<search::Search>("search"),
                 ],
             },
             Row {
-                summary: "Read and post live; see notifications",
-                entries: &[entry::<chat::Chat>("chat"), entry::<notifications::Notifications>("notifications")],
+                summary: "Live chat, direct messages, notifications",
+                entries: &[
+                    entry::<chat::Chat>("chat"),
+                    entry::<dm::Dm>("dm"),
+                    entry::<notifications::Notifications>("notifications"),
+                ],
             },
             Row {
                 summary: "Follow, unfollow and list users",
@@ -114,7 +120,14 @@ const GROUPS: &[Group] = &[
                     entry::<profiles::ListProfiles>("profiles"),
                 ],
             },
-            Row { summary: "Show or edit a profile", entries: &[entry::<profile::ShowProfile>("profile")] },
+            Row {
+                summary: "Edit your profile, choose your followers",
+                entries: &[
+                    entry::<profile::ShowProfile>("profile"),
+                    entry::<followers::Requests>("requests"),
+                    entry::<followers::Followers>("followers"),
+                ],
+            },
             Row {
                 summary: "Log in from apps and other machines",
                 entries: &[entry::<password::Password>("password"), entry::<device::Device>("device")],

@@ -7,12 +7,13 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use crate::cli::failure::Failure;
-use crate::cli::output::{Output, prefix, rfc3339, with_warning};
+use crate::cli::output::{Output, prefix, rfc3339, with_audience_and_warning};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::tasks::print_aside;
 use crate::cli::when::Reading;
-use crate::client::{FeedItem, LiveList, Notification, ReadOnes, Setting, Timestamp, Value, VersionVector, WriteOp};
+use crate::client::v2::{Collection, Notification, Operation, StreamEvent, StreamKind, Value};
+use crate::client::{ReadOnes, Timestamp, VersionVector};
 use crate::convert::to_usize;
 use crate::limits;
 
@@ -82,9 +83,9 @@ async fn follow(
     cursor: VersionVector,
     shown: &watch::Sender<Option<Timestamp>>,
 ) -> Result<(), Failure> {
-    let mut feed = session.client().follow(LiveList::Notifications, cursor).await;
+    let mut feed = session.client().subscribe(StreamKind::Notifications, cursor).await;
     while let Some(item) = feed.next().await.transpose()? {
-        let FeedItem::Notification { notification, .. } = item else { continue };
+        let StreamEvent::Notification { notification, .. } = item else { continue };
         session.keep_ids(notification.post.as_slice());
         let at = Some(notification.timestamp);
         print_aside(move || print(output, &notification, Reading::Later)).await?;
@@ -123,13 +124,18 @@ pub(super) async fn mark_shown(session: &Session, shown: &[Timestamp]) -> Result
 
 /// Moves the marker that is the same on all of a person's devices. Never back: a notification of another host may come late.
 async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> {
-    if session.client().own_text(Setting::NotificationsRead).await?.parse().is_ok_and(|read: u64| read >= newest.hlc.0)
+    if session
+        .client()
+        .own_text(Collection::NotificationsRead)
+        .await?
+        .parse()
+        .is_ok_and(|read: u64| read >= newest.hlc.0)
     {
         return Ok(());
     }
     let marker = newest.hlc.0.to_string().parse();
     let marker = marker.map_err(|error| Failure::failed(format!("invalid notification timestamp: {error}")))?;
-    let op = WriteOp::set_own(Setting::NotificationsRead, Value::Text(marker));
+    let op = Operation::set_own(Collection::NotificationsRead, Value::Text(marker));
     session.write_anew(op, None).await.map(drop)
 }
 
@@ -140,7 +146,7 @@ fn print(output: Output, notification: &Notification, reading: Reading) -> Resul
     let id = post.as_ref().map(|post| post.id.as_str());
     let mut value = json!({"kind": kind, "by": by, "at": rfc3339(at), "post": id, "text": text});
     if let Some(post) = post {
-        value = with_warning(value, post);
+        value = with_audience_and_warning(value, post);
     }
     if output.is_json() {
         return output.print(value, "");

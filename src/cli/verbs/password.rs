@@ -9,7 +9,8 @@ use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::profile::ProfileFile;
 use crate::cli::runner::{Verb, as_person};
-use crate::client::{AckLevel, PASSWORD_CHARS_MIN, WriteOp, stretch_password};
+use crate::client::v2::Operation;
+use crate::client::{AckLevel, PASSWORD_CHARS_MIN, stretch_password};
 use crate::id::{InvalidName, UserName};
 
 /// Set your password for apps and the web UI
@@ -30,7 +31,7 @@ impl Verb for Password {
             // The suffix of a contested name may change.
             let registered = UserName::of_shown(&name).map_err(invalid)?;
             let proof = stretch_password(&context.profile()?.file.cluster, &registered, &password)?;
-            let op = WriteOp::set_password(proof.as_str()).map_err(invalid)?;
+            let op = Operation::set_password(proof.as_str()).map_err(invalid)?;
             let answer = session.write_anew(op, Some(AckLevel::All)).await?;
             let except = if answer.lacks_copies() { "; the old one still works on unreachable hosts" } else { "" };
             answer.print(context.output, json!({"name": name}), &format!("password set for {name}{except}"))

@@ -13,13 +13,14 @@ use tokio::task::JoinHandle;
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::{self, Line, post_text};
-use crate::cli::options::{RequestOptions, ack_level};
+use crate::cli::options::{RequestOptions, ack_level, visibility};
 use crate::cli::output::{Output, read_or_not, rfc3339};
 use crate::cli::runner::{PersonVerb, Verb, as_person};
 use crate::cli::session::{Acknowledged, Session};
 use crate::cli::short_id::short_id;
 use crate::cli::tasks::print_aside;
-use crate::client::{self, Presentation, WriteOp};
+use crate::client::Presentation;
+use crate::client::v2::{NewPost, Operation, Visibility};
 use crate::id::RequestId;
 use crate::topology::AckLevel;
 
@@ -29,7 +30,9 @@ const _: () = assert!(WAITING_MAX < crate::limits::CLIENT_REQUESTS_MAX);
 
 /// Publish a post, or one post per line of standard input
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  gaggle post 'hello, world'\n  seq 10 | gaggle post - --id batch-1")]
+#[command(
+    after_help = "Examples:\n  gaggle post 'hello, world'\n  gaggle post --visibility followers 'only for my followers'\n  seq 10 | gaggle post - --id batch-1"
+)]
 pub(crate) struct Post {
     /// The text; '-' posts each non-blank line of standard input. To post a whole file, use "$(cat FILE)"
     #[arg(default_value = "-", allow_hyphen_values = true)]
@@ -39,9 +42,19 @@ pub(crate) struct Post {
     id: Option<RequestId>,
     #[command(flatten)]
     warning: Warning,
+    #[command(flatten)]
+    audience: Audience,
     /// Wait until the post is stored on one host, two hosts or all hosts; default: the topology's `ack` setting
     #[arg(long, value_name = "LEVEL", value_parser = ack_level())]
     ack: Option<AckLevel>,
+}
+
+/// `--visibility`.
+#[derive(Debug, Args)]
+pub(super) struct Audience {
+    /// Who can read the post, besides the users it mentions; default: your profile's setting
+    #[arg(long, value_name = "WHO", value_parser = visibility())]
+    pub(super) visibility: Option<Visibility>,
 }
 
 #[derive(Debug, Args)]
@@ -53,11 +66,11 @@ pub(super) struct Warning {
 
 impl Warning {
     /// A post with this text behind it.
-    pub(super) fn before(&self, text: &str) -> Result<client::Post, Failure> {
+    pub(super) fn before(&self, text: &str) -> Result<NewPost, Failure> {
         let warning =
             self.warning.as_deref().filter(|warning| !warning.trim().is_empty()).map(post_text).transpose()?;
         let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
-        Ok(client::Post { presentation: presentation.map(Box::new), ..client::Post::new(post_text(text)?) })
+        Ok(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(post_text(text)?) })
     }
 }
 
@@ -68,18 +81,21 @@ pub(crate) struct PostText {
     #[arg(allow_hyphen_values = true)]
     text: String,
     #[command(flatten)]
+    audience: Audience,
+    #[command(flatten)]
     request: RequestOptions,
 }
 
 impl PersonVerb for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        post_one(session, self.request.id(session.client()), WriteOp::post(post_text(&self.text)?), None).await
+        let post = NewPost { visibility: self.audience.visibility, ..NewPost::new(post_text(&self.text)?) };
+        post_one(session, self.request.id(session.client()), Operation::Post(post), None).await
     }
 }
 
-async fn post_one(session: &Session, id: RequestId, op: WriteOp, ack: Option<AckLevel>) -> Result<(), Failure> {
+async fn post_one(session: &Session, id: RequestId, op: Operation, ack: Option<AckLevel>) -> Result<(), Failure> {
     let answer = session.write(id.clone(), op, ack).await?;
-    print(session.output(), &id, &answer)
+    print(session.output(), "posted", &id, &answer)
 }
 
 impl Verb for Post {
@@ -89,14 +105,14 @@ impl Verb for Post {
                 .map_err(of_batch);
         }
         as_person(context, async |session| {
-            let op = WriteOp::Post(self.warning.before(&self.text)?);
+            let op = self.operation(&self.text)?;
             post_one(session, self.id.unwrap_or_else(|| session.new_id()), op, self.ack).await
         })
     }
 }
 
-/// Prints the answer to a post.
-pub(super) fn print(output: Output, id: &RequestId, answer: &Acknowledged) -> Result<(), Failure> {
+/// Prints the acknowledgement of a post; `done` is its first word.
+pub(super) fn print(output: Output, done: &str, id: &RequestId, answer: &Acknowledged) -> Result<(), Failure> {
     let (written, accepted) = (&answer.written, &answer.written.accepted);
     let value = json!({
         "id": id.as_str(),
@@ -110,7 +126,7 @@ pub(super) fn print(output: Output, id: &RequestId, answer: &Acknowledged) -> Re
     answer.print(
         output,
         value,
-        &format!("posted {} at {}: {} {copies}", short_id(id.as_str()), written.host, written.copies),
+        &format!("{done} {} at {}: {} {copies}", short_id(id.as_str()), written.host, written.copies),
     )
 }
 
@@ -122,6 +138,10 @@ struct Sent {
 }
 
 impl Post {
+    fn operation(&self, text: &str) -> Result<Operation, Failure> {
+        Ok(Operation::Post(NewPost { visibility: self.audience.visibility, ..self.warning.before(text)? }))
+    }
+
     async fn post_lines(&self, output: Output, session: &Session) -> Result<(), Failure> {
         let is_typed = stdin().is_terminal();
         if is_typed {
@@ -138,7 +158,7 @@ impl Post {
                     waiting.pop_front();
                     match result {
                         // If nobody reads the answers any more, the rest is posted all the same.
-                        Ok((id, answer)) => read_or_not(print_aside(move || print(output, &id, &answer)).await)?,
+                        Ok((id, answer)) => read_or_not(print_aside(move || print(output, "posted", &id, &answer)).await)?,
                         Err(failure) => {
                             let failure = of_batch(failure);
                             output.failure(&failure);
@@ -166,7 +186,7 @@ impl Post {
     fn send(&self, session: &Session, line: Line) -> Result<Sent, Failure> {
         let number = line.number;
         let send = |text: String| {
-            let op = WriteOp::Post(self.warning.before(&text)?);
+            let op = self.operation(&text)?;
             let id = self.id.as_ref().map_or_else(|| Ok(session.new_id()), |base| line_id(base, number))?;
             let write = session.begin_write(id.clone(), op, self.ack);
             Ok(Sent { number, id, write })

@@ -6,19 +6,21 @@ use serde_json::json;
 use crate::cli::escape::{escape, escape_lines};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input::post_text;
+use crate::cli::options::visibility;
 use crate::cli::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
-use crate::client::{PostList, Profile, Setting, Value, WriteOp};
+use crate::client::v2::{Collection, Operation, Profile, Timeline, Value, Visibility};
 use crate::error::ErrorCode;
 use crate::limits;
 
 /// Show or edit a profile, or delete your account
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle profile bob\n  gaggle profile --display-name 'Ann B.' --about 'I like geese'"
+    after_help = "Examples:\n  gaggle profile bob\n  gaggle profile --display-name 'Ann B.' --about 'I like geese'\n  gaggle profile --locked --default-visibility followers"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct ShowProfile {
     /// A user name; default: your own
     name: Option<String>,
@@ -28,8 +30,17 @@ pub(crate) struct ShowProfile {
     /// Set your bio (up to 1,000 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     about: Option<String>,
+    /// Require your approval for new followers
+    #[arg(long, conflicts_with_all = ["name", "unlocked"])]
+    locked: bool,
+    /// Let anyone follow you, and accept all pending requests
+    #[arg(long, conflicts_with = "name")]
+    unlocked: bool,
+    /// Set who can read your new posts unless you pass --visibility
+    #[arg(long, value_name = "WHO", value_parser = visibility(), conflicts_with = "name")]
+    default_visibility: Option<Visibility>,
     /// Permanently delete your account and all your posts; pass your user name to confirm
-    #[arg(long, value_name = "YOUR_NAME", conflicts_with_all = ["name", "display_name", "about"])]
+    #[arg(long, value_name = "YOUR_NAME", conflicts_with_all = ["name", "display_name", "about", "locked", "unlocked", "default_visibility"])]
     delete: Option<String>,
 }
 
@@ -41,18 +52,26 @@ impl PersonVerb for ShowProfile {
         }
         // A text that is refused here must not leave the other one changed.
         let mut ops = Vec::new();
-        for (setting, text) in [(Setting::DisplayName, self.display_name), (Setting::About, self.about)] {
+        for (setting, text) in [(Collection::DisplayName, self.display_name), (Collection::About, self.about)] {
             if let Some(text) = text {
                 let value = if text.trim().is_empty() { Value::Off } else { Value::Text(post_text(&text)?) };
-                ops.push(WriteOp::set_own(setting, value));
+                ops.push(Operation::set_own(setting, value));
             }
         }
+        if self.locked || self.unlocked {
+            ops.push(Operation::set_own(Collection::Locked, if self.locked { Value::On } else { Value::Off }));
+        }
+        ops.extend(self.default_visibility.map(Operation::set_default_visibility));
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
             let mut last = None;
             for op in ops {
                 match session.write_anew(op, None).await {
-                    Err(failure) if failure.kind != Kind::Refused(ErrorCode::NotJoined) => return Err(failure),
+                    Err(failure)
+                        if !matches!(failure.kind, Kind::Refused(ErrorCode::NotJoined | ErrorCode::AlreadyJoined)) =>
+                    {
+                        return Err(failure);
+                    }
                     answer => last = answer.ok().or(last),
                 }
             }
@@ -65,7 +84,7 @@ impl PersonVerb for ShowProfile {
         if session.output().is_json() {
             return Ok(());
         }
-        let pinned = session.timeline(PostList::PinnedBy(profile.name), limits::TIMELINE_POSTS, None).await?.posts;
+        let pinned = session.timeline(Timeline::PinnedBy(profile.name), limits::TIMELINE_POSTS, None).await?.posts;
         if !pinned.is_empty() {
             session.output().line("pinned:")?;
         }
@@ -89,23 +108,40 @@ async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure
 
 /// Prints a profile.
 pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
-    let Profile { name, display_name, about, posts, joined, joined_by, since, .. } = profile;
-    let value = json!({
+    let Profile { name, display_name, about, posts, following, followers, since, locked, .. } = profile;
+    let mut value = json!({
         "name": name,
         "display_name": display_name,
         "about": about,
         "posts": posts,
-        "joined": joined,
-        "joined_by": joined_by,
+        "joined": following,
+        "joined_by": followers,
         "since": rfc3339(since.wall()),
+        "locked": locked,
     });
+    // The cluster reports these two only to the owner.
+    let mut own = String::new();
+    if let Some(visibility) = profile.default_visibility {
+        value["default_visibility"] = json!(visibility.name());
+        let name = if visibility == Visibility::Private { "followers" } else { visibility.name() };
+        own += &format!(", default visibility: {name}");
+    }
+    if profile.follow_requests > 0 {
+        value["follow_requests"] = json!(profile.follow_requests);
+        own += &format!(", follow requests: {}", count_text(profile.follow_requests));
+    }
+    let lock = if *locked { " [locked]" } else { "" };
     let also = if display_name.is_empty() { String::new() } else { format!(" ({})", escape(display_name)) };
     let about = if about.is_empty() { String::new() } else { format!("\n    {}", escape_lines(about)) };
     let name = output.paint(Paint::Name, &escape(name));
-    let [posts, joined, joined_by] = [*posts, *joined, *joined_by].map(count_text);
+    let [posts, following, followers] = [*posts, *following, *followers].map(count_text);
     let counts = format!(
-        "posts: {posts}, following: {joined}, followers: {joined_by}, registered {}",
+        "posts: {posts}, following: {following}, followers: {followers}{own}, registered {}",
         seconds_text(since.wall())
     );
-    if output.is_json() { output.print(value, "") } else { output.text_line(&format!("{name}{also}: {counts}{about}")) }
+    if output.is_json() {
+        output.print(value, "")
+    } else {
+        output.text_line(&format!("{name}{lock}{also}: {counts}{about}"))
+    }
 }

@@ -24,9 +24,8 @@ use crate::cli::verbs::notifications::{READ_AFTER, mark_shown};
 use crate::cli::verbs::timeline::about_empty;
 use crate::cli::when;
 use crate::cli::wrap::size;
-use crate::client::{
-    ClientError, Feed, FeedItem, ListPart, LiveList, Notices, ReadOnes, ShownPost, TimelinePage, Timestamp, WriteOp,
-};
+use crate::client::v2::{Operation, PostView, Stream, StreamEvent, StreamKind, Timeline, TimelinePage};
+use crate::client::{ClientError, ListPart, Notices, ReadOnes, Timestamp};
 use crate::convert::to_usize;
 use crate::error::ErrorCode;
 use crate::id::RequestId;
@@ -153,7 +152,7 @@ enum Read {
 struct Opened {
     page: TimelinePage,
     /// The timeline with the notifications.
-    feed: Feed,
+    feed: Stream,
     /// What to do about an empty timeline, and what else is new.
     advice: Vec<String>,
 }
@@ -165,7 +164,7 @@ struct Prompt<'a> {
     history_path: PathBuf,
     notices: Notices,
     /// In CHAT, the timeline with the notifications.
-    feed: Option<Feed>,
+    feed: Option<Stream>,
     /// CHAT, while its timeline is read.
     opening: Option<AbortHandle>,
     reads: JoinSet<Result<Read, Failure>>,
@@ -174,7 +173,7 @@ struct Prompt<'a> {
     turn: Arc<Mutex<()>>,
     /// What is printed at the next drawing, and the posts in it.
     printed: Vec<String>,
-    shown: Vec<ShownPost>,
+    shown: Vec<PostView>,
     /// Notifications that CHAT has shown; whether nobody has typed since; and when they count as read.
     notified: Vec<Timestamp>,
     is_unseen: bool,
@@ -271,7 +270,7 @@ impl Prompt<'_> {
                 let Opened { page, feed, advice } = *opened;
                 self.feed = Some(feed);
                 let advice = advice.iter().map(|advice| Effect::Print(escape(advice)));
-                let posts = page.posts.into_iter().flat_map(|post| self.handle_item(FeedItem::Post(post)));
+                let posts = page.posts.into_iter().flat_map(|post| self.handle_item(StreamEvent::Post(post)));
                 posts.chain(advice).collect()
             }
         }
@@ -290,16 +289,16 @@ impl Prompt<'_> {
         ))
     }
 
-    fn handle_item(&mut self, item: FeedItem) -> Vec<Effect> {
+    fn handle_item(&mut self, item: StreamEvent) -> Vec<Effect> {
         let effects = self.chat.handle_item(&item);
         match item {
-            FeedItem::Post(post) | FeedItem::Edited(post) => self.shown.push(post),
-            FeedItem::Notification { notification, .. } => {
+            StreamEvent::Post(post) | StreamEvent::Edited(post) => self.shown.push(post),
+            StreamEvent::Notification { notification, .. } => {
                 self.notified.push(notification.timestamp);
                 self.is_unseen = true;
                 self.shown.extend(notification.post);
             }
-            FeedItem::Deleted { .. } | FeedItem::Gone { .. } => {}
+            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => {}
         }
         effects
     }
@@ -333,7 +332,7 @@ impl Prompt<'_> {
                 let (prefix, turn) = (self.chat.prefix(), Arc::clone(&self.turn));
                 self.answers.spawn(async move {
                     let _turn = turn.lock().await;
-                    let write = || session.write(id.clone(), WriteOp::post(text.clone()), None);
+                    let write = || session.write(id.clone(), Operation::post(text.clone()), None);
                     let post =
                         async { until_answered(write).await.map(|answer| answer.warn_of_copies(session.output())) };
                     let (answer, printed) = captured(prefix, post).await;
@@ -369,10 +368,10 @@ impl Prompt<'_> {
             let _turn = turn.lock().await;
             let (answer, printed) = captured(prefix, until_answered(|| command.run(&session))).await;
             let told = |()| match (place, command.name()) {
-                // The feed shows the post.
-                (Place::Chat, "post" | "reply" | "edit") => notices(&printed),
                 // Posts that were asked for stand among those that arrive: the command above them tells why.
                 (Place::Chat, _) if command.is_question() => format!("{typed}\n{printed}"),
+                // The stream shows the post.
+                (Place::Chat, "post" | "reply" | "edit" | "dm") => notices(&printed),
                 (Place::Chat | Place::Prompt, _) => printed,
             };
             (id, answer.map(told))
@@ -405,13 +404,13 @@ async fn until_answered<T, F: Future<Output = Result<T, Failure>>>(ask: impl Fn(
 }
 
 async fn open_chat(session: &Session) -> Result<Read, Failure> {
-    let page = session.timeline(None, limits::TIMELINE_POSTS, None).await?;
+    let page = session.timeline(Timeline::Home, limits::TIMELINE_POSTS, None).await?;
     let mut advice = Vec::new();
     if page.posts.is_empty() {
         advice.push(about_empty(session, "/").await?);
     }
     let seen = session.shown_posts();
-    let is_seen = |post: &ShownPost| seen.iter().any(|seen| seen.id == post.post_id());
+    let is_seen = |post: &PostView| seen.iter().any(|seen| seen.id == post.post_id());
     if !seen.is_empty() && page.posts.len() >= to_usize(limits::TIMELINE_POSTS) && !page.posts.iter().any(is_seen) {
         advice.push("there may be more unread posts: /timeline -n 100".to_owned());
     }
@@ -423,11 +422,11 @@ async fn open_chat(session: &Session) -> Result<Read, Failure> {
             advice.push(format!("{count}{more} new notifications: /notifications"));
         }
     }
-    let feed = session.client().follow(LiveList::Home, page.cursor.clone()).await;
+    let feed = session.client().subscribe(StreamKind::Home, page.cursor.clone()).await;
     Ok(Read::Timeline(Box::new(Opened { page, feed, advice })))
 }
 
-async fn next_item(feed: &mut Option<Feed>) -> Option<Result<FeedItem, ClientError>> {
+async fn next_item(feed: &mut Option<Stream>) -> Option<Result<StreamEvent, ClientError>> {
     match feed {
         Some(feed) => feed.next().await,
         None => pending().await,

@@ -2,16 +2,20 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
-use crate::cli::verbs::post::{self, Warning};
-use crate::client::{Post, WriteOp};
+use crate::cli::verbs::post::{self, Audience, Warning};
+use crate::client::v2::{NewPost, Operation, PostId, Timeline, Visibility};
+use crate::error::ErrorCode;
 
 /// Reply to a post
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  gaggle reply 7hd4mc 'I agree'")]
+#[command(mut_arg("visibility", |visibility| visibility.help("Who can read the reply; default: the parent's visibility, or your profile's setting if that is narrower")))]
+#[command(
+    after_help = "A followers-only or direct reply also goes to the parent's author and recipients.\n\nExample:\n  gaggle reply 7hd4mc 'I agree'"
+)]
 pub(crate) struct Reply {
     /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
     post: String,
@@ -21,14 +25,31 @@ pub(crate) struct Reply {
     #[command(flatten)]
     warning: Warning,
     #[command(flatten)]
+    audience: Audience,
+    #[command(flatten)]
     request: RequestOptions,
 }
 
 impl PersonVerb for Reply {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let (reply, id) = (self.warning.before(&self.text)?, self.request.id(session.client()));
-        let op = WriteOp::Post(Post { reply_to: Some(session.question_for(&id, &self.post).await?), ..reply });
+        let (parent, visibility) = (session.parent_for(&id, &self.post).await?, self.audience.visibility);
+        // Without a visibility, the cluster copies the parent's, and its participants.
+        let is_restricted = visibility.is_some_and(Visibility::is_restricted);
+        let to = if is_restricted { participants(session, &parent).await? } else { Vec::new() };
+        let op = Operation::Post(NewPost { reply_to: Some(parent), visibility, to, ..reply });
         let answer = session.write(id.clone(), op, None).await?;
-        post::print(session.output(), &id, &answer)
+        post::print(session.output(), "posted", &id, &answer)
     }
+}
+
+/// The author and the recipients of a post, by account id.
+async fn participants(session: &Session, post: &PostId) -> Result<Vec<String>, Failure> {
+    let found = match session.timeline(Timeline::One(post.clone()), 1, None).await {
+        // The write decides: it may be the retry of a reply that was stored before its parent was deleted.
+        Err(failure) if failure.kind == Kind::Refused(ErrorCode::UnknownPost) => Vec::new(),
+        page => page?.posts,
+    };
+    let recipients = found.iter().flat_map(|post| post.details.recipients());
+    Ok(recipients.chain([&post.author]).map(|user| format!("~{user}")).collect())
 }

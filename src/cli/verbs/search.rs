@@ -7,7 +7,7 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::profile;
 use crate::cli::when::Reading;
-use crate::client::PostList;
+use crate::client::v2::Timeline;
 use crate::convert::to_usize;
 use crate::limits;
 
@@ -42,7 +42,7 @@ impl PersonVerb for Search {
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
             return people(session, name, to_usize(self.count)).await;
         }
-        let mut posts = session.timeline(PostList::searched(&words), self.count, None).await?.posts;
+        let mut posts = session.timeline(Timeline::searched(&words), self.count, None).await?.posts;
         posts.reverse();
         if posts.is_empty() && !session.output().is_json() {
             session.output().notice("nothing-found", "no matching posts");
@@ -54,7 +54,7 @@ impl PersonVerb for Search {
 async fn people(session: &Session, name: &str, mut count: usize) -> Result<(), Failure> {
     let mut after = Some(String::new());
     while let Some(last) = after.filter(|_| count > 0) {
-        let (people, next) = session.client().people(name.to_owned(), last.clone()).await?;
+        let (people, next) = session.client().search_accounts(name.to_owned(), last.clone()).await?;
         if people.is_empty() && last.is_empty() && !session.output().is_json() {
             session.output().notice("nothing-found", "no matching users");
         }

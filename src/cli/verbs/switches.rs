@@ -10,7 +10,8 @@ use crate::cli::options::RequestOptions;
 use crate::cli::runner::{PersonVerb, Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
-use crate::client::{AckLevel, Answer, ClientError, PostList, Question, Related, Setting, Value, WriteOp};
+use crate::client::v2::{Collection, Operation, Query, QueryResponse, Related, Timeline, Value};
+use crate::client::{AckLevel, ClientError};
 use crate::error::ErrorCode;
 use crate::limits;
 
@@ -24,9 +25,9 @@ struct Undo {
 
 impl Undo {
     /// The value, and what was done.
-    fn value(&self, setting: Setting, done: &str) -> (Value, String) {
+    fn value(&self, setting: Collection, done: &str) -> (Value, String) {
         match self.undo {
-            true if setting == Setting::Remove => (Value::Off, "restored".to_owned()),
+            true if setting == Collection::Remove => (Value::Off, "restored".to_owned()),
             true => (Value::Off, format!("un{done}")),
             false => (Value::On, done.to_owned()),
         }
@@ -83,11 +84,11 @@ struct OfPost {
 }
 
 impl OfPost {
-    async fn set(self, session: &Session, setting: Setting, done: &str) -> Result<(), Failure> {
+    async fn set(self, session: &Session, setting: Collection, done: &str) -> Result<(), Failure> {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
         let (value, words) = self.undo.value(setting, done);
-        let op = WriteOp::set_post(setting, post, value);
+        let op = Operation::set_post(setting, post, value);
         session.write(id, op, ack(setting)).await?.print_post(session.output(), &words)
     }
 }
@@ -104,16 +105,16 @@ struct OfPerson {
 }
 
 impl OfPerson {
-    async fn set(self, session: &Session, setting: Setting, done: &str) -> Result<(), Failure> {
+    async fn set(self, session: &Session, setting: Collection, done: &str) -> Result<(), Failure> {
         let (value, words) = self.undo.value(setting, done);
-        let op = WriteOp::set_person(setting, self.name, value);
+        let op = Operation::set_account(setting, self.name, value);
         session.write(self.request.id(session.client()), op, ack(setting)).await?.print_person(session.output(), &words)
     }
 }
 
 /// Operators have no profile that remembers what they have seen. So every host is to know what they did before they go on.
-fn ack(setting: Setting) -> Option<AckLevel> {
-    matches!(setting, Setting::Suspend | Setting::Remove).then_some(AckLevel::All)
+fn ack(setting: Collection) -> Option<AckLevel> {
+    matches!(setting, Collection::Suspend | Collection::Remove).then_some(AckLevel::All)
 }
 
 /// Like a post; the author is notified
@@ -130,7 +131,7 @@ impl Reversible for Like {
 
 impl PersonVerb for Like {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Setting::Like, "liked").await
+        self.arguments.set(session, Collection::Like, "liked").await
     }
 }
 
@@ -148,7 +149,7 @@ impl Reversible for Boost {
 
 impl PersonVerb for Boost {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Setting::Boost, "boosted").await
+        self.arguments.set(session, Collection::Boost, "boosted").await
     }
 }
 
@@ -166,7 +167,7 @@ impl Reversible for Bookmark {
 
 impl PersonVerb for Bookmark {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Setting::Bookmark, "bookmarked").await
+        self.arguments.set(session, Collection::Bookmark, "bookmarked").await
     }
 }
 
@@ -184,7 +185,7 @@ impl Reversible for Pin {
 
 impl PersonVerb for Pin {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Setting::Pin, "pinned").await
+        self.arguments.set(session, Collection::Pin, "pinned").await
     }
 }
 
@@ -202,11 +203,11 @@ impl Reversible for Mute {
 
 impl PersonVerb for Mute {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Setting::Mute, "muted").await
+        self.arguments.set(session, Collection::Mute, "muted").await
     }
 }
 
-/// Block a user: unfollow them, hide their activity, and stop them from following or replying to you
+/// Block a user: unfollow and hide them, and stop them from following you or reading your posts while logged in
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle block bob\n  gaggle block bob --undo")]
 pub(crate) struct Block {
@@ -221,10 +222,10 @@ impl Reversible for Block {
 impl PersonVerb for Block {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         if self.arguments.undo.undo {
-            return self.arguments.set(session, Setting::Block, "blocked").await;
+            return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let [block, leave] = WriteOp::block(&self.arguments.name);
+        let [block, leave] = Operation::block(&self.arguments.name);
         let blocked = session.write(id.clone(), block, None).await;
         // An earlier attempt may have ended before it left.
         if blocked.as_ref().err().is_none_or(|failure| failure.kind == Kind::Refused(ErrorCode::AlreadyJoined)) {
@@ -242,8 +243,8 @@ impl PersonVerb for Block {
 }
 
 /// The block may have been a repeat of one that was taken back since.
-async fn leave_if_blocked(session: &Session, name: String, leave: WriteOp) -> Result<(), ClientError> {
-    if session.client().relations(vec![name]).await?.iter().any(|relation| relation.blocked) {
+async fn leave_if_blocked(session: &Session, name: String, leave: Operation) -> Result<(), ClientError> {
+    if session.client().relationships(vec![name]).await?.iter().any(|relation| relation.blocked) {
         session.client().write(leave).await?;
     }
     Ok(())
@@ -267,7 +268,7 @@ impl Verb for Suspend {
         as_operator(context, async |session| match self.name {
             Some(name) => {
                 let arguments = OfPerson { name, undo: self.undo, request: self.request };
-                arguments.set(session, Setting::Suspend, "suspended").await
+                arguments.set(session, Collection::Suspend, "suspended").await
             }
             None => list_suspended(session).await,
         })
@@ -275,10 +276,9 @@ impl Verb for Suspend {
 }
 
 async fn list_suspended(session: &Session) -> Result<(), Failure> {
-    let people = Related::Of(None, Setting::Suspend);
-    let question = Question::Related { people, before: None, limit: u32::MAX };
-    let take = |answer| if let Answer::Names { names, .. } = answer { Some(names) } else { None };
-    let (output, names) = (session.output(), session.client().ask(question, take).await?);
+    let query = Query::related(Related::Of(None, Collection::Suspend), u32::MAX);
+    let take = |answer| if let QueryResponse::Names { names, .. } = answer { Some(names) } else { None };
+    let (output, names) = (session.output(), session.client().query(query, take).await?);
     if names.is_empty() {
         output.aside("no accounts are suspended");
     }
@@ -303,10 +303,10 @@ impl Verb for Remove {
         as_operator(context, async |session| match self.post {
             Some(post) => {
                 let arguments = OfPost { post, undo: self.undo, request: self.request };
-                arguments.set(session, Setting::Remove, "removed").await
+                arguments.set(session, Collection::Remove, "removed").await
             }
             None => {
-                let removed = PostList::Marked(Setting::Remove);
+                let removed = Timeline::Marked(Collection::Remove);
                 let page = session.timeline(removed, limits::TIMELINE_POSTS_MAX, None).await?;
                 session.show_list(&page.posts, Reading::Now)
             }

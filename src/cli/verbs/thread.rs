@@ -6,7 +6,7 @@ use crate::cli::failure::Failure;
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
-use crate::client::PostList;
+use crate::client::v2::Timeline;
 use crate::limits;
 
 /// Show a post's thread: its parents and replies, oldest first
@@ -19,7 +19,7 @@ pub(crate) struct Thread {
 
 impl PersonVerb for Thread {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let thread = PostList::Thread(session.find_post(&self.post).await?);
+        let thread = Timeline::Thread(session.find_post(&self.post).await?);
         let posts = session.timeline(thread, limits::ANSWER_POSTS_MAX, None).await?.posts;
         session.keep_ids(&posts);
         session.output().opened().posts(&posts, Reading::Now)

@@ -11,7 +11,8 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::{Period, Session};
 use crate::cli::tasks::print_aside;
 use crate::cli::when::{self, Reading};
-use crate::client::{FeedItem, ListPart, LiveList, PostList, Setting};
+use crate::client::ListPart;
+use crate::client::v2::{Collection, StreamEvent, StreamKind, Timeline};
 use crate::convert;
 use crate::limits;
 use crate::time::Wall;
@@ -26,7 +27,7 @@ const HELP: &str = "For scripts: with --follow, a post is printed again when it 
 /// Your timeline has what the users you follow have posted since you followed them, except their replies to users you do not follow.
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
-pub(crate) struct Timeline {
+pub(crate) struct ShowTimeline {
     #[command(flatten)]
     list: List,
     /// Maximum number of posts: the newest, or the first after a cursor; default: 20, or with --since 100,000
@@ -58,23 +59,27 @@ struct List {
     /// Show your bookmarks
     #[arg(long)]
     bookmarks: bool,
+    /// Show the direct messages of all your conversations
+    #[arg(long)]
+    direct: bool,
 }
 
-impl From<List> for LiveList {
+impl From<List> for StreamKind {
     fn from(list: List) -> Self {
         match list {
             List { user: Some(name), .. } => Self::By(name),
-            List { all: true, .. } => Self::Everybody,
-            List { bookmarks: true, .. } => Self::Marked(Setting::Bookmark),
+            List { all: true, .. } => Self::Public,
+            List { bookmarks: true, .. } => Self::Marked(Collection::Bookmark),
+            List { direct: true, .. } => Self::Direct,
             List { .. } => Self::Home,
         }
     }
 }
 
-impl PersonVerb for Timeline {
+impl PersonVerb for ShowTimeline {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let list = LiveList::from(self.list);
-        let posts = list.posts().unwrap_or(PostList::Home);
+        let list = StreamKind::from(self.list);
+        let posts = list.posts().unwrap_or(Timeline::Home);
         let period = period(self.since.as_deref(), self.until.as_deref(), &Zoned::now())?;
         let since = period.since.clone();
         let default = if self.since.is_some() { limits::TIMELINE_POSTS_MAX } else { limits::TIMELINE_POSTS };
@@ -82,12 +87,12 @@ impl PersonVerb for Timeline {
         // Even without posts to show, the answer has the cursor from which to follow.
         let page = session.timeline_in(posts, count.max(1), period).await?;
         let is_whole = self.since.is_none() && self.until.is_none();
-        if page.posts.is_empty() && is_whole && list == LiveList::Home && !session.output().is_json() {
+        if page.posts.is_empty() && is_whole && list == StreamKind::Home && !session.output().is_json() {
             session.output().notice("empty", &about_empty(session, prefix()).await?);
         }
         let is_resumed = since.is_some();
         let cursor = if count == 0 { since.unwrap_or(page.cursor) } else { page.cursor };
-        if page.posts.is_empty() && count > 0 && !self.follow && !(is_whole && list == LiveList::Home) {
+        if page.posts.is_empty() && count > 0 && !self.follow && !(is_whole && list == StreamKind::Home) {
             session.output().aside("no posts");
         }
         let (posts, output) = (if count > 0 { page.posts } else { Vec::new() }, session.output());
@@ -96,11 +101,11 @@ impl PersonVerb for Timeline {
         }
         session.keep_ids(&posts);
         print_aside(move || output.posts(&posts, Reading::Later)).await?;
-        let mut feed = session.client().follow(list, cursor).await;
+        let mut feed = session.client().subscribe(list, cursor).await;
         while let Some(item) = feed.next().await {
             let item = item?;
             // What came before a cursor was shown, though the profile may not remember it.
-            if is_resumed && let FeedItem::Edited(post) = &item {
+            if is_resumed && let StreamEvent::Edited(post) = &item {
                 session.keep_ids(std::slice::from_ref(post));
             }
             if let Some(line) = session.line_of(&item) {

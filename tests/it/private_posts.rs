@@ -1,0 +1,279 @@
+//! Followers-only posts, direct messages and locked accounts, through the command line and real processes.
+//!
+//! Ann writes, bob follows her, and eve must learn nothing. Each uses a different host.
+
+use std::process::Stdio;
+
+use gaggle::id::VersionVector;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+use tokio::process::{Child, ChildStdout};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::harness::cli::{self, Ended};
+use crate::harness::{Cluster, LOOK, PATIENCE, Ups};
+
+const USERS: [(&str, &str); 3] = [("ann", "lenss3"), ("bob", "lenss4"), ("eve", "lenss1")];
+
+/// A cluster whose commands each see the effects of all earlier ones, so that a missing post is hidden and not late.
+pub(crate) struct Site {
+    pub(crate) cluster: Cluster,
+    /// The user of the previous command, whose session token covers everything so far.
+    previous: &'static str,
+}
+
+impl Site {
+    /// Starts a cluster in which bob follows ann.
+    pub(crate) async fn start() -> Self {
+        let cluster = Cluster::start(Ups::One).await;
+        for (name, host) in USERS {
+            cluster.gaggle(&["login", name, "--json", "--via", host]).await.json();
+        }
+        let mut site = Self { cluster, previous: "eve" };
+        // A new cluster enables private posts once every process has reported its version.
+        let deadline = Instant::now() + PATIENCE;
+        for (name, _) in USERS {
+            while site.run(name, &["profile", "--default-visibility", "public"]).await.status != Some(0) {
+                assert!(Instant::now() < deadline, "{:?}", site.run(name, &["profile", "--locked"]).await);
+                sleep(LOOK).await;
+            }
+        }
+        site.json("bob", &["join", "ann"]).await;
+        site
+    }
+
+    fn command(&mut self, name: &'static str, arguments: &[&str]) -> tokio::process::Command {
+        let token = |name: &str| self.cluster.path(&format!("home/profiles/{name}/token"));
+        if name != self.previous {
+            std::fs::copy(token(self.previous), token(name)).unwrap();
+        }
+        self.previous = name;
+        let (_, host) = USERS.iter().find(|(user, _)| *user == name).unwrap();
+        self.cluster.command(&[arguments, &["--as", name, "--via", host]].concat())
+    }
+
+    async fn run(&mut self, name: &'static str, arguments: &[&str]) -> Ended {
+        cli::run(&mut self.command(name, arguments), "").await
+    }
+
+    /// The text that a command prints.
+    async fn text(&mut self, name: &'static str, arguments: &[&str]) -> String {
+        let ended = self.run(name, arguments).await;
+        assert_eq!(ended.status, Some(0), "{arguments:?}: {ended:?}");
+        ended.out
+    }
+
+    /// The lines that a command prints with `--json`.
+    pub(crate) async fn json(&mut self, name: &'static str, arguments: &[&str]) -> Vec<Value> {
+        let text = self.text(name, &[arguments, &["--json"]].concat()).await;
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    }
+
+    /// One key of each line.
+    pub(crate) async fn column(&mut self, name: &'static str, arguments: &[&str], key: &str) -> Vec<Value> {
+        self.json(name, arguments).await.into_iter().map(|mut line| line[key].take()).collect()
+    }
+
+    /// Starts a command that prints a live stream.
+    fn watch(&mut self, name: &'static str, arguments: &[&str]) -> Live {
+        let mut command = self.command(name, &[arguments, &["--json"]].concat());
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+        Live { lines: BufReader::new(child.stdout.take().unwrap()).lines(), _child: child }
+    }
+}
+
+struct Live {
+    lines: Lines<BufReader<ChildStdout>>,
+    _child: Child,
+}
+
+impl Live {
+    /// The lines before the one that contains `end`.
+    async fn before(&mut self, end: &str) -> Vec<String> {
+        let mut lines = Vec::new();
+        loop {
+            let line = timeout(PATIENCE, self.lines.next_line()).await.expect("a line").unwrap().expect("a stream");
+            if line.contains(end) {
+                return lines;
+            }
+            lines.push(line);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_third_user_finds_no_private_post_by_any_command() {
+    let mut site = Site::start().await;
+    site.json("eve", &["join", "#geese"]).await;
+    site.json("ann", &["post", "open #geese", "--id", "open"]).await;
+    site.json("ann", &["post", "secret one #geese", "--visibility", "followers", "--id", "hidden-1"]).await;
+    site.json("ann", &["pin", "hidden-1"]).await;
+    site.json("ann", &["boost", "hidden-1"]).await;
+    site.json("ann", &["reply", "open", "secret two", "--visibility", "private", "--id", "hidden-2"]).await;
+    site.json("ann", &["dm", "bob", "secret three #geese", "--id", "hidden-3"]).await;
+    site.json("bob", &["reply", "hidden-3", "secret four", "--id", "hidden-4"]).await;
+    site.json("bob", &["reply", "hidden-1", "in public", "--visibility", "public", "--id", "loud"]).await;
+
+    let seen = site.column("bob", &["timeline", "--user", "ann"], "visibility").await;
+    assert_eq!(seen, ["public", "private", "private", "direct"]);
+    assert_eq!(site.column("bob", &["thread", "open"], "id").await, ["open", "hidden-2"]);
+    assert_eq!(site.column("ann", &["thread", "hidden-3"], "visibility").await, ["direct", "direct"]);
+    assert_eq!(site.json("ann", &["search", "secret"]).await.len(), 4);
+
+    let reads: [(&[&str], &[&str]); 10] = [
+        (&["timeline"], &["open"]),
+        (&["timeline", "--all"], &["open", "loud"]),
+        (&["timeline", "--user", "ann"], &["open"]),
+        (&["timeline", "--direct"], &[]),
+        (&["thread", "open"], &["open"]),
+        (&["thread", "loud"], &["loud"]),
+        (&["search", "secret"], &[]),
+        (&["search", "#geese"], &["open"]),
+        (&["notifications", "--all"], &[]),
+        (&["dm", "ann,bob"], &[]),
+    ];
+    for (read, expected) in reads {
+        assert_eq!(site.column("eve", read, "id").await, expected, "{read:?}");
+        let text = site.text("eve", read).await;
+        assert!(!text.contains("hidden") && !text.contains("secret"), "{read:?}: {text}");
+    }
+    assert!(site.json("eve", &["dm"]).await.is_empty());
+    assert!(!site.text("eve", &["profile", "ann"]).await.contains("secret"), "the pinned post");
+    assert_eq!(site.column("eve", &["thread", "open"], "replies").await, [0]);
+
+    // Knowing the id does not help, and the error is that of a post that does not exist.
+    for command in [&["thread"][..], &["like"], &["boost"], &["bookmark"], &["reply", "hello"]] {
+        let mut errors = Vec::new();
+        for id in ["hidden-1", "hidden-3", "hidden-9"] {
+            let ended = site.run("eve", &[&[command[0], &format!("ann/{id}")], &command[1..]].concat()).await;
+            errors.push((ended.status, ended.out, ended.err.replace(id, "ID")));
+        }
+        assert!(errors[0].0 == Some(3) && errors.iter().all(|error| *error == errors[2]), "{command:?}: {errors:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_third_user_gets_no_private_post_from_a_live_stream() {
+    let mut site = Site::start().await;
+    site.json("eve", &["join", "#geese"]).await;
+    site.json("ann", &["post", "first @eve #geese"]).await;
+    let commands: [&[&str]; 5] = [
+        &["chat"],
+        &["timeline", "--follow"],
+        &["timeline", "--all", "--follow"],
+        &["timeline", "--user", "ann", "--follow"],
+        &["notifications", "--all", "--follow"],
+    ];
+    let mut eves = commands.map(|command| site.watch("eve", command));
+    let mut bobs = site.watch("bob", &["timeline", "--follow"]);
+    for stream in eves.iter_mut().chain([&mut bobs]) {
+        stream.before("first @eve").await;
+    }
+    site.json("ann", &["post", "secret one #geese", "--visibility", "followers"]).await;
+    bobs.before("secret one").await;
+    site.json("ann", &["edit", "last", "secret two #geese"]).await;
+    bobs.before("secret two").await;
+    site.json("ann", &["delete", "last"]).await;
+    site.json("ann", &["dm", "bob", "secret three #geese"]).await;
+    bobs.before("secret three").await;
+    site.json("ann", &["post", "last @eve #geese"]).await;
+    for (stream, command) in eves.iter_mut().zip(commands) {
+        assert_eq!(stream.before("last @eve").await, [""; 0], "{command:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn direct_messages_form_conversations_with_an_unread_state() {
+    let mut site = Site::start().await;
+    for _ in 0..2 {
+        site.json("eve", &["dm", "ann", "hello", "--id", "once"]).await;
+    }
+    site.json("bob", &["dm", "ann,eve", "to both", "--id", "both"]).await;
+    assert_eq!(site.column("ann", &["dm"], "with").await, [json!(["eve"]), json!(["bob", "eve"])]);
+    assert_eq!(site.column("ann", &["dm"], "unread").await, [true, true]);
+    assert!(site.text("ann", &["dm"]).await.contains("eve [unread]  eve: hello"));
+    assert!(site.text("ann", &["notifications"]).await.contains("eve sent you a message once [direct to ann]: hello"));
+    assert_eq!(site.column("ann", &["dm", "eve"], "text").await, ["hello"]);
+    assert_eq!(site.column("ann", &["dm"], "unread").await, [false, true]);
+
+    // A reply stays in its conversation.
+    site.json("ann", &["reply", "both", "to all of you"]).await;
+    site.json("eve", &["reply", "both", "me too", "--visibility", "direct"]).await;
+    assert_eq!(site.column("eve", &["dm", "bob,ann"], "text").await, ["to both", "to all of you", "me too"]);
+    assert_eq!(site.column("bob", &["timeline", "--direct"], "text").await, ["to both", "to all of you", "me too"]);
+
+    let mistakes: [(&[&str], i32); 5] = [
+        (&["dm", "nobody", "lost"], 3),
+        (&["dm", "bob", "lost on @eve"], 2),
+        (&["dm", "bob", "-"], 2),
+        (&["dm", "bob", "lost", "words"], 2),
+        (&["post", "lost", "--visibility", "friends"], 2),
+    ];
+    for (mistake, status) in mistakes {
+        assert_eq!(site.run("ann", mistake).await.status, Some(status), "{mistake:?}");
+    }
+    let piped = cli::run(&mut site.command("ann", &["chat"]), "/dm bob lost\ndm bob lost\ndm me for details\n").await;
+    assert_eq!((piped.status, piped.err.matches("looks like a direct message").count()), (Some(2), 2), "{piped:?}");
+    let posted = site.column("ann", &["timeline", "--user", "ann"], "text").await;
+    assert_eq!(posted, ["to all of you", "dm me for details"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_locked_account_chooses_its_followers() {
+    let mut site = Site::start().await;
+    for _ in 0..2 {
+        let own = &site.json("ann", &["profile", "--locked", "--default-visibility", "followers"]).await[0];
+        assert_eq!((&own["locked"], &own["default_visibility"]), (&json!(true), &json!("private")));
+    }
+    site.json("ann", &["post", "for friends", "--id", "friends"]).await;
+    let of_ann = ["timeline", "--user", "ann"];
+    assert!(site.text("bob", &of_ann).await.contains("ann [followers only]: for friends"));
+
+    assert!(site.text("eve", &["join", "ann"]).await.contains("sent a follow request to ann"));
+    assert!(site.json("eve", &of_ann).await.is_empty());
+    assert_eq!(site.column("ann", &["notifications"], "kind").await, ["join", "follow_request"]);
+    assert_eq!(site.column("ann", &["requests"], "name").await, ["eve"]);
+    assert_eq!(site.run("ann", &["requests", "reject", "bob"]).await.status, Some(4), "bob is a follower");
+    site.json("ann", &["requests", "reject", "eve"]).await;
+    assert!(site.json("ann", &["requests"]).await.is_empty());
+    assert!(site.json("eve", &of_ann).await.is_empty());
+
+    assert_eq!(site.column("eve", &["join", "ann"], "requested").await, [true]);
+    for _ in 0..2 {
+        site.json("ann", &["requests", "accept", "eve", "--id", "welcome"]).await;
+    }
+    assert_eq!(site.column("ann", &["followers"], "name").await, ["bob", "eve"]);
+    assert_eq!(site.column("eve", &of_ann, "text").await, ["for friends"]);
+
+    // The reply is followers-only like its parent, and reaches ann although she does not follow eve.
+    site.json("eve", &["reply", "friends", "thank you"]).await;
+    assert_eq!(site.column("ann", &["thread", "friends"], "visibility").await, ["private", "private"]);
+    assert_eq!(site.column("bob", &["thread", "friends"], "text").await, ["for friends"]);
+
+    site.json("ann", &["followers", "remove", "eve"]).await;
+    assert!(site.json("eve", &of_ann).await.is_empty());
+    assert_eq!(site.column("ann", &["profile", "--unlocked"], "locked").await, [false]);
+    assert_eq!(site.column("eve", &["join", "ann"], "requested").await, [false]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unlisted_posts_stay_out_of_public_lists_and_blocked_users_read_nothing() {
+    let mut site = Site::start().await;
+    site.json("ann", &["post", "quiet", "--visibility", "unlisted"]).await;
+    site.json("ann", &["reply", "last", "also quiet"]).await;
+    let of_ann = ["timeline", "--user", "ann"];
+    assert_eq!(site.column("eve", &of_ann, "visibility").await, ["unlisted", "unlisted"]);
+    assert!(site.text("eve", &of_ann).await.contains("ann [unlisted]: quiet"));
+    for list in [["timeline", "--all"], ["search", "quiet"]] {
+        assert!(site.json("eve", &list).await.is_empty(), "{list:?}");
+    }
+    site.json("ann", &["block", "eve"]).await;
+    assert_eq!(site.run("eve", &of_ann).await.out, "");
+
+    // Operators can moderate what they are not a recipient of.
+    site.json("eve", &["dm", "bob", "abuse", "--id", "abuse"]).await;
+    assert_eq!(site.column("bob", &["dm", "eve"], "text").await, ["abuse"]);
+    site.cluster.wait_converged(&VersionVector::new()).await;
+    site.cluster.gaggle(&["remove", "abuse", "--via", "lenss4", "--json"]).await.json();
+    assert!(site.json("bob", &["dm", "eve"]).await.is_empty());
+}
