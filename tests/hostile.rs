@@ -9,6 +9,7 @@
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
 
+use gaggle::client::v2;
 use gaggle::convert;
 use gaggle::core::io::{Input, Output, Rank};
 use gaggle::core::node::{Node, NodeConfig};
@@ -103,6 +104,7 @@ fn samples() -> Vec<Vec<u8>> {
     let refusal = Refusal::new(ErrorCode::Busy, "in a moment");
     let write = WriteOp::post("hello".parse().unwrap());
     let body = RequestBody::Write { id: "r1".parse().unwrap(), op: write, ack: None };
+    let direct = v2::Operation::direct(vec!["bob".into()], "hello".parse().unwrap());
     let timeline = RequestBody::Ask(Question::Timeline {
         of: PostList::By("ann".into()),
         limit: 20,
@@ -138,6 +140,9 @@ fn samples() -> Vec<Vec<u8>> {
         bytes(&request(body)),
         bytes(&request(timeline)),
         bytes(&ClientFrame::Follow { list: LiveList::Home.into(), token: token(), since: vector() }),
+        bytes(&request(RequestBody::Execute { id: "r2".parse().unwrap(), op: direct, ack: None })),
+        bytes(&request(RequestBody::Query(v2::Query::conversations(20)))),
+        bytes(&ClientFrame::Subscribe { key: None, kind: v2::StreamKind::Direct, token: token(), since: vector() }),
         bytes(&response),
         bytes(&ServerFrame::Serving { serving: true, epoch: Epoch(3) }),
         bytes(&FeedFrame::Items { items: Vec::new(), cursor: vector(), token: token() }),
@@ -280,6 +285,10 @@ fn survive(frame: ClientFrame) -> Vec<Output> {
             ClientFrame::Follow { list, token, since } => {
                 let feed = FeedId(ms);
                 node.handle_input(at(ms), Input::FeedOpened { client, feed, list, token, since }, &mut out);
+            }
+            ClientFrame::Subscribe { key, kind, token, since } => {
+                let feed = FeedId(ms);
+                node.handle_input(at(ms), Input::StreamOpened { client, feed, key, kind, token, since }, &mut out);
             }
         }
         for later in 1..4 {

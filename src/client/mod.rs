@@ -82,7 +82,6 @@ pub use options::{ClientOptions, ServerAddr, Standby};
 pub use password::{PASSWORD_CHARS_MIN, stretch_password};
 pub use read::{Account, TimelinePage, TimelineRequest};
 pub use session::Notice;
-pub(crate) use v2::first_of;
 pub use v2::{PageOf, WriteRequest};
 
 // The types that the methods above take and return.

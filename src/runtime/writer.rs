@@ -20,6 +20,7 @@ use crate::time::{ClockBounds, Wall};
 
 /// What the writer is told to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every command is the large one")]
 pub(super) enum WriteCommand {
     /// `Output::TakeEpoch`.
     TakeEpoch,

@@ -92,7 +92,7 @@ impl QueryRequest {
             }
             Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
                 Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
-                registration => QueryResponse::Value(registration),
+                value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),
             },
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
             Query::FollowedTags => hashtags::followed(view, user),

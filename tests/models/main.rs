@@ -2,8 +2,8 @@
 //! acknowledgement, an answer and a name of an entry mean between hosts ([`replication`]).
 //!
 //! Every state within the bounds is visited; each model also has variants that are wrong on purpose, and a test fails
-//! if the checker finds nothing wrong with them: a model that cannot fail proves nothing. Bounds, sizes and the
-//! shortest counterexamples stand in `docs/models.md`; `cargo test --test models -- --nocapture` prints them anew.
+//! if the checker finds nothing wrong with them: a model that cannot fail proves nothing.
+//! `cargo test --test models -- --nocapture` prints the bounds, the sizes and the shortest counterexamples.
 
 #![expect(clippy::unwrap_used, reason = "test code: a missing discovery is the failure")]
 
@@ -51,5 +51,5 @@ where
     assert!(shortest.is_some(), "{name}: nothing breaks {property:?} in {states} states");
     let actions = shortest.unwrap();
     println!("{name}: breaks {property:?} in {} steps ({states} states): {actions:?}", actions.len());
-    assert_eq!(actions.len(), steps, "{name}: the shortest counterexample has changed; so must docs/models.md");
+    assert_eq!(actions.len(), steps, "{name}: the shortest counterexample has changed");
 }

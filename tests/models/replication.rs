@@ -1,5 +1,5 @@
-//! Two or three hosts: what an acknowledgement, an answer and the name of an entry mean (P1, P3, P5, and what DESIGN
-//! says of what is shown and of incarnations), while hosts lose power, disks and processes.
+//! Two or three hosts: what an acknowledgement, an answer and the name of an entry mean (P1, P3 and P5 of
+//! `docs/design/guarantees.md`, the high watermark and incarnations), while hosts lose power, disks and processes.
 //!
 //! | action | code |
 //! |---|---|

@@ -66,9 +66,11 @@ pub(crate) fn read(
         }
     };
     let interests = Interests::new(view, viewer.user);
-    Ok(page(owners(collection, &key), &|user| match key {
-        RecordKey::Account(followee) if collection == Collection::Follow => follows.is_following(user, followee),
-        _ => view.is_on(user, collection, &key) && !interests.hides(user),
+    Ok(page(owners(collection, &key), &|user| {
+        if let (Collection::Follow, RecordKey::Account(followee)) = (collection, &key) {
+            return follows.is_following(user, *followee);
+        }
+        view.is_on(user, collection, &key) && !interests.hides(user)
     }))
 }
 

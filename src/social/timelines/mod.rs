@@ -84,10 +84,10 @@ fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
 /// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.
 pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) -> Result<QueryResponse, Refusal> {
     let response = newest_of(&mut Reader::new(viewer, Filter::Nothing), items.into_iter(), viewer.view.upto.clone(), 1);
-    match &response {
-        QueryResponse::Posts { posts, .. } if !posts.is_empty() => Ok(response),
-        _ => Err(Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}"))),
+    if matches!(&response, QueryResponse::Posts { posts, .. } if !posts.is_empty()) {
+        return Ok(response);
     }
+    Err(Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}")))
 }
 
 /// The posts and boosts with this timestamp, or with a retry that has it.
