@@ -1,19 +1,20 @@
 //! Writes the lines of an export into a cluster.
 //!
-//! Many lines are in flight at once, and a failover may reorder them. So a line waits for earlier lines that change the same
-//! record, and a rejected line is retried once after all earlier lines have finished. Request ids make an import idempotent.
+//! Many lines are in flight at once, and a failover may reorder them. So a line waits for the earlier lines whose order
+//! matters to it ([`conflict`]), and a rejected line is retried once after all earlier lines have finished. Request ids make an import idempotent.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::client::{Client, ClientError, WriteOp};
+use crate::client::ClientError;
+use crate::client::v2::{Client, Collection, Operation, Record, RecordKey};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::limits;
 use crate::ops::error::Error;
-use crate::ops::export::line::{Line, Request};
+use crate::ops::export::line::{Line, Request, name_by_id};
 use crate::ops::reporter::Reporter;
 
 /// Lines in flight: enough to share syncs, and fewer than one connection may have pending.
@@ -21,6 +22,8 @@ const IN_FLIGHT_MAX: usize = 256;
 const _: () = assert!(IN_FLIGHT_MAX < limits::CLIENT_REQUESTS_MAX);
 /// The delay before a write with an unknown outcome is retried.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// Retries of a write that needs a newer cluster version. A new cluster takes a few seconds to agree on its version.
+const UPGRADE_RETRIES_MAX: u32 = 15;
 
 /// The result of an import that ran to the end of its valid input.
 #[derive(Debug, Default)]
@@ -69,9 +72,12 @@ impl Importer<'_> {
     ) -> Result<Summary, Error> {
         let (mut summary, mut in_flight, mut names) = (Summary::default(), VecDeque::new(), BTreeSet::new());
         let (mut is_input_open, mut next) = (true, None::<(u64, Request)>);
+        // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
+        let mut accepted = 1;
         while is_input_open || !in_flight.is_empty() || next.is_some() {
-            let is_free =
-                |request: &Request| !in_flight.iter().any(|sent: &InFlight| sent.request.conflicts_with(request));
+            let blocks =
+                |sent: &InFlight, next: &Request| sent.request.version > accepted || conflict(&sent.request, next);
+            let is_free = |next: &Request| !in_flight.iter().any(|sent| blocks(sent, next));
             if let Some((number, request)) = next.take_if(|(_, request)| is_free(request)) {
                 in_flight.push_back(self.send(number, request));
             }
@@ -79,6 +85,7 @@ impl Importer<'_> {
                 biased;
                 response = first_response(&mut in_flight), if !in_flight.is_empty() => {
                     let Some(sent) = in_flight.pop_front() else { break };
+                    accepted = accepted.max(sent.request.version);
                     self.finish(sent, response?, &mut summary).await?;
                 }
                 line = next_line(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
@@ -107,11 +114,11 @@ impl Importer<'_> {
     /// Rejects a name that another account has in this cluster. If the file has a name twice, the second account gets a
     /// suffix, as it did in the source cluster.
     async fn check_name(&self, request: &Request, names: &mut BTreeSet<String>) -> Result<(), Error> {
-        let WriteOp::Register(login) = &request.op else { return Ok(()) };
+        let Operation::Register(login) = &request.op else { return Ok(()) };
         if !names.insert(login.name.folded()) {
             return Ok(());
         }
-        let owners = self.client.relations(vec![login.name.to_string()]).await?;
+        let owners = self.client.relationships(vec![login.name.to_string()]).await?;
         if owners.iter().all(|owner| request.key.is_some_and(|key| UserId::of(&key) == owner.user)) {
             return Ok(());
         }
@@ -155,6 +162,26 @@ impl Importer<'_> {
     }
 }
 
+/// Whether the result depends on the order of two requests.
+fn conflict(one: &Request, other: &Request) -> bool {
+    match (&one.op, &other.op) {
+        (Operation::Record(a), Operation::Record(b)) => {
+            let is_same_record = (one.key, a.collection, &a.key) == (other.key, b.collection, &b.key);
+            is_same_record || decides_follow(one, a, b) || decides_follow(other, b, a)
+        }
+        (Operation::Revision(a), Operation::Revision(b)) => one.key == other.key && a.post == b.post,
+        (_, _) => false,
+    }
+}
+
+/// Whether `record`, written by `request`, locks an account or approves a follower, and `follow` follows that account. A follow
+/// that overtook the lock would need no approval, and an approval that overtook the follow would not apply to it.
+fn decides_follow(request: &Request, record: &Record<String>, follow: &Record<String>) -> bool {
+    matches!(record.collection, Collection::Locked | Collection::FollowApproval)
+        && follow.collection == Collection::Follow
+        && request.key.is_some_and(|key| follow.key == RecordKey::Account(name_by_id(UserId::of(&key))))
+}
+
 /// Waits for the response to the oldest line in flight. Cancel-safe: the line stays in the queue.
 async fn first_response(in_flight: &mut VecDeque<InFlight>) -> Result<Result<Outcome, ClientError>, Error> {
     match in_flight.front_mut() {
@@ -166,16 +193,42 @@ async fn first_response(in_flight: &mut VecDeque<InFlight>) -> Result<Result<Out
 /// Sends one request until its outcome is known.
 async fn write(client: Client, request: Request, hosts: u32) -> Result<Outcome, ClientError> {
     let has_no_effect = |code| matches!(code, ErrorCode::AlreadyJoined | ErrorCode::NotJoined | ErrorCode::UnknownPost);
+    let mut upgrade_retries = 0;
     loop {
-        return match client.import(request.id.clone(), request.op.clone()).await {
-            Ok(written) if written.lacks_copies(hosts) => Ok(Outcome::UnderReplicated),
-            Ok(_) => Ok(Outcome::Imported),
-            Err(ClientError::OutcomeUnknown { .. }) => {
-                tokio::time::sleep(RETRY_DELAY).await;
-                continue;
+        match client.import(request.id.clone(), request.op.clone()).await {
+            Ok(written) if written.lacks_copies(hosts) => return Ok(Outcome::UnderReplicated),
+            Ok(_) => return Ok(Outcome::Imported),
+            Err(ClientError::Refused(error)) if has_no_effect(error.code) => return Ok(Outcome::Unchanged),
+            Err(ClientError::Refused(error))
+                if error.code == ErrorCode::NeedsUpgrade && upgrade_retries < UPGRADE_RETRIES_MAX =>
+            {
+                upgrade_retries += 1;
             }
-            Err(ClientError::Refused(error)) if has_no_effect(error.code) => Ok(Outcome::Unchanged),
-            Err(error) => Err(error),
-        };
+            Err(ClientError::OutcomeUnknown { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::v2::Value;
+    use crate::id::PublicKey;
+
+    #[test]
+    fn a_follow_keeps_its_order_with_the_lock_and_the_approvals_of_its_target() {
+        let [ann, bob, cat] = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
+        let name = |key| name_by_id(UserId::of(&key));
+        let by = |key, op| Request { key: Some(key), id: "a".parse().unwrap(), op, version: 2 };
+        let (follows_ann, follows_cat) = (by(bob, Operation::follow(name(ann))), by(bob, Operation::follow(name(cat))));
+        for op in [Operation::set_own(Collection::Locked, Value::On), Operation::approve_follower(name(bob))] {
+            let decision = by(ann, op);
+            assert!(conflict(&decision, &follows_ann) && conflict(&follows_ann, &decision));
+            assert!(!conflict(&decision, &follows_cat));
+        }
+        assert!(conflict(&follows_ann, &by(bob, Operation::unfollow(name(ann)))));
+        assert!(!conflict(&follows_ann, &by(cat, Operation::follow(name(ann)))));
     }
 }

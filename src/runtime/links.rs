@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use super::event::Event;
-pub(super) use super::lanes::Lanes;
+use super::lanes::Lanes;
 use super::shared::Shared;
 use crate::convert;
 use crate::core::io::Input;

@@ -85,7 +85,7 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
 }
 
 /// Starts a mirror of the cluster.
-fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
+pub(crate) fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
     let mut command = cluster.command(&["mirror", &postgres.address()]);
     command.kill_on_drop(true).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
 }

@@ -25,6 +25,7 @@ mod hosts;
 mod intruders;
 mod kills;
 mod operators;
+mod private_exports;
 mod private_posts;
 mod refusals;
 mod released;

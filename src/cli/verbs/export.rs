@@ -7,6 +7,7 @@ use crate::cli::escape::json_line;
 use crate::cli::failure::Failure;
 use crate::cli::output::Output;
 use crate::cli::runner::{Verb, as_operator};
+use crate::client::v2::Scope;
 use crate::convert;
 use crate::ops::export::line::Line;
 use crate::ops::export::{Exporter, Until};
@@ -14,7 +15,7 @@ use crate::ops::export::{Exporter, Until};
 /// Export accounts, posts and follows as JSON lines
 #[derive(Debug, Args)]
 #[command(
-    after_help = "For operators.\n\nExamples:\n  gaggle export > all.jsonl\n  gaggle export --follow --since \"$(tail -n 1 all.jsonl | jq -r .cursor)\" >> all.jsonl"
+    after_help = "For operators. The export contains private and direct posts; their lines have a `visibility` key.\n\nExamples:\n  gaggle export > all.jsonl\n  gaggle export --follow --since \"$(tail -n 1 all.jsonl | jq -r .cursor)\" >> all.jsonl"
 )]
 pub(crate) struct Export {
     /// Keep printing new events until interrupted
@@ -23,6 +24,9 @@ pub(crate) struct Export {
     /// Resume after the line with this cursor
     #[arg(long, value_name = "CURSOR")]
     since: Option<String>,
+    /// Leave out private and direct posts, and every line that refers to one
+    #[arg(long)]
+    no_private_posts: bool,
 }
 
 impl Verb for Export {
@@ -31,8 +35,10 @@ impl Verb for Export {
             || Failure::usage("invalid cursor").hint("pass the 'cursor' field of the last line that you have");
         let since = self.since.as_deref().map(|text| convert::from_text(text).ok_or_else(invalid)).transpose()?;
         let until = if self.follow { Until::Interrupted } else { Until::CaughtUp };
+        let scope = if self.no_private_posts { Scope::Unrestricted } else { Scope::All };
         as_operator(context, async |session| {
-            let mut exporter = Exporter::new(session.client(), since.unwrap_or_default(), until, &context.output);
+            let mut exporter =
+                Exporter::new(session.client(), scope, since.unwrap_or_default(), until, &context.output);
             while let Some(page) = exporter.next_page().await? {
                 print(context.output, &page.lines)?;
             }

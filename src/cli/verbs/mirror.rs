@@ -7,10 +7,10 @@ use crate::cli::failure::Failure;
 use crate::cli::runner::{Verb, as_operator};
 use crate::ops::mirror;
 
-/// Mirror accounts, posts and follows into PostgreSQL
+/// Mirror accounts, public posts and follows into PostgreSQL
 #[derive(Debug, Args)]
 #[command(
-    after_help = "For operators. It runs until interrupted, and resumes where it stopped.\n\nExamples:\n  gaggle mirror postgres://gaggle:PASSWORD@db.example.org/gaggle\n  gaggle mirror 'host=/var/run/postgresql dbname=gaggle'"
+    after_help = "For operators. It runs until interrupted, and resumes where it stopped. Private and direct posts are never mirrored.\n\nExamples:\n  gaggle mirror postgres://gaggle:PASSWORD@db.example.org/gaggle\n  gaggle mirror 'host=/var/run/postgresql dbname=gaggle'"
 )]
 pub(crate) struct Mirror {
     /// A postgres:// URL or a connection string such as 'host=... dbname=...'; '-' reads it from standard input

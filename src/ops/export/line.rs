@@ -1,22 +1,33 @@
 //! The file format of `export` and `import`: one JSON object per line, each an event. Its keys and values are released, and do
 //! not change.
+//!
+//! Each line has its own version: the lowest that can express it. A version 1 importer ignores unknown keys, and would
+//! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
 
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Exported, Payload, Post, PostId, Presentation, Revision, Set, Setting, Subject, Value, WriteOp};
+use crate::client::v2::{
+    Change, Collection, ExportItem, NewPost, Operation, Payload, PostId, Presentation, Record, RecordKey, Revision,
+    Value, Visibility,
+};
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 use crate::ops::clock::rfc3339;
 
-/// The version of the format.
-const VERSION: u8 = 1;
+/// The version of lines about accounts, public and unlisted posts, and the collections of the first release.
+const VERSION_1: u8 = 1;
+/// The version of lines about restricted posts and later collections.
+const VERSION_2: u8 = 2;
+/// The last cluster version whose collections a version 1 importer knows.
+const VERSION_1_CLUSTER: u16 = 3;
 
 /// One line of an export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Line {
     v: u8,
     /// The idempotency key.
-    pub(crate) id: RequestId,
+    id: RequestId,
     /// The time of the event. An import does not preserve it.
     #[serde(default)]
     pub(crate) at: String,
@@ -25,9 +36,12 @@ pub(crate) struct Line {
     pub(crate) by: Option<Actor>,
     #[serde(flatten)]
     pub(crate) event: Event,
+    /// The visibility of the post that the event creates or refers to, if that post is private or direct.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    visibility: Option<Visibility>,
     /// The value for `export --since` that resumes after this line.
     #[serde(default)]
-    pub(crate) cursor: String,
+    cursor: String,
 }
 
 /// An account's id, name and first public key.
@@ -47,14 +61,22 @@ pub(crate) enum Event {
     /// An account was registered.
     Person { registered: UserName },
     /// A post was written.
-    Post { post: String, text: PostText, reply_to: Option<String>, presentation: Option<Box<Presentation>> },
+    Post {
+        post: String,
+        text: PostText,
+        reply_to: Option<String>,
+        presentation: Option<Box<Presentation>>,
+        /// The ids of the accounts that a private or direct post is addressed to.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        recipients: Vec<String>,
+    },
     /// The author edited a post.
     Edit { post: String, text: PostText, presentation: Option<Box<Presentation>> },
     /// The author deleted a post.
     Delete { post: String },
     /// A record changed. Its subject is another account, a post, a hashtag or, if none is given, the acting account.
     Set {
-        setting: Setting,
+        setting: Collection,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         person: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,6 +95,36 @@ pub(crate) enum Event {
 pub(crate) enum RecordValue {
     Toggle(bool),
     Text(PostText),
+    /// The stored bytes of a typed value in hexadecimal, so that a new collection needs no change here.
+    Typed {
+        cbor: String,
+    },
+}
+
+impl From<&Value> for RecordValue {
+    fn from(value: &Value) -> Self {
+        match value {
+            Value::On => Self::Toggle(true),
+            Value::Off => Self::Toggle(false),
+            Value::Text(text) => Self::Text(text.clone()),
+            Value::Typed(bytes) => Self::Typed { cbor: HEXLOWER.encode(bytes) },
+        }
+    }
+}
+
+impl TryFrom<RecordValue> for Value {
+    type Error = String;
+
+    fn try_from(value: RecordValue) -> Result<Self, String> {
+        Ok(match value {
+            RecordValue::Toggle(true) => Self::On,
+            RecordValue::Toggle(false) => Self::Off,
+            RecordValue::Text(text) => Self::Text(text),
+            RecordValue::Typed { cbor } => {
+                Self::Typed(HEXLOWER.decode(cbor.as_bytes()).map_err(|_| "`cbor` must be lowercase hexadecimal")?)
+            }
+        })
+    }
 }
 
 /// The write that reproduces a line in another cluster.
@@ -81,21 +133,9 @@ pub(crate) struct Request {
     /// The key of the acting account, or `None` for an action by operators.
     pub(crate) key: Option<PublicKey>,
     pub(crate) id: RequestId,
-    pub(crate) op: WriteOp,
-}
-
-impl Request {
-    /// Whether both change the same record or post, so that their order matters.
-    pub(crate) fn conflicts_with(&self, other: &Self) -> bool {
-        self.key == other.key
-            && match (&self.op, &other.op) {
-                (WriteOp::Set(one), WriteOp::Set(other)) => {
-                    (one.setting, &one.subject) == (other.setting, &other.subject)
-                }
-                (WriteOp::Revision(one), WriteOp::Revision(other)) => one.post == other.post,
-                (_, _) => false,
-            }
-    }
+    pub(crate) op: Operation,
+    /// The version of the line.
+    pub(crate) version: u8,
 }
 
 fn post_text(post: &PostId) -> String {
@@ -109,53 +149,53 @@ fn parse_post(text: &str) -> Result<PostId, String> {
     parsed.ok_or_else(|| format!("{text:?} is not a post id of the form USER/ID"))
 }
 
+/// The name by which a request refers to the account with this id, whatever it is called in the cluster.
+pub(crate) fn name_by_id(user: UserId) -> String {
+    format!("~{user}")
+}
+
+fn parse_account(text: &str) -> Result<String, String> {
+    text.parse().map(name_by_id).map_err(|error: InvalidName| error.to_string())
+}
+
 impl Line {
     /// The line for an exported entry, or `None` if the format omits that kind of entry.
-    pub(crate) fn of(entry: &Exported) -> Option<Self> {
-        let event = match &entry.payload {
-            Payload::Register(person) => Event::Person { registered: person.name.clone() },
-            Payload::Post(Post { text, reply_to, presentation }) => Event::Post {
-                post: post_text(&PostId { author: entry.user, request: entry.request.clone() }),
-                text: text.clone(),
-                reply_to: reply_to.as_ref().map(post_text),
-                presentation: presentation.clone(),
-            },
-            Payload::Revision(Revision { post, text: Some(text), presentation }) => {
+    pub(super) fn of(item: &ExportItem) -> Option<Self> {
+        let event = match &item.payload {
+            Payload::Register(account) => Event::Person { registered: account.name.clone() },
+            Payload::Post(post) => {
+                let recipients = post.extension.audience.iter().flat_map(|audience| &audience.recipients);
+                Event::Post {
+                    post: post_text(&PostId { author: item.user, request: item.request.clone() }),
+                    text: post.text.clone(),
+                    reply_to: post.reply_to.as_ref().map(post_text),
+                    presentation: post.presentation.clone(),
+                    recipients: recipients.map(ToString::to_string).collect(),
+                }
+            }
+            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation } }) => {
                 Event::Edit { post: post_text(post), text: text.clone(), presentation: presentation.clone() }
             }
-            Payload::Revision(Revision { post, text: None, .. }) => Event::Delete { post: post_text(post) },
-            Payload::Set(set) => Self::setting(set, &entry.about),
+            Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
+            Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) => return None,
         };
+        let visibility = item.restricted;
+        let is_new_collection =
+            matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
+        let v = if visibility.is_some() || is_new_collection { VERSION_2 } else { VERSION_1 };
         let by =
-            entry.key.map(|key| Actor { user: entry.user.to_string(), name: entry.name.clone(), key: key.to_string() });
-        let (id, at, cursor) = (entry.request.clone(), rfc3339(entry.at.wall()), convert::to_text(&entry.cursor));
-        Some(Self { v: VERSION, id, at, by, event, cursor })
-    }
-
-    fn setting(Set { setting, subject, value }: &Set, about: &str) -> Event {
-        let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
-        match subject {
-            Subject::Person(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
-            Subject::Post(id) => post = Some(post_text(id)),
-            Subject::Tag(name) => tag = Some(name.clone()),
-            Subject::Oneself | Subject::Key(_) => {}
-        }
-        let value = match value {
-            Value::On => RecordValue::Toggle(true),
-            Value::Off => RecordValue::Toggle(false),
-            Value::Text(text) => RecordValue::Text(text.clone()),
-        };
-        Event::Set { setting: *setting, person, person_name, post, tag, value }
+            item.key.map(|key| Actor { user: item.user.to_string(), name: item.name.clone(), key: key.to_string() });
+        let (id, at, cursor) = (item.request.clone(), rfc3339(item.at.wall()), convert::to_text(&item.cursor));
+        Some(Self { v, id, at, by, event, visibility, cursor })
     }
 
     /// Parses a line. The error says what is wrong with it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let line: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        if line.v == VERSION {
-            Ok(line)
-        } else {
-            Err(format!("unsupported format version {}, expected {VERSION}", line.v))
+        match line.v {
+            VERSION_1 | VERSION_2 => Ok(line),
+            other => Err(format!("unsupported format version {other}, expected {VERSION_1} or {VERSION_2}")),
         }
     }
 
@@ -163,34 +203,91 @@ impl Line {
     pub(crate) fn request(self) -> Result<Request, String> {
         let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
         let op = match self.event {
-            Event::Person { registered } => WriteOp::register(registered),
-            Event::Post { text, reply_to, presentation, .. } => {
+            Event::Person { registered } => Operation::register(registered),
+            Event::Post { text, reply_to, presentation, recipients, .. } => {
+                // Always explicit: neither the account's default nor the parent's visibility applies to an imported post.
+                let visibility = match self.visibility {
+                    Some(visibility) => visibility,
+                    None if self.v == VERSION_1 => Visibility::of(None, presentation.as_deref()),
+                    None => return Err(format!("a version {} post needs `visibility`", self.v)),
+                };
+                if !visibility.is_restricted() && !recipients.is_empty() {
+                    return Err("only a private or direct post can have `recipients`".into());
+                }
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
-                WriteOp::Post(Post { text, reply_to, presentation })
+                let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
+                Operation::Post(NewPost { text, reply_to, presentation, visibility: Some(visibility), to })
             }
             Event::Edit { post, text, presentation } => {
-                WriteOp::Revision(Revision { post: parse_post(&post)?, text: Some(text), presentation })
+                let change = Change { text: Some(text), presentation };
+                Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
-            Event::Delete { post } => WriteOp::delete(parse_post(&post)?),
-            Event::Set { setting: Setting::Device, value: RecordValue::Toggle(false), .. } => {
-                WriteOp::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
+            Event::Delete { post } => Operation::delete(parse_post(&post)?),
+            Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
+                Operation::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
             }
             Event::Set { setting, person, post, tag, value, .. } => {
-                let subject = match (person, post, tag) {
-                    (Some(person), None, None) => Subject::Person(format!("~{person}")),
-                    (None, Some(post), None) => Subject::Post(parse_post(&post)?),
-                    (None, None, Some(tag)) => Subject::Tag(tag),
-                    (None, None, None) => Subject::Oneself,
+                let key = match (person, post, tag) {
+                    (Some(person), None, None) => RecordKey::Account(format!("~{person}")),
+                    (None, Some(post), None) => RecordKey::Post(parse_post(&post)?),
+                    (None, None, Some(tag)) => RecordKey::Tag(tag),
+                    (None, None, None) => RecordKey::Own,
                     (_, _, _) => return Err("only one of `person`, `post` and `tag` may be set".into()),
                 };
-                let value = match value {
-                    RecordValue::Toggle(true) => Value::On,
-                    RecordValue::Toggle(false) => Value::Off,
-                    RecordValue::Text(text) => Value::Text(text),
-                };
-                WriteOp::Set(Set { setting, subject, value })
+                Operation::set(setting, key, value.try_into()?)
             }
         };
-        Ok(Request { key, id: self.id, op })
+        Ok(Request { key, id: self.id, op, version: self.v })
+    }
+}
+
+impl Event {
+    /// The event for a record. `about` is the name of its subject.
+    fn of_record(Record { collection, key, value }: &Record, about: &str) -> Self {
+        let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
+        match key {
+            RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
+            RecordKey::Post(id) => post = Some(post_text(id)),
+            RecordKey::Tag(name) => tag = Some(name.clone()),
+            RecordKey::Own | RecordKey::Id(_) => {}
+        }
+        Self::Set { setting: *collection, person, person_name, post, tag, value: value.into() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn imported(version: u8, fields: &str) -> Result<(Option<Visibility>, Vec<String>), String> {
+        let text = format!(r#"{{"v":{version},"id":"a","kind":"post","post":"","text":"hi"{fields}}}"#);
+        let Operation::Post(post) = Line::parse(&text)?.request()?.op else { panic!("not a post") };
+        Ok((post.visibility, post.to))
+    }
+
+    #[test]
+    fn a_version_1_post_ignores_the_accounts_default_visibility() {
+        assert_eq!(imported(1, ""), Ok((Some(Visibility::Public), vec![])));
+        let unlisted = r#","presentation":{"sensitive":false,"unlisted":true}"#;
+        assert_eq!(imported(1, unlisted), Ok((Some(Visibility::Unlisted), vec![])));
+    }
+
+    #[test]
+    fn a_damaged_line_never_widens_an_audience() {
+        let id = "ab".repeat(16);
+        let to = format!(r#","recipients":["{id}"]"#);
+        for version in [1, 2] {
+            let direct = imported(version, &format!(r#","visibility":"direct"{to}"#));
+            assert_eq!(direct, Ok((Some(Visibility::Direct), vec![format!("~{id}")])));
+        }
+        for (version, fields, error) in [
+            (2, "", "needs `visibility`"),
+            (1, to.as_str(), "only a private or direct post"),
+            (2, r#","visibility":"secret""#, "unknown variant"),
+            (2, r#","visibility":"direct","recipients":["bob"]"#, "an account id must be"),
+            (3, r#","visibility":"direct""#, "unsupported format version 3"),
+        ] {
+            assert!(imported(version, fields).unwrap_err().contains(error), "{fields}");
+        }
     }
 }

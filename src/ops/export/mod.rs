@@ -4,7 +4,8 @@ pub(crate) mod line;
 
 use std::time::Duration;
 
-use crate::client::{Client, ClientError, ClusterStatus, ExportCursor, HostStatus};
+use crate::client::v2::{Client, Scope};
+use crate::client::{ClientError, ClusterStatus, ExportCursor, HostStatus};
 use crate::id::HostId;
 use crate::limits;
 use crate::ops::error::Error;
@@ -35,6 +36,7 @@ pub(crate) struct Page {
 pub(crate) struct Exporter<'a> {
     client: &'a Client,
     reporter: &'a dyn Reporter,
+    scope: Scope,
     until: Until,
     cursor: ExportCursor,
     has_caught_up: bool,
@@ -42,8 +44,14 @@ pub(crate) struct Exporter<'a> {
 
 impl<'a> Exporter<'a> {
     /// Starts after `cursor`. The default cursor is the beginning.
-    pub(crate) fn new(client: &'a Client, cursor: ExportCursor, until: Until, reporter: &'a dyn Reporter) -> Self {
-        Self { client, reporter, until, cursor, has_caught_up: false }
+    pub(crate) fn new(
+        client: &'a Client,
+        scope: Scope,
+        cursor: ExportCursor,
+        until: Until,
+        reporter: &'a dyn Reporter,
+    ) -> Self {
+        Self { client, reporter, scope, until, cursor, has_caught_up: false }
     }
 
     /// The next page, which may be empty, or `None` at the end.
@@ -59,7 +67,7 @@ impl<'a> Exporter<'a> {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         let (entries, cursor, has_more) = loop {
-            match self.client.export(self.cursor.clone()).await {
+            match self.client.export(self.cursor.clone(), self.scope).await {
                 Err(error @ ClientError::Unreachable { .. }) if self.until == Until::Interrupted => {
                     self.reporter.notice("unreachable", &format!("{error}: waiting"));
                 }

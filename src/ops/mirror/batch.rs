@@ -44,6 +44,7 @@ impl Batch {
                     let value = match value {
                         RecordValue::Toggle(is_on) => is_on.then(|| "on".to_owned()),
                         RecordValue::Text(text) => Some(text.to_string()),
+                        RecordValue::Typed { cbor } => Some(cbor),
                     };
                     let relation = serde_json::to_value(setting).unwrap_or_default();
                     let relation = relation.as_str().unwrap_or_default().to_owned();

@@ -2,6 +2,9 @@
 //!
 //! Each page of an export becomes one transaction, which advances the cursor and writes one [`Batch`]. So every line is
 //! applied exactly once, whichever side is killed. The statements are plain SQL, so that compatible databases work too.
+//!
+//! Private and direct posts never reach the mirror: it reads the export in [`Scope::Unrestricted`], from which the cluster
+//! omits them and every reference to them.
 
 mod batch;
 
@@ -13,7 +16,8 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client as Database, Config};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use crate::client::{Client, ExportCursor};
+use crate::client::ExportCursor;
+use crate::client::v2::{Client, Scope};
 use crate::convert;
 use crate::ops::error::Error;
 use crate::ops::export::{Exporter, Page, Until};
@@ -138,7 +142,7 @@ impl Mirror<'_> {
         } else {
             convert::from_text(&stored).ok_or_else(invalid)?
         };
-        let mut exporter = Exporter::new(self.client, start, Until::Interrupted, self.reporter);
+        let mut exporter = Exporter::new(self.client, Scope::Unrestricted, start, Until::Interrupted, self.reporter);
         let mut next = exporter.next_page().await?;
         while let Some(page) = next {
             let (read, written) = tokio::join!(exporter.next_page(), self.wait_for(self.write(database, stored, page)));
