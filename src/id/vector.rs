@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
 
-use super::{EntryId, Origin, Seq};
+use super::entry::{EntryId, Origin, Seq};
 use crate::limits;
 
 /// Origin -> highest seq held without a gap (a version vector). An origin at zero is not kept.

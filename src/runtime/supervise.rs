@@ -4,92 +4,23 @@
 //! so that thread must live as long as the children.
 
 mod children;
+mod control;
 mod messages;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use rustix::process::Signal;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::id::{HostId, ProcessId};
-use crate::topology::Topology;
+use crate::id::ProcessId;
 use children::Children;
+use control::SignalRequest;
+pub use control::{ChildEvent, UpOptions};
 
 pub(crate) use messages::{ChildMessage, PARENT};
 
 /// Events that wait for their receiver.
 const EVENTS_WAITING_MAX: usize = 4_096;
-/// How long children have to shut down.
-const SHUTDOWN_WAIT: Duration = Duration::from_secs(3);
-
-/// Which processes to run.
-#[derive(Debug, Clone)]
-pub struct UpOptions {
-    /// The topology file, which the children read.
-    pub topology_path: PathBuf,
-    /// The same, parsed.
-    pub topology: Topology,
-    /// The hosts whose processes to run. Empty means all.
-    pub hosts: Vec<HostId>,
-    /// What they log. If none, the environment says it.
-    pub log: Option<String>,
-}
-
-/// An event in the life of a child.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ChildEvent {
-    /// It was started.
-    Started {
-        /// The child.
-        id: ProcessId,
-        /// Its pid.
-        pid: u32,
-    },
-    /// It is ready: it has its port and its store.
-    Ready {
-        /// The child.
-        id: ProcessId,
-    },
-    /// It ended.
-    Died {
-        /// The child.
-        id: ProcessId,
-        /// How, for example `exit status: 0` or `signal: 9 (SIGKILL)`.
-        how: String,
-    },
-    /// It will be started again after this pause.
-    Restarting {
-        /// The child.
-        id: ProcessId,
-        /// The pause.
-        after: Duration,
-    },
-    /// A line of its log. Dropped if the receiver is too slow.
-    Line {
-        /// The child.
-        id: ProcessId,
-        /// The line.
-        text: String,
-    },
-    /// It could not start. It is tried again later, and the others go on.
-    Failed {
-        /// The child.
-        id: ProcessId,
-        /// Its exit status, if it ran at all.
-        status: Option<i32>,
-        /// The end of its log, or the reason.
-        message: String,
-    },
-}
-
-/// A signal for some children.
-#[derive(Debug)]
-struct SignalRequest {
-    ids: Vec<ProcessId>,
-    signal: Signal,
-    sent: oneshot::Sender<std::io::Result<()>>,
-}
 
 /// Owns the children; they end with it.
 #[derive(Debug)]

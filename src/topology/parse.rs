@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
+use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use crate::id::{HostId, ProcessId, is_word};
 use crate::limits::{HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
 

@@ -13,14 +13,16 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
+use super::control::{ChildEvent, SignalRequest, UpOptions};
 use super::messages::{ChildMessage, PARENT};
-use super::{ChildEvent, SHUTDOWN_WAIT, SignalRequest, UpOptions};
 use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::runtime::clock::Clock;
 use crate::runtime::pids::{OsProcess, ProcessHandle};
 use crate::topology::Topology;
 
+/// How long children have to shut down.
+const SHUTDOWN_WAIT: Duration = Duration::from_secs(3);
 /// How often we look whether a process that the topology had no more is back in it.
 const TOPOLOGY_LOOK: Duration = Duration::from_secs(1);
 /// The first and the longest pause before another start.
