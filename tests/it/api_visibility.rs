@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::harness::app::text;
+use crate::harness::cli::GAGGLE;
+use crate::harness::keeper::Up;
 use crate::harness::{App, Cluster, LOOK, PATIENCE, Ups};
 
 const UPDATE: &str = "/api/v1/accounts/update_credentials";
@@ -429,4 +431,57 @@ async fn visibilities_follow_mastodons_rules() {
         check_permanent_ids(&ann, &bob);
     })
     .await;
+}
+
+/// What the release before private posts offered.
+fn check_released_features(ann: &App, bob: &App) {
+    let (mut public, mut home, _direct) = (open(bob, "public"), open(bob, "user"), open(bob, "direct"));
+    assert_eq!(flags(&act(bob, &format!("accounts/{}/follow", ann.id))), ["following"]);
+    let saved = update(ann, &json!({"display_name": "Ann", "locked": false, "source": {"privacy": "unlisted"}}));
+    assert_eq!([&saved["display_name"], &saved["source"]["privacy"]], ["Ann", "unlisted"]);
+    assert_eq!(ann.post("quiet #tea")["visibility"], "unlisted");
+    update(ann, &json!({"source": {"privacy": "public"}}));
+    let loud = ann.post("loud #tea");
+    assert!(!read_until(&mut public, "loud").contains("quiet"));
+    assert!(read_until(&mut home, "loud").contains("quiet"));
+    assert_eq!(each(&bob.get("/api/v1/timelines/home"), "visibility"), ["public", "unlisted"]);
+    for list in ["public", "tag/tea"] {
+        assert_eq!(each(&bob.get(&format!("/api/v1/timelines/{list}")), "visibility"), ["public"], "{list}");
+    }
+    let found = |user: &App| each(&user.get("/api/v2/search?q=%23tea")["statuses"], "visibility").len();
+    assert_eq!([found(ann), found(bob)], [2, 1]);
+    act(bob, &format!("statuses/{}/reblog", text(&loud["id"])));
+    assert_eq!(each(&ann.get("/api/v1/notifications"), "type"), ["reblog", "follow"]);
+    assert_eq!(ann.call("PUT", &path_of(&loud), "", &json!({"status": "louder"}))["content"], "<p>louder</p>");
+    ann.call("DELETE", &path_of(&loud), "", &Value::Null);
+    for list in ["conversations", "follow_requests"] {
+        assert_eq!(ann.get(&format!("/api/v1/{list}")), json!([]));
+    }
+    check_permanent_ids(ann, bob);
+}
+
+/// Only the gateway's process is upgraded. `GAGGLE_IT_OLD` names a released binary for the others; without it they are this
+/// one, limited to version 3.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_gateway_works_with_old_processes() {
+    let cluster = Cluster::prepare(Ups::One);
+    let limited = ["env", "GAGGLE_WIRE=3", GAGGLE].map(String::from).to_vec();
+    let (old, new) = (std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]), [GAGGLE.to_owned()]);
+    let _nodes = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"].map(|id| {
+        Up::node(if id == "M1" { &new } else { &old }, &cluster.topology(), id, cluster.path(&format!("{id}.log")))
+    });
+    cluster.wait("healthy", |status| status.is_healthy()).await;
+    tokio::task::block_in_place(|| {
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.doors()[0].clone()], name));
+        check_released_features(&ann, &bob);
+        for (method, path, body) in [
+            ("POST", "/api/v1/statuses", json!({"status": "secret", "visibility": "private"})),
+            ("POST", "/api/v1/statuses", json!({"status": "@bob secret", "visibility": "direct"})),
+            ("PATCH", UPDATE, json!({"locked": true})),
+            ("PATCH", UPDATE, json!({"source": {"privacy": "private"}})),
+        ] {
+            assert_eq!(ann.ask(method, path, &body.to_string()).0, 422, "{body}");
+        }
+        assert!(!ann.get("/api/v1/timelines/home").to_string().contains("secret"));
+    });
 }
