@@ -1,7 +1,7 @@
 //! The decimal ids that apps see. The id of a post, boost or notification is the timestamp of its entry, which is unique
 //! and grows with time, because apps sort and page by it.
 //!
-//! A post also has a permanent id, which links use, and which is accepted wherever a status id is.
+//! A post also has a permanent id, which its `uri` uses, and which is accepted wherever a status id is.
 
 use data_encoding::HEXLOWER;
 

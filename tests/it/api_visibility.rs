@@ -57,9 +57,9 @@ fn path_of(status: &Value) -> String {
     format!("/api/v1/statuses/{}", text(&status["id"]))
 }
 
-/// The permanent id, from the status's link.
+/// The permanent id, from the status's `uri`.
 fn slug(status: &Value) -> String {
-    text(&status["url"]).rsplit('/').next().unwrap().to_owned()
+    text(&status["uri"]).rsplit('/').next().unwrap().to_owned()
 }
 
 /// One field of each item of a list.
@@ -385,9 +385,10 @@ fn check_permanent_ids(ann: &App, bob: &App) {
     let status = ann.post("permanent");
     let (id, slug) = (text(&status["id"]), slug(&status));
     assert!(slug.parse::<u64>().is_err() && !text(&status["uri"]).contains("@ann"), "{status}");
+    assert_eq!(status["url"], format!("http://{}/@ann/{id}", ann.doors[0]), "clients parse the id out of it");
     assert_eq!(bob.get(&format!("/api/v1/statuses/{slug}"))["id"], id);
     assert_eq!(post(bob, "public", "a reply", &json!({"id": slug}))["in_reply_to_id"], id);
-    for link in [text(&status["url"]), text(&status["uri"]), format!("http://{}/@ann/{id}", ann.doors[0])] {
+    for link in [text(&status["url"]), text(&status["uri"]), format!("http://{}/@ann/{slug}", ann.doors[0])] {
         assert_eq!(each(&bob.get(&format!("/api/v2/search?q={link}"))["statuses"], "id"), [id.as_str()], "{link}");
     }
     let found = bob.get(&format!("/api/v2/search?q={}", text(&status["account"]["uri"])));

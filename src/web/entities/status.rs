@@ -122,7 +122,7 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
 /// The status of the post itself, even if it was delivered as a boost.
 pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let (details, how) = (&post.details, post.details.presentation.as_deref());
-    let slug = post.post_id().slug();
+    let (id, slug) = (ids::of_timestamp(details.created), post.post_id().slug());
     let mut tags: Vec<Tag> = Vec::new();
     for name in tag::of_text(&post.text).into_iter().take(limits::POST_TOPICS_MAX) {
         if tags.iter().all(|tag| tag.name != name) {
@@ -136,7 +136,6 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
     };
     let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
     Some(Status {
-        id: ids::of_timestamp(details.created),
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
         created_at: time(details.created),
@@ -145,7 +144,8 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
         uri: format!("{}/{slug}", permanent_url(details.user, base)),
-        url: format!("{base}/@{}/{slug}", handle(&post.author)),
+        // Clients such as toot take the id from the end of this URL, so it stays numeric.
+        url: format!("{base}/@{}/{id}", handle(&post.author)),
         replies_count: details.replies,
         reblogs_count: details.boosts,
         favourites_count: details.likes,
@@ -170,6 +170,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         quote: None,
         quote_approval: Approval::DENIED,
         tagged_collections: [],
+        id,
     })
 }
 
