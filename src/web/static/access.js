@@ -8,6 +8,7 @@ import { leaving, logOut, me, setLeaving } from "./me.js";
 import { TAKEN_OVER, deliver } from "./outbox.js";
 import { nameOf, relate } from "./people.js";
 import { notice } from "./posts.js";
+import { PrivacySettings } from "./privacy.js";
 import { go } from "./router.js";
 import { Save } from "./save.js";
 import { fullTime } from "./time.js";
@@ -265,6 +266,7 @@ export function Settings() {
     confirm("Revoke all other sessions and apps? They will have to log in again.", "Revoke", () => Promise.all(others.map(onRevoke)));
   return html`
     <${Top} title="Settings" hasBack />
+    <${PrivacySettings} />
     ${error && html`<p class="empty" role="alert">${error}</p>`}
     ${
       access &&

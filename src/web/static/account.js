@@ -8,6 +8,7 @@ import { go } from "./router.js";
 const ITEMS = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],
   ["like", "Likes", () => go("/favourites")],
+  ["user", "Follow requests", () => go("/follow_requests")],
   ["mesh", "Cluster status", () => go("/mesh")],
   ["settings", "Settings", () => go("/settings")],
   ["logout", "Log out", leave],

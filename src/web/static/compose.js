@@ -12,6 +12,7 @@ import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
 
 const CHARS_MAX = 1000;
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
@@ -52,9 +53,10 @@ function begin(text) {
 }
 
 /** Begins with a text behind its warning, if nothing was begun for this purpose. */
-function beginWith(purpose, text, warning = "") {
+function beginWith(purpose, text, warning = "", visibility = "") {
   const draft = draftOf(purpose);
   if (draft.value) return;
+  if (visibility) draftOf(`${purpose} visibility`).set(visibility);
   draft.set(text);
   draftOf(`${purpose} warning`).set(warning);
 }
@@ -76,7 +78,7 @@ const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
 }
 
@@ -85,10 +87,10 @@ export function dropRefused(item) {
  * begun, and is kept until it is sent.
  */
 export function writeAgain(item) {
-  const { text, warning, reply: parent } = item;
+  const { text, warning, visibility, reply: parent } = item;
   const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
   openAnswer("Edit and retry", reading, (question) => {
-    beginWith(changeOf(item), text, warning);
+    beginWith(changeOf(item), text, warning, visibility);
     return editorFor(question, changeOf(item), () => {
       dropRefused(item);
       closeDialog();
@@ -125,11 +127,11 @@ function Edit({ status, text }) {
 function Quoted({ id }) {
   const status = useSignal(signalOf(id));
   if (!status) return null;
-  const { account, content: text, spoiler_text: warning } = status.reblog ?? status;
+  const { account, content: text, spoiler_text: warning, visibility } = status.reblog ?? status;
   return html`<blockquote>
     <${Avatar} of=${account} size=${28} />
     <div>
-      <b>${nameOf(account)}</b> <span class="acct">@${account.acct}</span>
+      <b>${nameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
       <div class="text" dir="auto">${warning || content(text)}</div>
     </div>
   </blockquote>`;
@@ -158,10 +160,36 @@ function refuseFiles(event) {
 
 const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `reply ${parent}` : "post");
 
-/** An editor. Without `reply` or `edit` it writes a new post. `purpose` names the draft. */
-export function Compose({ reply: parent, edit: changed, purpose = purposeOf(changed, parent), isFocused = false, onDone }) {
+/**
+ * An editor. Without `reply` or `edit` it writes a new post. `purpose` names the draft. `prefill` is the text that it starts with, and `only`
+ * a visibility that cannot be changed.
+ */
+export function Compose({
+  reply: parent,
+  edit: changed,
+  purpose = purposeOf(changed, parent),
+  prefill = "",
+  only = changed?.visibility,
+  isFocused = false,
+  onDone,
+}) {
   const [draft, warningDraft] = [draftOf(purpose), draftOf(`${purpose} warning`)];
-  const [text, warning] = [useSignal(draft), useSignal(warningDraft)];
+  const [typed, warning] = [useSignal(draft), useSignal(warningDraft)];
+  const repliedTo = useSignal(signalOf(parent));
+  // Prefilled mentions become a draft only once the user types.
+  const start = parent ? replyMentions(repliedTo) : prefill;
+  const [isEmptied, setEmptied] = useState(false);
+  const text = typed || (isEmptied ? "" : start);
+  const visibilityDraft = draftOf(`${purpose} visibility`);
+  const chosen = useSignal(visibilityDraft);
+  const usual = parent ? replyVisibility(repliedTo) : defaultVisibility();
+  const visibility = only ?? (chosen || usual);
+  const setText = (now) => {
+    // A draft stores its visibility, so that a later change of the account's default cannot widen it.
+    if (!only) visibilityDraft.set(now || visibility !== usual ? visibility : "");
+    draft.set(now);
+    setEmptied(!now);
+  };
   const [isWarning, setWarning] = useState(Boolean(warning));
   const area = useRef();
   const about = useRef();
@@ -171,7 +199,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
   const [isBusy, setBusy] = useState(false);
   const list = `options ${purpose} ${isFocused}`.replaceAll(" ", "-");
   const completion = useCompletion(text, cursor, (now, at) => {
-    draft.set(now);
+    setText(now);
     area.current.value = now;
     area.current.setSelectionRange(at, at);
     setCursor(at);
@@ -197,12 +225,12 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
   const written = text.trim().replaceAll("\t", "    ");
   const shown = isWarning ? warning.trim() : "";
   const length = [...written, ...shown].length;
-  const canSend = written && length <= CHARS_MAX && !isBusy;
+  const canSend = written && written !== start.trim() && length <= CHARS_MAX && !isBusy;
   const submit = async (event) => {
     event.preventDefault();
     if (!canSend) return;
     if (changed) {
-      const { id, visibility, language } = changed;
+      const { id, language } = changed;
       const until = untilClosed();
       until.onabort = () => notice.set("Your edit may not have been saved. Edit the post again to recover your draft.");
       setBusy(true);
@@ -216,9 +244,12 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         until.onabort = null;
       }
     } else {
-      send({ text: written, warning: shown, reply: parent });
+      send({ text: written, warning: shown, reply: parent, visibility });
     }
     draft.set("");
+    setEmptied(false);
+    // The editor in a thread keeps a visibility that was narrowed for its next reply.
+    visibilityDraft.set(parent && !onDone && isWider(usual, visibility) ? visibility : "");
     // The editor in a thread stays, and so does its warning.
     const kept = parent && !onDone ? shown : "";
     warningDraft.set(kept);
@@ -238,7 +269,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     } else if (!completion.onKeyDown(event) && event.key === "Escape" && !isFocused) area.current.blur();
   };
   const onInput = ({ target }) => {
-    draft.set(target.value);
+    setText(target.value);
     setCursor(target.selectionStart);
   };
   // A reply begins behind the warning of what it answers.
@@ -253,7 +284,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
     event.preventDefault();
     area.current.focus();
   };
-  const question = changed ? "Post text" : parent ? "Your reply" : "What's on your mind?";
+  const question = changed ? "Post text" : parent ? "Your reply" : visibility === "direct" ? "@mention people and write your message" : "What's on your mind?";
 
   return html`<form class="compose" onSubmit=${submit}>
     <${Avatar} of=${me.value} />
@@ -269,7 +300,7 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
           value=${warning}
           maxlength=${2 * WARNING_CHARS_MAX}
           placeholder="Write your warning here"
-          aria-label="Content warning"
+          aria-label="Content warning text"
           enterkeyhint="next"
           onKeyDown=${leaveWarning}
           onInput=${({ target }) => warningDraft.set(target.value.trimStart())}
@@ -296,20 +327,25 @@ export function Compose({ reply: parent, edit: changed, purpose = purposeOf(chan
         onDrop=${refuseFiles}
       ></textarea>
       <${Options} id=${list} completion=${completion} />
+      <${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />
     </div>
     <footer>
+      <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
       <button
         type="button"
         class="warn"
         data-action="warn"
+        aria-label="Content warning"
         aria-pressed=${String(isWarning)}
         title="Hide the post behind a content warning"
         onClick=${() => setWarning(!isWarning)}
       >
-        Content warning
+        <span class="long">Content warning</span><span class="short">CW</span>
       </button>
       <${Count} length=${length} />
-      <button class="button" data-action="send" disabled=${!canSend}>${changed ? "Save" : parent ? "Reply" : "Post"}</button>
+      <button class="button" data-action="send" disabled=${!canSend}>
+        ${changed ? "Save" : parent ? "Reply" : visibility === "direct" ? "Send" : "Post"}
+      </button>
     </footer>
   </form>`;
 }

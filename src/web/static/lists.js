@@ -31,6 +31,8 @@ export class List {
   arrived = new Set();
   isShown = false;
   #settling = 0;
+  /** Whether items may have been added or removed anywhere in the list, not only at its top. */
+  #isStale = false;
   /** The page that was asked for last. */
   #reading = null;
   /** Own posts that no stream and no page has told yet: something may be missing below them. */
@@ -72,6 +74,12 @@ export class List {
     this.#change({ ids: [], waiting: [], isApart: false, next: this.path, error: null });
   }
 
+  /** Starts again from the first page as soon as that does not move what the user is reading. */
+  invalidate() {
+    this.#isStale = true;
+    if (this.isShown) this.refresh();
+  }
+
   /** Reads the next page. */
   more() {
     const { next, isBusy, error } = this.state.value;
@@ -102,6 +110,7 @@ export class List {
     // What is being read may have been answered before the latest came.
     await this.#reading;
     const known = new Set([...this.state.value.ids, ...this.state.value.waiting].filter((id) => !this.#ahead.has(id)));
+    const wasStale = this.#isStale;
     const page = await getPage(this.path).catch(() => null);
     if (!page) return;
     const read = page.answer.map(this.keep);
@@ -111,7 +120,8 @@ export class List {
     const fresh = this.#unknown(read.slice(0, Math.max(last, 0)));
     // It was hidden: its author was muted, or not followed. Whoever reads further down keeps the place.
     const isFree = !this.isShown || scrollY <= TOP;
-    const isBack = isFree && fresh.some((id) => isBefore(id, this.state.value.ids[0]));
+    const isBack = isFree && (wasStale || fresh.some((id) => isBefore(id, this.state.value.ids[0])));
+    if (isBack && wasStale) this.#isStale = false;
     const isApart = !read.some((id) => known.has(id));
     if (isBack || isApart) {
       // The list was empty, or more is new than a page holds. What came meanwhile stays, because the answer may be older.
@@ -225,6 +235,13 @@ export function useAnswer(name, first) {
 /** Posts that were hidden may stand anywhere in a list. The one on the screen keeps its place. */
 export function readListsAnew() {
   for (const list of lists.values()) if (!list.isShown) list.reset();
+}
+
+/** Following or unfollowing an account changes which of its posts appear in Home and on its profile. */
+export function invalidateListsOf(id) {
+  for (const [path, list] of lists) {
+    if (path === "/api/v1/timelines/home" || path.startsWith(`/api/v1/accounts/${id}/statuses`)) list.invalidate();
+  }
 }
 
 export function forgetLists() {

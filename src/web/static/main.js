@@ -6,6 +6,7 @@ import { Settings, askToSwitch, goOnLeaving } from "./access.js";
 import { AccountMenu } from "./account.js";
 import { isReached, leaveDead } from "./api.js";
 import { Compose, dropRefused, write, writeAgain } from "./compose.js";
+import { useUnreadConversations, watchConversations } from "./conversations.js";
 import { Dialogs } from "./dialog.js";
 import { icon, mark } from "./icons.js";
 import { listen, showKeys } from "./keys.js";
@@ -14,18 +15,21 @@ import { follow, isLive } from "./live.js";
 import { Login, findService, isPublic, service } from "./login.js";
 import { findMe, leaving, me, setMe } from "./me.js";
 import { Mesh } from "./mesh.js";
+import { Messages } from "./messages.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, nameOf } from "./people.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
+import { FollowRequests } from "./requests.js";
 import { place, start, useArrival } from "./router.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
 import { Tag } from "./tag.js";
 import { Thread } from "./thread.js";
 import { Top } from "./top.js";
+import { VisibilityMark } from "./visibility.js";
 
 const HOME = "/api/v1/timelines/home";
 
@@ -58,7 +62,7 @@ const Everybody = () =>
     title="Public timeline"
     path="/api/v1/timelines/public"
     stream="public"
-    isMine=${(status) => !isAnswer(status)}
+    isMine=${(status) => status.visibility === "public" && !isAnswer(status)}
     empty="No posts yet. Be the first!"
   />`;
 
@@ -79,6 +83,9 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   if (!isKnown) return ["Welcome", null];
   if (!mayRead) return ["Welcome", html`<${Login} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
+  // A permanent link has a case-sensitive slug instead of a numeric id.
+  const [, slug] = /^\/@[^/]+\/([0-9a-f]{32}[-_][\w-]+)$/.exec(path) ?? [];
+  if (slug) return ["Post", html`<${Thread} key=${slug} id=${slug} />`];
   if (/^\d+$/.test(part)) return ["Post", html`<${Thread} key=${part} id=${part} />`];
   if (name) return [`@${name}`, html`<${Profile} key=${name} name=${name} part=${part} />`];
   const [, tag] = /^\/tags\/([^/]+)$/.exec(path) ?? [];
@@ -95,6 +102,10 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   switch (path) {
     case "/notifications":
       return ["Notifications", html`<${Notifications} />`];
+    case "/conversations":
+      return ["Messages", html`<${Messages} />`];
+    case "/follow_requests":
+      return ["Follow requests", html`<${FollowRequests} />`];
     case "/mesh":
       return ["Cluster status", html`<${Mesh} />`];
     case "/settings":
@@ -120,6 +131,7 @@ function NavLink({ to, sign, text, badge = 0 }) {
 
 function Navigation({ account, mayRead }) {
   const count = useSignal(unread);
+  const messages = useUnreadConversations();
   return html`<nav class="main-nav" aria-label="Main">
     <a class="brand" href="/">${mark()} <span class="label">Gaggle</span></a>
     ${account && html`<${NavLink} to="/" sign="home" text="Home" />`}
@@ -133,6 +145,7 @@ function Navigation({ account, mayRead }) {
       account &&
       html`
         <${NavLink} to="/notifications" sign="bell" text="Notifications" badge=${count} />
+        <${NavLink} to="/conversations" sign="mail" text="Messages" badge=${messages} />
         <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text="Bookmarks" /></span>
         <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Cluster status" /></span>
         <span class="wide"><${NavLink} to="/settings" sign="settings" text="Settings" /></span>
@@ -192,9 +205,9 @@ function OnTheirWay() {
   const waiting = useOutbox().filter((item) => item.text && !item.refusal);
   if (!useLasting(waiting.length > 0)) return null;
   return waiting.map(
-    ({ key, text }) =>
+    ({ key, text, visibility }) =>
       html`<section class="refused on-its-way" role="status" key=${key}>
-        <p><span class="busy" aria-hidden="true"></span> <b>Sending…</b></p>
+        <p><span class="busy" aria-hidden="true"></span> <b>Sending…</b> <${VisibilityMark} value=${visibility} /></p>
         <blockquote dir="auto">${text}</blockquote>
       </section>`,
   );
@@ -206,7 +219,7 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>Your post could not be sent:</b> ${item.refusal}</p>
+        <p><b>Your post could not be sent:</b> ${item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
           <button class="quiet-button" onClick=${() => dropRefused(item)}>Discard</button>
@@ -268,6 +281,7 @@ function App() {
   const isKnown = Boolean(account) || (account === null && instance !== undefined);
   useLayoutEffect(() => void (account === null && findService()), [account]);
   useLive(account);
+  useEffect(() => (account ? watchConversations() : undefined), [account?.id]);
   useEffect(askToSwitch, [account?.id]);
   useEffect(goOnLeaving, [account?.id]);
   const [title, body] = open(here, account, mayRead, isKnown);

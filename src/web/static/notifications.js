@@ -9,6 +9,7 @@ import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, nameOf } from "./people.js";
 import { Post, addressOf } from "./post.js";
 import { keepPerson, keepPost, recount, shunned, signalOf } from "./posts.js";
+import { RequestState, RequestsLink } from "./requests.js";
 import { Signal, useSignal } from "./signal.js";
 import { Ago } from "./time.js";
 import { Choice, Top } from "./top.js";
@@ -80,6 +81,7 @@ const KINDS = {
   favourite: { sign: "like", text: "liked your post" },
   reblog: { sign: "boost", text: "boosted your post" },
   follow: { sign: "user", text: "followed you" },
+  follow_request: { sign: "user", text: "requested to follow you" },
 };
 
 /** Likes and boosts of one post stand together, under the newest of them. */
@@ -118,6 +120,7 @@ function Notification({ ids }) {
         account.display_name && html`<span class="acct">@${account.acct}</span>`
       } ${text} <span class="when"><${Ago} at=${at} /></span>
       ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${status.spoiler_text || plain(status.content)}</a>`}
+      ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
   </article>`;
 }
@@ -137,6 +140,7 @@ export function Notifications() {
   return html`
     <${Top} title="Notifications" />
     <${Choice} options=${{ All: false, Mentions: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />
+    <${RequestsLink} />
     <${Feed}
       key=${list.path}
       list=${list}

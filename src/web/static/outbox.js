@@ -6,9 +6,12 @@ import { Refusal, post, remove } from "./api.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { defaultVisibility } from "./visibility.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
-const KEPT = "outbox ";
+const KEPT = "outbox2 ";
+/** A tab that still runs the previous release sends whatever it finds under this prefix, without its visibility. */
+const KEPT_BEFORE = "outbox ";
 
 const store = (item) => localStorage.setItem(KEPT + item.key, JSON.stringify(item));
 
@@ -21,6 +24,10 @@ const read = () =>
 // An earlier version kept a list.
 JSON.parse(localStorage.getItem("outbox") ?? "[]").forEach((item, at) => store({ ...item, at }));
 localStorage.removeItem("outbox");
+for (const [name, item] of Object.entries(localStorage).filter(([name]) => name.startsWith(KEPT_BEFORE))) {
+  store(JSON.parse(item));
+  localStorage.removeItem(name);
+}
 
 /** What is not answered yet, and posts that were refused. */
 const outbox = new Signal(read());
@@ -54,11 +61,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply }) {
+export function send({ text, warning, reply, visibility }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
-  const isSame = (item) => item.text === text && item.warning === warning && item.reply === reply;
+  const isSame = (item) =>
+    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility;
   const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item));
-  add({ text, warning, reply, ...(refused && { key: refused.key }) });
+  add({ text, warning, reply, visibility, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -108,8 +116,8 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply }, until) {
-  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply };
+async function deliverPost({ key, by, text, warning, reply, visibility }, until) {
+  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
   recount(reply);

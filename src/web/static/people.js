@@ -4,7 +4,8 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
-import { readListsAnew } from "./lists.js";
+import { icon } from "./icons.js";
+import { invalidateListsOf, readListsAnew } from "./lists.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
 import { personOf, shunned } from "./posts.js";
@@ -15,6 +16,9 @@ export const nameOf = (account) => account.display_name || account.username;
 /** What a person is called where only one line is read out: anybody may take the display name of somebody else. */
 export const bothNamesOf = (account) => `${nameOf(account)} @${account.acct}`;
 
+export const LockMark = ({ of }) =>
+  of.locked && html`<span class="lock-mark" role="img" aria-label="Locked account" title="Locked account: followers need approval">${icon("lock")}</span>`;
+
 export const Avatar = ({ of, size = 44 }) =>
   html`<img class="avatar" src=${of.avatar_static} alt="" width=${size} height=${size} loading="lazy" />`;
 
@@ -23,15 +27,19 @@ export const AvatarLink = ({ of, size }) =>
   html`<a class="avatar-link" href="/@${of.acct}" tabindex="-1" aria-hidden="true"><${Avatar} of=${of} size=${size} /></a>`;
 
 export const confirmBlock = ({ acct }, block) =>
-  confirm(`Block @${acct}? You will unfollow them. They cannot follow you or reply to you, but can still see your public posts.`, "Block", block);
+  confirm(`Block @${acct}? You will unfollow them. They cannot follow you, reply to you or see your posts while logged in.`, "Block", block);
 
 /** What there is between oneself and a person, as the last change has left it. */
 const changed = new Signal(null);
 
 /** Follows, mutes or blocks a person, or takes that back. Returns what there is between the two then; null if it was refused. */
 export async function relate({ id }, action) {
-  const relation = await act(`/api/v1/accounts/${id}/${action}`);
+  const resource = action === "authorize" || action === "reject" ? "follow_requests" : "accounts";
+  const relation = await act(`/api/v1/${resource}/${id}/${action}`);
+  // The request may have been cancelled, or answered on another device.
+  if (!relation && resource === "follow_requests") readRelations([id]).then(([now]) => now && changed.set(now), () => {});
   if (!relation) return null;
+  if (action === "follow" || action === "unfollow") invalidateListsOf(id);
   if (action === "unmute" || action === "unblock") {
     readListsAnew();
     shunned.set(shunned.value.filter((other) => other !== id));
@@ -43,16 +51,17 @@ export async function relate({ id }, action) {
 /** Joins a person, or leaves. */
 export function FollowButton({ account, relation, onChange }) {
   if (!relation || account.id === me.value?.id) return null;
-  const { following, blocking } = relation;
+  const { following, requested, blocking } = relation;
   const change = async () => {
-    const action = blocking ? "unblock" : following ? "unfollow" : "follow";
+    const action = blocking ? "unblock" : following || requested ? "unfollow" : "follow";
     // The posts of somebody blocked can be read only after the answer.
-    if (!blocking) onChange({ ...relation, following: !following });
+    const isFollow = action === "follow";
+    if (!blocking) onChange({ ...relation, following: isFollow && !account.locked, requested: isFollow && account.locked });
     onChange((await relate(account, action)) ?? relation);
   };
-  const text = blocking ? "Unblock" : following ? "Following" : "Follow";
+  const text = blocking ? "Unblock" : following ? "Following" : requested ? "Cancel request" : account.locked ? "Request to follow" : "Follow";
   return html`<button
-    class=${following || blocking ? "quiet-button" : "button"}
+    class=${following || requested || blocking ? "quiet-button" : "button"}
     data-action="follow"
     aria-pressed=${String(following)}
     aria-label=${`${text} ${account.acct}`}
@@ -82,14 +91,14 @@ export function useRelations(accounts) {
 }
 
 /** A person in a list. */
-export function PersonRow({ account, relation, onChange }) {
+export function PersonRow({ account, relation, onChange, children }) {
   return html`<article class="person" tabindex="-1" aria-label=${bothNamesOf(account)}>
     <${AvatarLink} of=${account} />
     <div class="who">
-      <a class="name" href="/@${account.acct}">${nameOf(account)}</a> <span class="acct">@${account.acct}</span>
+      <a class="name" href="/@${account.acct}">${nameOf(account)}</a> <span class="acct">@${account.acct} <${LockMark} of=${account} /></span>
       ${account.note && html`<p class="excerpt" dir="auto">${plain(account.note)}</p>`}
     </div>
-    <${FollowButton} account=${account} relation=${relation} onChange=${onChange} />
+    <${FollowButton} account=${account} relation=${relation} onChange=${onChange} />${children}
   </article>`;
 }
 
@@ -118,7 +127,7 @@ async function strangersAmong(people) {
   const others = new Map(people.filter(({ id }) => id !== me.value?.id).map((account) => [account.id, account]));
   if (others.size === 0) return [];
   const relations = await readRelations([...others.keys()]);
-  const strangers = relations.filter((one) => !one.following && !one.blocking && !one.muting);
+  const strangers = relations.filter((one) => !one.following && !one.requested && !one.blocking && !one.muting);
   return strangers.map(({ id }) => others.get(id));
 }
 

@@ -14,6 +14,7 @@ import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
 import { Ago, fullTime } from "./time.js";
+import { VisibilityMark, canBoost } from "./visibility.js";
 
 export const addressOf = (status) => `/@${status.account.acct}/${status.id}`;
 
@@ -49,7 +50,7 @@ function shun(account, action) {
 function menuOf(status) {
   const { id, account } = status;
   const copy = () =>
-    navigator.clipboard?.writeText(location.origin + addressOf(status)).then(() => notice.set("Link copied."));
+    navigator.clipboard?.writeText(status.url).then(() => notice.set("Link copied."));
   const items = [["link", "Copy link", copy]];
   if (!me.value) return items;
   if (account.id !== me.value.id) {
@@ -61,7 +62,7 @@ function menuOf(status) {
   }
   return [
     ...items,
-    ["pin", status.pinned ? "Unpin from profile" : "Pin to profile", () => flip(status, "pin")],
+    ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? "Unpin from profile" : "Pin to profile", () => flip(status, "pin")]]),
     ["edit", "Edit", () => edit(id)],
     ["trash", "Delete", () => confirm("Delete this post?", "Delete", () => (goOn(), deletePost(id)))],
   ];
@@ -71,13 +72,17 @@ function Actions({ status }) {
   const { id } = status;
   return html`<div class="actions" role="group" aria-label="Actions">
     <${Action} name="reply" label="Reply" number=${status.replies_count} act=${() => reply(id)} />
-    <${Action}
-      name="boost"
-      label="Boost"
-      isOn=${status.reblogged}
-      number=${status.reblogs_count}
-      act=${() => flip(status, "boost")}
-    />
+    ${
+      canBoost(status)
+        ? html`<${Action}
+            name="boost"
+            label="Boost"
+            isOn=${status.reblogged}
+            number=${status.reblogs_count}
+            act=${() => flip(status, "boost")}
+          />`
+        : html`<span class="action absent"></span>`
+    }
     <${Action}
       name="like"
       label="Like"
@@ -198,14 +203,15 @@ function draw({ outer, status, place, isPinned }) {
   const isMain = place === "main";
   // In a thread, the place of an answer shows it to those who see it.
   const tellsParent = status.in_reply_to_account_id && (!place || place === "below");
-  const [reason, parent, text] = ["reason", "parent", "text"].map((part) => `${part}-${outer.id}`);
+  const [reason, audience, parent, text] = ["reason", "audience", "parent", "text"].map((part) => `${part}-${outer.id}`);
   return html`<article
     class="post ${place}"
     tabindex="0"
     data-post=${outer.id}
     data-author=${account.acct}
+    data-visibility=${status.visibility}
     aria-label=${`${bothNamesOf(account)}, ${fullTime(status.created_at)}`}
-    aria-describedby=${`${reason} ${parent} ${text}`}
+    aria-describedby=${`${reason} ${audience} ${parent} ${text}`}
     onClick=${isMain ? undefined : openThread(status)}
   >
     <${Reason} id=${reason} boost=${outer.reblog && outer} status=${status} isPinned=${isPinned} />
@@ -216,6 +222,7 @@ function draw({ outer, status, place, isPinned }) {
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
     </header>
+    ${!isMain && html`<${VisibilityMark} id=${audience} value=${status.visibility} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
     ${
@@ -223,6 +230,7 @@ function draw({ outer, status, place, isPinned }) {
       html`<p class="when">
         <time datetime=${status.created_at}>${fullTime(status.created_at)}</time>
         ${status.edited_at && html` · <${Edited} status=${status} />`}
+        <${VisibilityMark} id=${audience} value=${status.visibility} />
       </p>`
     }
     <${Actions} status=${status} />

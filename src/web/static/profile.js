@@ -5,13 +5,16 @@ import { AccountMenu } from "./account.js";
 import { get, patch, query } from "./api.js";
 import { write } from "./compose.js";
 import { content } from "./content.js";
-import { Menu, closeDialog, openAnswer, useForm } from "./dialog.js";
+import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
+import { icon } from "./icons.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
 import { me, setMe } from "./me.js";
+import { writeMessage } from "./messages.js";
 import { pins } from "./outbox.js";
-import { Avatar, FollowButton, PersonOf, confirmBlock, nameOf, relate, useRelations } from "./people.js";
+import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, useRelations } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
+import { RequestButtons } from "./requests.js";
 import { useSignal } from "./signal.js";
 import { monthOf } from "./time.js";
 import { Top } from "./top.js";
@@ -102,8 +105,13 @@ function menuOf(account, relation) {
     if ((await relate(account, action)) && (action === "mute" || action === "block")) forgetPostsOf(account);
   };
   const block = () => confirmBlock(account, () => change("block"));
+  const removeFollower = () =>
+    confirm(`Remove @${account.acct} from your followers? They will no longer see your followers-only posts.`, "Remove", () =>
+      change("remove_from_followers"),
+    );
   return [
     ["edit", `Mention @${account.acct}`, () => write(`@${account.acct} `)],
+    ...(relation.followed_by ? [["user", "Remove follower", removeFollower]] : []),
     relation.muting ? ["mute", "Unmute", () => change("unmute")] : ["mute", "Mute", () => change("mute")],
     relation.blocking ? ["block", "Unblock", () => change("unblock")] : ["block", "Block", block],
   ];
@@ -119,6 +127,10 @@ function Head({ account, setAccount, relation, setRelation }) {
     counted.current = relation?.following;
   }, [relation?.following]);
   return html`<section class="profile" aria-label="Profile">
+    ${
+      relation?.requested_by &&
+      html`<div class="request-banner"><p>@${account.acct} has requested to follow you.</p><${RequestButtons} account=${account} /></div>`
+    }
     <div class="banner"></div>
     <div class="row">
       <${Avatar} of=${account} size=${88} />
@@ -129,9 +141,18 @@ function Head({ account, setAccount, relation, setRelation }) {
           <button class="quiet-button" data-action="edit-profile" onClick=${() => editProfile(setAccount)}>Edit profile</button>`
       }
       ${!isMe && relation && html`<${Menu} label="More" items=${menuOf(account, relation)} />`}
+      ${
+        !isMe &&
+        relation &&
+        !relation.blocking &&
+        !relation.blocked_by &&
+        html`<button class="quiet-button" data-action="message" aria-label=${`Message @${account.acct}`} onClick=${() => writeMessage(account)}>
+          ${icon("mail")} <span class="long">Message</span>
+        </button>`
+      }
       <${FollowButton} account=${account} relation=${relation} onChange=${setRelation} />
     </div>
-    <h2>${nameOf(account)}</h2>
+    <h2>${nameOf(account)}<${LockMark} of=${account} /></h2>
     <p class="acct">
       @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
       ${relation?.muting && html`<span class="tag">Muted</span>`}

@@ -3,6 +3,7 @@
 import { html, useEffect, useLayoutEffect } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { Compose, isBegun } from "./compose.js";
+import { useMarkShownRead } from "./conversations.js";
 import { useAnswer } from "./lists.js";
 import { follow } from "./live.js";
 import { me } from "./me.js";
@@ -14,7 +15,7 @@ import { useSignal } from "./signal.js";
 import { Top } from "./top.js";
 
 const DEPTH_MAX = 4;
-const GONE = "This post is not available. It may have been deleted.";
+const GONE = "This post is not available. It may have been deleted, or you may not have permission to see it.";
 
 /** How deep each answer stands below the post. */
 function depths(main, below) {
@@ -87,10 +88,19 @@ export function Thread({ id }) {
       } else if (event === "status.update") keepPost(payload);
       else if (event === "delete") forgetPost(payload);
     });
+    // Replies that are not public arrive only on the account's own streams.
+    const takeOwn = (event, payload) => {
+      const status = { update: payload, notification: payload?.status, conversation: payload?.last_status }[event];
+      if (status && status.visibility !== "public") take(status);
+      else if (event === "status.update") keepPost(payload);
+      else if (event === "delete") forgetPost(payload);
+    };
+    const leaveOwn = me.value ? ["user", "direct"].map((stream) => follow(stream, takeOwn)) : [];
     return () => {
       isLeft = true;
       unwatch();
       leave();
+      for (const leave of leaveOwn) leave();
     };
   }, [id]);
 
@@ -99,6 +109,8 @@ export function Thread({ id }) {
     const post = document.querySelector(".post.main");
     if (!isReturn() && post?.getBoundingClientRect().top > innerHeight / 2) post.scrollIntoView();
   }, [above.length]);
+
+  useMarkShownRead([...above, id, ...below.map((one) => one.id)]);
 
   const main = signalOf(id).value;
   const deep = depths(id, below);

@@ -1,0 +1,32 @@
+// Types of the Mastodon API entities, limited to the fields that the typed modules use.
+
+/** @typedef {"public" | "unlisted" | "private" | "direct"} Visibility */
+
+/**
+ * @typedef {object} Account
+ * @property {string} id
+ * @property {string} acct
+ * @property {boolean} locked Whether new followers need approval.
+ * @property {{ privacy: Visibility, follow_requests_count?: number }} [source] Present only for the logged-in account.
+ */
+
+/**
+ * @typedef {object} Status
+ * @property {string} id
+ * @property {string} created_at
+ * @property {Account} account
+ * @property {string} content HTML.
+ * @property {string} spoiler_text The content warning, or an empty string.
+ * @property {Visibility} visibility
+ * @property {{ id: string, acct: string }[]} mentions
+ */
+
+/**
+ * @typedef {object} Conversation
+ * @property {string} id
+ * @property {Account[]} accounts The other participants.
+ * @property {boolean} unread
+ * @property {Status} last_status
+ */
+
+export {};
