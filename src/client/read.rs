@@ -13,7 +13,6 @@ use crate::service::export::{ExportCursor, Exported};
 use crate::service::query::{
     Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, Relation, ShownPost,
 };
-use crate::service::set::Setting;
 use crate::time::Wall;
 use crate::wire::client::{ClusterStatus, RequestBody, Response};
 
@@ -121,11 +120,6 @@ impl Client {
         self.ask(Question::Profile(name), take).await
     }
 
-    /// The people of an answer.
-    pub(crate) async fn profiles(&self, question: Question) -> Result<Vec<Profile>, ClientError> {
-        self.ask(question, |answer| if let Answer::People { people, .. } = answer { Some(people) } else { None }).await
-    }
-
     /// What is between oneself and these people. Names that nobody has are left out.
     pub(crate) async fn relations(&self, names: Vec<String>) -> Result<Vec<Relation>, ClientError> {
         let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
@@ -136,11 +130,6 @@ impl Client {
     pub async fn followed_tags(&self) -> Result<Vec<String>, ClientError> {
         let take = |answer| if let Answer::Names { names, .. } = answer { Some(names) } else { None };
         self.ask(Question::FollowedTags, take).await
-    }
-
-    /// A setting of one's own; empty if it is off.
-    pub(crate) async fn own_text(&self, setting: Setting) -> Result<String, ClientError> {
-        self.ask(Question::Own(setting), |answer| if let Answer::Text(text) = answer { Some(text) } else { None }).await
     }
 
     /// Accounts whose name contains this text, sorted by name: one page, and the `after` of the next one.

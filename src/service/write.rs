@@ -15,6 +15,7 @@ use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, Opera
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::model::payload::Payload;
+use crate::social::model::query::Scope;
 use crate::social::tables::search_state::SearchState;
 use crate::time::Wall;
 use crate::wire::v1::write::{Entry, WriteOp};
@@ -231,7 +232,7 @@ pub struct WriteRequest {
 
 impl From<WriteRequest> for OperationRequest {
     fn from(WriteRequest { key, id, op, rules }: WriteRequest) -> Self {
-        Self { key, id, op: op.into(), rules }
+        Self { key, id, op: op.into(), rules, scope: Scope::Unrestricted }
     }
 }
 

@@ -21,6 +21,7 @@ use crate::social::model::account::Register;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::PostId;
+use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
@@ -39,6 +40,8 @@ pub struct OperationRequest {
     pub op: Operation,
     /// What the topology and the primary say.
     pub rules: AdmissionRules,
+    /// Which posts the client knows of.
+    pub scope: Scope,
 }
 
 /// A write that is stored.
@@ -87,10 +90,10 @@ pub(crate) fn admit(
 ) -> Result<Admitted, Refusal> {
     let is_import = request.rules.source == Source::Import;
     let request = if is_import { Cow::Owned(with_local_ids(rows, request.clone())) } else { Cow::Borrowed(request) };
-    let OperationRequest { key, id, op, rules } = request.as_ref();
+    let OperationRequest { key, id, op, rules, scope } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate(rows, UserId::of(key))? };
-    let cx = Context { rows, held: host.held, user, key: *key, id, wall: host.wall, rules };
+    let cx = Context { rows, held: host.held, user, key: *key, id, wall: host.wall, rules, scope: *scope };
     let caller = caller(cx, op)?;
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),

@@ -3,6 +3,7 @@
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PublicKey, RequestId, UserId, VersionVector};
 use crate::replica::rows::Rows;
+use crate::social::model::query::Scope;
 use crate::social::tables::view::View;
 use crate::time::Wall;
 use crate::topology::Registration;
@@ -57,6 +58,8 @@ pub(crate) struct Context<'a> {
     /// The time at which the batch of writes was made.
     pub(crate) wall: Wall,
     pub(crate) rules: &'a AdmissionRules,
+    /// Which posts the client knows of.
+    pub(crate) scope: Scope,
 }
 
 impl<'a> Context<'a> {

@@ -106,9 +106,10 @@ impl Primary {
             RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => {
                 (convert::encode(&op).len(), Write::Request(WriteRequest { key, id, op, rules }))
             }
-            RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => {
-                (tagged::encode(&op).len(), Write::Operation(OperationRequest { key, id, op, rules }))
-            }
+            RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
+                tagged::encode(&op).len(),
+                Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All }),
+            ),
             RequestBody::Assign
             | RequestBody::Status
             | RequestBody::Drain { .. }

@@ -106,8 +106,16 @@ fn who_has_thousands_of_devices_is_answered_quickly() {
     assert_eq!(host.write(Write::Batch(batch("b", 1, &(1..2_000).map(add).collect::<Vec<_>>()))), WriteOutcome::Done);
     let rows = Limited::new(&host.rows, 20);
     let (held, id) = (host.store_state().vector, "i".parse().unwrap());
-    let asker =
-        Context { rows: &rows, held: &held, user: user(1), key: key(2), id: &id, wall: host.wall, rules: &host.rules };
+    let asker = Context {
+        rows: &rows,
+        held: &held,
+        user: user(1),
+        key: key(2),
+        id: &id,
+        wall: host.wall,
+        rules: &host.rules,
+        scope: crate::social::model::query::Scope::Unrestricted,
+    };
     let revoke = |key| {
         let WriteOp::Set(set) = WriteOp::revoke_device(key) else { panic!("a setting") };
         crate::social::auth::devices::admit(asker, &set.into()).map_err(|refusal| refusal.code)

@@ -111,7 +111,14 @@ impl Page<'_> {
             return;
         }
         if let Payload::Post(post) = &mut payload {
-            post.reply_to.take_if(|parent| !self.viewer.may_know_post(parent));
+            post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
+        }
+        // A post that retention has forgotten may have been restricted.
+        if let Payload::Record(Record { key: RecordKey::Post(post), value: Value::On, .. }) = &payload
+            && self.viewer.scope == Scope::Unrestricted
+            && posts::request(view.rows, post).is_none()
+        {
+            return;
         }
         let key = names::registration(view.rows, user).map(|(_, row)| row.registered.key);
         if key.is_none() && user != operator_id() {

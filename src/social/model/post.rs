@@ -259,6 +259,9 @@ pub struct PostExtension {
     /// Who may read the post; `None` if everybody may.
     #[n(0)]
     pub audience: Option<Audience>,
+    /// Set if the post replies to a restricted one. That still hides the parent's id after retention has forgotten it.
+    #[n(1)]
+    pub has_restricted_parent: Option<bool>,
 }
 
 impl PostExtension {
@@ -269,7 +272,7 @@ impl PostExtension {
 
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
-        if self.audience.is_some() { AUDIENCES_SINCE } else { 0 }
+        if self.is_empty() { 0 } else { AUDIENCES_SINCE }
     }
 }
 

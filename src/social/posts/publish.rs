@@ -9,9 +9,12 @@ use crate::replica::rows::Rows;
 use crate::social::accounts::profile;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
+use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
 use crate::social::model::record::RecordKey;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
@@ -23,6 +26,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
     parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
     check_named(cx, &request.text)?;
+    check_old_client(cx)?;
     let mut recipients = BTreeSet::new();
     let visibility = request.visibility.unwrap_or_else(|| {
         let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
@@ -32,15 +36,40 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     if audience.is_none() && !request.to.is_empty() {
         return Err(bad_request("only a private or direct post has recipients: set its visibility"));
     }
-    let post = stored(request, visibility, audience);
+    let has_restricted_parent =
+        request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
+    let post = stored(request, visibility, PostExtension { audience, has_restricted_parent });
     post.check(cx.user).map_err(bad_request)?;
     Ok(post)
+}
+
+/// Rejects a post of a version 1 client, which is always public, if the account's posts are restricted by default.
+fn check_old_client(cx: Context<'_>) -> Result<(), Refusal> {
+    let is_restricted = || profile::default_visibility(cx.view(), cx.user).is_some_and(Visibility::is_restricted);
+    if cx.scope == Scope::Unrestricted && !cx.is_import() && is_restricted() {
+        return Err(bad_request(
+            "your posts are private by default, and this client can only post in public: upgrade it",
+        ));
+    }
+    Ok(())
+}
+
+/// Rejects the deletion of an account by a version 1 client, if that has left restricted posts behind.
+pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
+    let is_restricted = |item: Item| item.kind == Kind::Post && !item.subject.is_empty();
+    let has_restricted = || Merged::new(cx.view(), &[Source::all(Topic::By(cx.user))], None).any(is_restricted);
+    if cx.scope == Scope::Unrestricted && !cx.is_import() && has_restricted() {
+        return Err(bad_request(
+            "this client cannot delete your private posts: upgrade it, and delete the account again",
+        ));
+    }
+    Ok(())
 }
 
 /// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
 fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
     let (_, row) = posts::find(rows, parent)?;
-    let PostRow { presentation, extension: PostExtension { audience }, .. } = PostRow::decode(&row)?;
+    let PostRow { presentation, extension: PostExtension { audience, .. }, .. } = PostRow::decode(&row)?;
     let visibility = Visibility::of(audience.as_ref(), presentation.as_deref());
     recipients.insert(parent.author);
     recipients.extend(audience.into_iter().flat_map(|audience| audience.recipients));
@@ -74,17 +103,21 @@ fn audience(
     Ok(Audience { visibility, recipients: recipients.into_iter().collect() })
 }
 
-fn stored(request: &NewPost, visibility: Visibility, audience: Option<Audience>) -> Post {
+fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
     let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
-    Post { text, reply_to, presentation: request.presentation_for(visibility), extension: PostExtension { audience } }
+    Post { text, reply_to, presentation: request.presentation_for(visibility), extension }
 }
 
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let candidates = |visibility, audience: Option<Audience>| {
+        let extension = |has_restricted_parent| PostExtension { audience: audience.clone(), has_restricted_parent };
+        [None, Some(true)].map(|mark| stored(request, visibility, extension(mark)))
+    };
     let Some(audience) = Post::audience_in(subject) else {
         let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
-        return visibilities.map(|visibility| stored(request, visibility, None)).collect();
+        return visibilities.flat_map(|visibility| candidates(visibility, None)).collect();
     };
     let is_recipient = |name: &String| {
         let named = names::resolve_name(cx.rows, name);
@@ -95,7 +128,7 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
             .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
     };
     let is_same = allows(&audience.visibility) && request.to.iter().all(is_recipient);
-    is_same.then(|| stored(request, audience.visibility, Some(audience))).into_iter().collect()
+    if is_same { candidates(audience.visibility, Some(audience)).into() } else { Vec::new() }
 }
 
 /// The accounts that a text mentions.
@@ -120,7 +153,7 @@ pub(crate) fn check_exists(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal
 
 /// Rejects a reply to, or a toggle on, a post that the caller may not read.
 fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
-    Viewer::new(cx.view(), cx.user, Scope::All).check_known(post)?;
+    Viewer::new(cx.view(), cx.user, cx.scope).check_known(post)?;
     if cx.view().is_on(post.author, Collection::Block, &RecordKey::Account(cx.user)) {
         return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
     }

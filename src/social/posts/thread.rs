@@ -99,7 +99,8 @@ fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mu
 fn with_ancestors(viewer: &Viewer<'_>, post: &PostId) -> Vec<PostId> {
     let parent = |id: &PostId| {
         let (_, row) = posts::find(viewer.view.rows, id)?;
-        PostRow::decode(&row)?.reply_to.filter(|parent| viewer.may_know_post(parent))
+        let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
+        reply_to.filter(|parent| viewer.may_know_parent(parent, &extension))
     };
     std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX / 2).collect()
 }

@@ -55,6 +55,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {
             graph::check_approval(cx, *follower, value)
         }
+        (_, _, _) if record.deletes_account_of(cx.user) => publish::check_nothing_left(cx),
         (_, _, _) => Ok(()),
     }
 }

@@ -26,5 +26,6 @@ pub(crate) fn posts(
     let matches = |row: &[u8]| words.are_in(row);
     let items =
         index::Candidates::new(view.rows, &words, before).flat_map(|range| Merged::matching(view, range, &matches));
+    let items = items.filter(|item| viewer.may_know_item(item));
     Ok(timelines::newest_of(&mut Reader::new(viewer, Filter::Search), items, view.upto.clone(), limit))
 }

@@ -71,6 +71,14 @@ pub(crate) fn audience(rows: &dyn Rows, post: &PostId) -> Option<Audience> {
     Post::audience_in(&request(rows, post)?.subject)
 }
 
+/// The audience of the parent of a reply. A restricted parent that retention has forgotten has an audience of nobody.
+pub(crate) fn parent_audience(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Audience> {
+    match request(rows, parent) {
+        Some(request) => Post::audience_in(&request.subject),
+        None => reply.has_restricted_parent.map(|_| Audience::NOBODY),
+    }
+}
+
 /// The timestamp and the row of a post that is neither deleted nor trimmed.
 pub(crate) fn find(rows: &dyn Rows, post: &PostId) -> Option<(Timestamp, Vec<u8>)> {
     let at = request(rows, post)?.entries.first()?.timestamp();
@@ -147,7 +155,8 @@ pub(crate) fn resolve_alias(rows: &dyn Rows, hlc: Hlc) -> Option<Hlc> {
     rows::decode(&rows.get(Table::Meta, &alias_key(hlc))?)
 }
 
-fn restricted_count(rows: &dyn Rows) -> u64 {
+/// The number of followers-only and direct posts.
+pub(crate) fn restricted_count(rows: &dyn Rows) -> u64 {
     rows.get(Table::Meta, RESTRICTED).and_then(|row| rows::decode(&row)).unwrap_or(0)
 }
 

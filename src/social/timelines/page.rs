@@ -80,6 +80,7 @@ pub(super) fn newest(
     if let Some(before) = before {
         // Earlier pages have delivered the items from there on.
         let later = Merged::rising(view, sources, before.hlc).filter(|item| item.timestamp >= before);
+        let later = later.take(limits::ANSWER_EFFECTS_MAX).filter(|item| reader.viewer.may_know_item(item));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
     newest_of(reader, Merged::new(view, sources, before), cursor, limit)
@@ -170,9 +171,10 @@ pub(super) fn after_cursor(
     since: &VersionVector,
     query: &PostsQuery,
 ) -> QueryResponse {
-    let view = reader.viewer.view;
+    let (viewer, view) = (reader.viewer, reader.viewer.view);
     let new = Merged::rising(view, sources, log::first_clock_after::<Payload>(view.rows, since));
-    let mut new = new.filter(|item| !item.entries.any_in(since, item.timestamp.origin)).peekable();
+    let mut new =
+        new.filter(|item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item)).peekable();
     let (mut capacity, mut more) = (Capacity::new(query.limit), false);
     let (mut passed, mut count) = (Vec::new(), 0);
     while count < query.limit

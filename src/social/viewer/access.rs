@@ -6,12 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::follows::Follows;
 use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::UserId;
+use crate::replica::rows;
 use crate::social::model::collection::Collection;
-use crate::social::model::post::{Audience, Post, PostId, Visibility};
+use crate::social::model::payload::Kind;
+use crate::social::model::post::{Audience, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::posts::PostRow;
+use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use crate::social::tables::{posts, records};
 
@@ -40,6 +45,8 @@ pub(crate) struct Viewer<'a> {
     /// Whether audiences do not apply.
     is_moderating: bool,
     blocked_by: OnceCell<BTreeSet<UserId>>,
+    /// Whether the host has any restricted post.
+    has_restricted: OnceCell<bool>,
     follows: RefCell<BTreeMap<UserId, bool>>,
     /// The toggles that the account has ever used. No other needs a lookup for each post.
     marks: OnceCell<Vec<(Collection, MayHave)>>,
@@ -47,8 +54,8 @@ pub(crate) struct Viewer<'a> {
 
 impl<'a> Viewer<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
-        let (blocked_by, follows, marks) = Default::default();
-        Self { view, user, scope, is_moderating: false, blocked_by, follows, marks }
+        let (blocked_by, has_restricted, follows, marks) = Default::default();
+        Self { view, user, scope, is_moderating: false, blocked_by, has_restricted, follows, marks }
     }
 
     /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
@@ -81,12 +88,28 @@ impl<'a> Viewer<'a> {
                 || (audience.visibility == Visibility::Private && self.follows(author)))
     }
 
-    /// [`Self::may_know`] for a post by its id, also a deleted one. A post that retention has forgotten may have been
-    /// restricted, so it counts as such.
+    /// [`Self::may_know`] for a post by its id, also a deleted one.
     pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
-        let audience =
-            posts::request(self.view.rows, post).map_or(Some(Audience::NOBODY), |row| Post::audience_in(&row.subject));
-        self.may_know(post.author, audience.as_ref())
+        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
+    }
+
+    /// [`Self::may_know`] for the parent of a reply.
+    pub(crate) fn may_know_parent(&self, parent: &PostId, reply: &PostExtension) -> bool {
+        self.may_know(parent.author, posts::parent_audience(self.view.rows, parent, reply).as_ref())
+    }
+
+    /// [`Self::may_know`] for an item of a list. Other items must not move a cursor or count towards a limit.
+    pub(crate) fn may_know_item(&self, item: &Item) -> bool {
+        let rows = self.view.rows;
+        if !self.has_restricted.get_or_init(|| posts::restricted_count(rows) > 0) {
+            return true;
+        }
+        let Some(row) = item.row(rows) else { return true };
+        if item.kind == Kind::Post {
+            return PostRow::decode(&row).is_some_and(|row| self.may_know(item.user, row.extension.audience.as_ref()));
+        }
+        let key = rows::decode::<RecordRow>(&row).map(|row| row.record.key);
+        !matches!(key, Some(RecordKey::Post(post)) if !self.may_know_post(&post))
     }
 
     /// Whether the viewer may read a post with this audience.

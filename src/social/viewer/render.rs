@@ -27,7 +27,7 @@ pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rendered {
     post: PostView,
-    /// The audience of the post that it replies to; nobody if that is no longer known.
+    /// The audience of the post that it replies to.
     parent_audience: Option<Audience>,
 }
 
@@ -182,15 +182,16 @@ impl<'a> Renderer<'a> {
             ]
         });
         [post.details.likes, post.details.boosts, post.details.replies] = *counts;
-        let mut parent_audience = Some(Audience::NOBODY);
-        if let Some(parent) = &post.details.reply_to
-            && let Some(request) = posts::request(rows, parent)
-        {
-            parent_audience = Post::audience_in(&request.subject);
+        let Some(parent) = &post.details.reply_to else { return Rendered { post, parent_audience: None } };
+        let parent_audience = if let Some(request) = posts::request(rows, parent) {
             let item = Item::of_request(parent.author, &parent.request, &request);
             let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
             post.details.reply_to_created = item.map(|item| item.timestamp.hlc);
-        }
+            Post::audience_in(&request.subject)
+        } else {
+            let reply = posts::find(rows, &post.post_id());
+            reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))
+        };
         Rendered { post, parent_audience }
     }
 }

@@ -141,7 +141,7 @@ fn notification() -> Notification {
 }
 
 fn restricted_post() -> Payload {
-    let extension = PostExtension { audience: Some(audience()) };
+    let extension = PostExtension { audience: Some(audience()), has_restricted_parent: None };
     Payload::Post(Post { text: text(), reply_to: Some(post_id()), presentation: Some(presentation()), extension })
 }
 

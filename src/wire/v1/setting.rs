@@ -66,9 +66,4 @@ impl Setting {
     pub(crate) fn of(collection: Collection) -> Option<Self> {
         postcard::from_bytes(&[collection as u8]).ok()
     }
-
-    /// Whether everybody may read it.
-    pub(crate) fn is_public(self) -> bool {
-        Collection::from(self).is_public()
-    }
 }

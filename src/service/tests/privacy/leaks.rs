@@ -215,10 +215,31 @@ fn a_reply_does_not_name_a_restricted_parent_that_retention_has_forgotten() {
     let id = crate::id::RequestId::from(uuid::Builder::from_unix_timestamp_millis(1, &[0; 10]).into_uuid());
     host.request(ANN, id.as_str(), Operation::Post(new_post(Visibility::Private, "secret"))).unwrap();
     let parent = PostId { author: user(ANN), request: id };
+    let id = crate::id::RequestId::from(uuid::Builder::from_unix_timestamp_millis(2, &[0; 10]).into_uuid());
+    host.request(ANN, id.as_str(), Operation::Post(new_post(Visibility::Public, "open"))).unwrap();
+    let public = PostId { author: user(ANN), request: id };
     host.wall.0 += 30 * crate::time::DAY.as_secs() * 1_000_000;
     host.publish(CAT, new_post(Visibility::Public, "trimmed too"));
     let answer = host.publish(BOB, reply(&parent, Visibility::Public, "in the open"));
-    host.write(Write::Trim(crate::replica::trim::RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
+    let control = host.publish(BOB, reply(&public, Visibility::Public, "also in the open"));
+    host.write(Write::Trim(crate::replica::trim::RetentionLimits { since: Hlc::ZERO, posts: Some(2), rows_min: 1 }));
     assert!(crate::social::tables::posts::request(&host.rows, &parent).is_none());
     assert_eq!(host.view(DAN, &answer).unwrap().details.reply_to, None);
+    assert_eq!(host.view(DAN, &control).unwrap().details.reply_to, Some(public), "a public parent is still named");
+}
+
+#[test]
+fn a_restricted_post_does_not_move_an_outsiders_cursor() {
+    let (mut host, public) = public_site();
+    let restricted = write_in_private(&mut host, &public);
+    let before = host.view(ANN, &restricted[0].0).map(|post| post.timestamp);
+    let conversation = ConversationId::of([user(ANN), user(CAT)]);
+    for of in [Timeline::Conversation(conversation), Timeline::Profile("ann".into()), Timeline::Public] {
+        for since in [None, Some(VersionVector::new())] {
+            let query = PostsQuery { before, since, ..PostsQuery::newest(of.clone(), 40) };
+            let QueryResponse::Posts { posts, cursor, .. } = host.response(DAN, Query::Posts(query)) else { panic!() };
+            assert_eq!(cursor, host.store_state().vector, "{of:?}");
+            assert!(posts.iter().all(|post| post.cursor == cursor), "{of:?}");
+        }
+    }
 }

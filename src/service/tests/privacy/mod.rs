@@ -90,7 +90,13 @@ fn merge(one: &mut Host, other: &mut Host) {
 
 impl Host {
     fn request(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
-        let request = OperationRequest { key: key(who), id: id.parse().unwrap(), op, rules: self.rules.clone() };
+        let request = OperationRequest {
+            key: key(who),
+            id: id.parse().unwrap(),
+            op,
+            rules: self.rules.clone(),
+            scope: Scope::All,
+        };
         let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else { panic!("not a result") };
         result
     }

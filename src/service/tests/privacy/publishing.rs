@@ -154,3 +154,29 @@ fn a_snapshot_carries_audiences_locks_and_conversations() {
     assert_eq!((fresh.readers(&private), fresh.readers(&direct)), (vec![ANN, BOB], vec![ANN, DAN]));
     assert_eq!(fresh.response(DAN, Query::conversations(9)), host.response(DAN, Query::conversations(9)));
 }
+
+#[test]
+fn a_version_1_client_cannot_undo_an_accounts_privacy() {
+    use crate::service::set::{Setting, Value as V1Value};
+    use crate::wire::v1::write::WriteOp;
+    let mut host = club();
+    let direct = host.publish(ANN, new_post(Visibility::Direct, "@bob psst"));
+    assert_eq!(refused(host.try_ask(BOB, "r", WriteOp::reply(direct.clone(), text("hi")))), ErrorCode::UnknownPost);
+    host.run(ANN, Operation::set_default_visibility(Visibility::Private));
+    assert_eq!(refused(host.try_ask(ANN, "p", WriteOp::post(text("hi")))), ErrorCode::BadRequest);
+    let delete_account = || WriteOp::set_person(Setting::Suspend, "ann", V1Value::On);
+    assert_eq!(refused(host.try_ask(ANN, "d", delete_account())), ErrorCode::BadRequest);
+    host.run(ANN, Operation::delete(direct));
+    host.try_ask(ANN, "d", delete_account()).unwrap();
+}
+
+#[test]
+fn a_retry_of_a_reply_to_a_restricted_post_is_recognized() {
+    let mut host = club();
+    let parent = host.publish(ANN, new_post(Visibility::Private, "private"));
+    for visibility in [Visibility::Public, Visibility::Direct] {
+        let op = Operation::Post(reply(&parent, visibility, "@ann hi"));
+        let first = host.request(BOB, visibility.name(), op.clone()).unwrap();
+        assert_eq!(host.request(BOB, visibility.name(), op).unwrap(), first);
+    }
+}
