@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use harness::minimise::{minimise, plan};
-use harness::{Mutant, Options, Outcome, Scenario, Shape, run, seconds};
+use harness::{Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
 
 /// Simulates clusters under faults.
 #[expect(clippy::struct_excessive_bools, reason = "flags of a command")]
@@ -55,7 +55,7 @@ struct Arguments {
     /// Simulate clusters of this shape only (a wrong name lists them).
     #[arg(long)]
     shape: Option<Shape>,
-    /// So many people.
+    /// So many people, besides those who write restricted posts.
     #[arg(long)]
     people: Option<u64>,
     /// Of the faults that a seed draws, inflict these: numbers with commas, or `none`.
@@ -160,10 +160,10 @@ fn hunt_mutants(start: u64) -> ExitCode {
         match found {
             Some((seed, failure)) => {
                 let failure: String = failure.lines().next().unwrap_or_default().chars().take(100).collect();
-                println!("{name:20} found by seed {seed:4} in {seconds:5.1} s: {failure}");
+                println!("{name:23} found by seed {seed:4} in {seconds:5.1} s: {failure}");
             }
             None => {
-                println!("{name:20} LIVES after {seconds:.1} s");
+                println!("{name:23} LIVES after {seconds:.1} s");
                 lives += 1;
             }
         }
@@ -179,7 +179,7 @@ fn main() -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
     let begun = Instant::now();
     let (mut failures, mut runs, mut events, mut micros, mut longest) = (0_u64, 0_u64, 0, 0, 0);
-    let mut broken = BTreeMap::new();
+    let (mut broken, mut privacy, mut private_runs) = (BTreeMap::new(), Tally::default(), 0);
     let seeds = arguments.seeds.unwrap_or(if arguments.scenario == Scenario::Week { 1 } else { 100 });
     for seed in arguments.start..arguments.start + seeds {
         // Known before the run: in release a panic of the node ends the process.
@@ -192,6 +192,8 @@ fn main() -> ExitCode {
         }
         events += outcome.counts.events;
         micros += outcome.micros;
+        privacy += outcome.privacy;
+        private_runs += u64::from(outcome.privacy.restricted > 0);
         longest = longest.max(outcome.healed_in);
         for promise in &outcome.broken {
             *broken.entry(promise.clone()).or_insert(0_u64) += 1;
@@ -215,6 +217,7 @@ fn main() -> ExitCode {
     for (promise, runs) in broken {
         println!("{promise} broke in {runs} runs");
     }
+    show_privacy(privacy, private_runs);
     let seconds = begun.elapsed().as_secs_f64();
     println!(
         "{runs} seeds, {failures} failed; {:.1} seeds/s, {:.0} events/s, {:.0} simulated seconds a second; longest healing {:.1} s",
@@ -224,6 +227,18 @@ fn main() -> ExitCode {
         longest as f64 / 1e6
     );
     if failures == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Prints what the checker for P12 has judged.
+fn show_privacy(tally: Tally, runs: u64) {
+    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged } = tally;
+    if runs > 0 {
+        println!(
+            "P12: {restricted} restricted posts in {runs} seeds; permitted {permitted} times in responses ({required} \
+             required) and {streamed} in streams; withheld {withheld} times, and {withheld_from_v1} from version 1; \
+             {unjudged} follows not judged"
+        );
+    }
 }
 
 /// Replays a seed with its lines.

@@ -4,21 +4,28 @@
 
 mod harness;
 
-use harness::{Mutant, Options, Scenario, run};
+use harness::{Mutant, Options, Scenario, Tally, run};
 
 /// The command that replays a seed.
 const REPLAY: &str = "cargo run --release --example sim -- --seeds 1 --verbose --start";
 
-/// Runs seeds up to the first that fails, and shows its last lines.
+/// Runs seeds up to the first that fails, and shows its last lines. Together they must give the checker for P12 every
+/// kind of case.
 fn assert_promises_hold(seeds: std::ops::Range<u64>) {
+    let mut tally = Tally::default();
     for seed in seeds {
         let _guard = NameSeed(seed);
-        let failure = run(Options::new(seed)).failure.map(|failure| {
+        let outcome = run(Options::new(seed));
+        tally += outcome.privacy;
+        let failure = outcome.failure.map(|failure| {
             let lines = run(Options { trace: 150, ..Options::new(seed) }).trace.join("\n");
             format!("seed {seed} {failure}\nlast lines:\n{lines}\nreplay: {REPLAY} {seed}")
         });
         assert!(failure.is_none(), "{}", failure.unwrap_or_default());
     }
+    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged } = tally;
+    let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required];
+    assert!(cases.iter().all(|count| *count >= 200) && unjudged < permitted / 100, "{tally:?}");
 }
 
 /// Says which seed failed, also when the node itself panicked.
@@ -91,5 +98,13 @@ fn every_mutant_of_the_first_half_is_found() {
 
 #[test]
 fn every_mutant_of_the_second_half_is_found() {
-    assert_eq!(living(&Mutant::ALL[9..]), []);
+    assert_eq!(living(&Mutant::ALL[9..19]), []);
+}
+
+#[test]
+fn every_leak_is_found_as_a_breach_of_p12() {
+    for mutant in &Mutant::ALL[19..] {
+        let failure = (0..100).find_map(|seed| run(Options { mutant: Some(*mutant), ..Options::new(seed) }).failure);
+        assert_eq!(failure.map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P12"), "{mutant:?}");
+    }
 }

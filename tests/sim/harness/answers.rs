@@ -67,6 +67,11 @@ impl World {
                 self.judge(verdict);
                 self.try_call(person);
             }
+            Ok(response) if call.asked.want == Want::Member => {
+                self.history.people[person].token.merge(token);
+                self.on_member_result(person, &call.asked, Ok(&response));
+                self.call_done(person);
+            }
             Ok(Response::Written(written)) => {
                 self.counts.acknowledged += 1;
                 self.history.people[person].token.merge(token);
@@ -94,6 +99,10 @@ impl World {
                     self.tick_after(person, after);
                 }
                 Advice::Elsewhere => self.retry_elsewhere(person),
+                Advice::Never if call.asked.want == Want::Member => {
+                    self.on_member_result(person, &call.asked, Err(&refusal));
+                    self.call_done(person);
+                }
                 Advice::Never => {
                     self.counts.answers += 1;
                     self.counts.over_budget += u64::from(refusal.code == ErrorCode::OverBudget);
@@ -124,6 +133,9 @@ impl World {
 
     pub(crate) fn on_feed_frame(&mut self, feed: FeedId, frame: FeedFrame) {
         let Some((_, person)) = self.feeds.get(&feed).copied() else { return };
+        if self.people[person].member.is_some() {
+            return self.on_member_frame(person, feed, frame);
+        }
         match frame {
             FeedFrame::Items { items, cursor, token } => {
                 self.note(|| format!("person{person} is told {} things, up to {cursor:?}", items.len()));

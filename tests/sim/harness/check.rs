@@ -129,6 +129,13 @@ impl World {
             let user = UserId::of(&person.key);
             let limit = gaggle::limits::ANSWER_POSTS_MAX;
             let ask = |question| answer::answer(&rows, &held, Readers::Everybody, &Query { user, question });
+            if let Ok(Answer::WhoAmI { name, registered, .. }) = ask(Question::WhoAmI) {
+                shown.names.insert(index, (name, registered.folded()));
+            }
+            // The audit checks the posts of members.
+            if self.people[index].member.is_some() {
+                continue;
+            }
             let question = Question::Timeline { of: None.into(), limit, since: None, before: None, after: None };
             let timeline = ask(question).map(|answer| {
                 let Answer::Posts { posts, .. } = answer else { return Vec::new() };
@@ -136,9 +143,6 @@ impl World {
                 posts.into_iter().map(|post| post.id).collect()
             });
             shown.timelines.insert(index, timeline);
-            if let Ok(Answer::WhoAmI { name, registered, .. }) = ask(Question::WhoAmI) {
-                shown.names.insert(index, (name, registered.folded()));
-            }
         }
         shown
     }

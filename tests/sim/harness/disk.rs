@@ -20,9 +20,10 @@ use gaggle::service::rows::Rows;
 use gaggle::service::snapshot;
 use gaggle::service::tables::{Changes, Tables, Transaction};
 
+use super::history::privacy::{AnyEntry, Holding};
 use super::history::{Breach, Promise, SnapshotRows, Verdict};
 use super::mutants::{Mutant, Seen};
-use super::shape::first_version;
+use super::shape::{AUDIENCES_SINCE, first_version};
 use super::world::{Event, State, World};
 
 /// Why a process ends itself, without blame.
@@ -262,8 +263,10 @@ impl World {
         let known = self.procs[proc].versions.newest;
         let oldest = self.procs.iter().map(|proc| proc.versions.newest).min();
         let is_new = |bytes: &Vec<u8>| {
-            let payload = Entry::decode(bytes).map(|entry| entry.payload);
-            known == 0 && matches!(payload, Ok(Payload::Set(_) | Payload::Trim(_) | Payload::Revision(_)))
+            known < AUDIENCES_SINCE
+                && Entry::decode(bytes).ok().is_none_or(|entry| {
+                    known == 0 && matches!(entry.payload, Payload::Set(_) | Payload::Trim(_) | Payload::Revision(_))
+                })
         };
         let is_unread = |write: &Write| {
             let is_raised = |version: u16| oldest.is_some_and(|oldest| version > oldest);
@@ -363,6 +366,7 @@ impl World {
         self.counts.snapshots += u64::from(running.snapshot == Some(SnapshotRows::Last));
         let disk = &mut self.disks[host];
         disk.tables.redo(running.changes);
+        let holding = Holding::at_commit(disk.store_state.as_ref(), &store_state);
         let (before, trim) = disk
             .store_state
             .replace(store_state.clone())
@@ -375,24 +379,32 @@ impl World {
         }
         let verdict = self.history.on_durable(host, &store_state, running.snapshot, self.clock);
         self.judge(verdict);
-        self.read_entries(host, &before, &store_state.vector);
+        self.read_entries(host, &before, &store_state.vector, &holding);
     }
 
     /// Reads what a commit brought.
-    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &VersionVector) {
+    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &VersionVector, holding: &Holding) {
         let places = after.iter().map(|(origin, seq)| (origin, before.get(origin), seq));
         let places = places.filter(|(_, held, seq)| held < seq).map(|(origin, held, _)| (origin, held));
         // One origin at a time: a read of several is bounded in its turns.
         let rows = &self.disks[host].tables;
         let runs: Vec<_> = places.flat_map(|place| log::read_log(rows, &[place], usize::MAX).batches).collect();
-        let mut entries = Vec::new();
+        let (mut entries, mut all) = (Vec::new(), Vec::new());
         for bytes in runs.iter().flat_map(|run| &run.entries) {
+            if let Some(Ok(entry)) = self.has_members().then(|| gaggle::convert::decode::<AnyEntry>(bytes)) {
+                let is_modelled = self.history.on_any_entry(&entry, self.clock);
+                all.push(entry);
+                if !is_modelled {
+                    continue;
+                }
+            }
             match Entry::decode(bytes) {
                 Ok(entry) => entries.push(entry),
                 Err(error) => self.fail(format!("host {host}: the log holds bytes that are {error}")),
             }
         }
         let verdict = self.history.on_entries(host, &entries, self.clock);
+        let verdict = verdict.and_then(|()| self.history.privacy.on_entries(&all, holding));
         self.judge(verdict);
     }
 
@@ -407,6 +419,7 @@ impl World {
             return;
         }
         let host = self.procs[proc].host;
+        self.note_holding(host, read);
         let rows: &dyn Rows = &self.seen_rows(host);
         let input = match read {
             Output::ReadLog { read, after, bytes_max } => {
@@ -431,18 +444,21 @@ impl World {
                 client: *client,
                 number: *number,
                 epoch: commit::epoch(rows),
-                result: self.changed_answer(high_watermark, answer::answer(rows, high_watermark, *readers, query)),
+                result: self.changed_answer(
+                    high_watermark,
+                    answer::answer(&self.v1_rows(rows), high_watermark, *readers, query),
+                ),
             },
             Output::ReadFeeds { read, from, high_watermark, feeds } => {
-                let result = Ok(feed::advance(rows, from, high_watermark, feeds));
+                let result = Ok(feed::advance(&self.v1_rows(rows), from, high_watermark, feeds));
                 Input::FeedsRead { read: *read, epoch: commit::epoch(rows), result }
             }
             Output::Evaluate { client, number, request, .. } => {
-                let result = request.evaluate(rows);
+                let result = self.evaluate(rows, request);
                 Input::Evaluated { client: *client, number: *number, epoch: commit::epoch(rows), result }
             }
             Output::ReadStreams { read, from, high_watermark, streams } => {
-                let result = Ok(feed::advance_streams(rows, from, high_watermark, streams));
+                let result = Ok(self.advance_streams(rows, from, high_watermark, streams));
                 Input::StreamsRead { read: *read, epoch: commit::epoch(rows), result }
             }
             Output::Send { .. }
@@ -455,6 +471,12 @@ impl World {
             | Output::Kill { .. }
             | Output::Exit { .. } => return,
         };
+        self.finish_read(proc, life, input);
+    }
+
+    /// Hands the result of a read to its process.
+    fn finish_read(&mut self, proc: usize, life: u32, input: Input) {
+        let host = self.procs[proc].host;
         if let Input::DigestsCompared { with, compared } = &input {
             if !compared.differing.is_empty() {
                 self.alarmed.insert(host);

@@ -11,13 +11,14 @@ use std::collections::{BTreeSet, VecDeque};
 
 use gaggle::core::io::Input;
 use gaggle::core::node::Node;
+use gaggle::topology::Topology;
 use gaggle::wire::heartbeat::Duty;
 
 use super::dice::Dice;
 use super::drains::{self, End};
 use super::people::Memory;
 use super::world::{Event, State, World, micros};
-use super::{Mutant, Options, Scenario};
+use super::{Mutant, Options, Scenario, upgrades};
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,9 +68,11 @@ pub(crate) enum Kind {
     DrainHolder(Duty),
     /// An operator drains two processes of a host, one soon after the other.
     DrainTwo,
+    /// An operator restarts this process with the current release ([`upgrades`]).
+    Upgrade(usize),
 }
 
-/// All but the drains, which are drawn apart: one more of these changes what every seed draws.
+/// All but the drains and upgrades, which are drawn apart: one more of these changes what every seed draws.
 const KINDS: &[Kind] = &[
     Kind::Kill,
     Kind::KillHolder(Duty::Serve),
@@ -145,7 +148,8 @@ pub(crate) struct Faults {
 
 impl Faults {
     /// Draws the faults of a run; those that a mutant needs to show itself are always among them.
-    pub(crate) fn draw(options: &Options, hosts: usize) -> Self {
+    pub(crate) fn draw(options: &Options, topology: &Topology) -> Self {
+        let hosts = topology.hosts.len();
         let mut dice = Dice::of(options.seed, PLAN);
         let needed = options.mutant.map_or(&[] as &[Kind], Mutant::needs);
         // Few others beside those that are needed, so that these come often.
@@ -172,6 +176,7 @@ impl Faults {
         }
         let (drains, drained) = drains::draw(options);
         plan.extend(drained);
+        plan.extend(upgrades::draw(options, topology.hosts.iter().map(|host| host.processes.len()).sum()));
         plan.sort_by_key(|fault| (fault.at, fault.index));
         Self {
             kinds: [kinds, drains].concat(),
@@ -286,6 +291,7 @@ impl World {
                 }
             }
             Kind::DrainTwo => self.drain_two(host, dice),
+            Kind::Upgrade(proc) => self.upgrade(proc, dice),
         }
     }
 

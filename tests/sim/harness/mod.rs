@@ -5,6 +5,7 @@
 //! A run has two phases: faults, then none, in which the cluster must become whole within a bound; in some runs while
 //! people go on calling ([`load`]). What happens, at each
 //! commit ([`disk`]), answer, feed item ([`answers`]) and at the end ([`check`]), is told to a judge ([`history`]).
+//! Most runs also have users who write followers-only and direct posts ([`members`]).
 //! What it leaves to others: real sockets, real LMDB, and the client library.
 
 use std::collections::BTreeSet;
@@ -17,8 +18,10 @@ mod disk;
 mod drains;
 mod faults;
 mod history;
+mod leaks;
 mod load;
 mod losses;
+mod members;
 pub(crate) mod minimise;
 mod mutants;
 mod network;
@@ -27,10 +30,12 @@ mod people;
 mod process;
 mod queue;
 mod shape;
+mod upgrades;
 mod week;
 mod world;
 
 use history::Breach;
+pub(crate) use history::privacy::Tally;
 pub(crate) use mutants::Mutant;
 pub(crate) use shape::Shape;
 use week::Lived;
@@ -132,6 +137,8 @@ const WHOLE_WITHIN: u64 = 30_000_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Outcome {
     pub(crate) counts: Counts,
+    /// What the checker for P12 has judged.
+    pub(crate) privacy: Tally,
     /// Simulated time in all, in microseconds.
     pub(crate) micros: u64,
     /// From the end of the faults until all was well.
@@ -163,9 +170,11 @@ pub(crate) fn run(options: Options) -> Outcome {
     }
     if world.failure.is_none() && scenario != Scenario::PutBackAlone {
         world.check_end();
+        world.audit();
     }
     Outcome {
         counts: world.counts,
+        privacy: world.history.privacy.tally,
         micros: world.clock,
         healed_in,
         fingerprint: world.fingerprint,

@@ -17,6 +17,7 @@ use gaggle::wire::heartbeat::Duty;
 use gaggle::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 
 use super::faults::Kind;
+use super::leaks::Leak;
 use super::named;
 use super::shape::{Logs, Posts};
 use super::world::World;
@@ -63,10 +64,12 @@ pub(crate) enum Mutant {
     DeafToCopies,
     /// The cursor of a page stands behind posts that had no room in it (P8).
     PassesOver,
+    /// A restricted post reaches the wrong readers (P12).
+    Leak(Leak),
 }
 
 impl Mutant {
-    pub(crate) const ALL: [Self; 19] = [
+    pub(crate) const ALL: [Self; 30] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -86,6 +89,17 @@ impl Mutant {
         Self::OtherBytes,
         Self::DeafToCopies,
         Self::PassesOver,
+        Self::Leak(Leak::StreamIgnoresAudience),
+        Self::Leak(Leak::IgnoresBlocks),
+        Self::Leak(Leak::IgnoresLocks),
+        Self::Leak(Leak::StaleFollow),
+        Self::Leak(Leak::DeletesToEverybody),
+        Self::Leak(Leak::OldClientsGetAll),
+        Self::Leak(Leak::NamesTheParent),
+        Self::Leak(Leak::CountsHiddenPosts),
+        Self::Leak(Leak::CountsHiddenReplies),
+        Self::Leak(Leak::WrongInbox),
+        Self::Leak(Leak::IgnoresApprovals),
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -109,6 +123,7 @@ impl Mutant {
             Self::OtherBytes => "other-bytes",
             Self::DeafToCopies => "deaf-to-copies",
             Self::PassesOver => "passes-over",
+            Self::Leak(leak) => leak.name(),
         }
     }
 }
@@ -139,7 +154,8 @@ impl Mutant {
             | Self::ResumesOneLate
             | Self::OtherBytes
             | Self::DeafToCopies
-            | Self::PassesOver => &[],
+            | Self::PassesOver
+            | Self::Leak(_) => &[],
         }
     }
 

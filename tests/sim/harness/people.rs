@@ -12,11 +12,11 @@ use gaggle::service::set::{Setting, Value};
 use gaggle::topology::AckLevel;
 use gaggle::wire::client::{FeedFrame, Request, RequestBody, ServerFrame};
 
-use super::Mutant;
 use super::dice::Dice;
 use super::history::{self, Asked, Want};
-use super::pages;
+use super::members::Member;
 use super::world::{Event, State, World, micros};
+use super::{Mutant, pages, shape};
 
 /// A connection of a person to a process.
 #[derive(Debug)]
@@ -83,22 +83,29 @@ pub(crate) struct Person {
     /// What it does next is its own choice: other people and faults do not move it.
     pub(crate) dice: Dice,
     pub(crate) tick_token: u64,
+    /// Set for the users who write restricted posts. They come after all others.
+    pub(crate) member: Option<Member>,
 }
 
 impl World {
     pub(crate) fn bring_people(&mut self) {
         let count = self.dice.between(2, 8);
-        for person in 0..self.options.people.unwrap_or(count) {
+        let count = self.options.people.unwrap_or(count);
+        for person in 0..count + shape::members(&self.options) {
+            let is_member = person >= count;
             // Part 0 is the world's.
             let mut dice = Dice::of(self.options.seed, 1 + person);
             let mut key = [0; 32];
             key[..8].copy_from_slice(&dice.number().to_le_bytes());
-            let think_micros = dice.between(20_000, 400_000);
+            let think_micros = dice.between(20_000, if is_member { 200_000 } else { 400_000 });
             let wants_feed = dice.chance(600);
             // Some want a name that another wants as well.
-            let wanted = if dice.chance(150) { 0 } else { person };
+            let wanted = if dice.chance(150) && !is_member { 0 } else { person };
             let comes_after = dice.between(100_000, 1_500_000);
             self.history.people.push(history::Memory::new(PublicKey(key), &format!("person{wanted}")));
+            if is_member {
+                self.history.privacy.members.insert(format!("person{person}"), UserId::of(&PublicKey(key)));
+            }
             self.people.push(Person {
                 conn: None,
                 home: false,
@@ -109,6 +116,7 @@ impl World {
                 pages: pages::dice_of(&self.options, person),
                 dice,
                 tick_token: 0,
+                member: is_member.then(Member::default),
             });
             let index = self.people.len() - 1;
             if self.options.who.as_ref().is_none_or(|only| only.contains(&index)) {
@@ -189,7 +197,8 @@ impl World {
 
     /// Draws what a person does next; nothing once the end is near.
     fn begin_call(&mut self, person: usize) {
-        if self.clock >= self.calls_until {
+        let has_unread = self.people[person].member.as_ref().is_some_and(|member| !member.unread.is_empty());
+        if self.clock >= self.calls_until && !has_unread {
             return;
         }
         let want = if self.history.people[person].registered { self.draw_want(person) } else { Want::Register };
@@ -204,6 +213,9 @@ impl World {
             _ => None,
         };
         self.note(|| format!("person{person} wants {want:?} as {id:?}"));
+        if want == Want::Member {
+            self.draw_action(person, id.clone(), ack);
+        }
         let asked = self.history.on_call(person, id, want);
         self.people[person].call = Some(Call { asked, begun_at: self.clock, ack, number: 0, tried_at: None });
     }
@@ -216,7 +228,10 @@ impl World {
         if self.history.spammer == Some(person) {
             return Want::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
         }
-        let count = self.people.len();
+        if self.people[person].member.is_some() {
+            return Want::Member;
+        }
+        let count = self.people.len() - self.history.privacy.members.len();
         let full = self.history.posts.len() >= self.load.posts_max;
         let busy = self.load.is_busy(self.clock) && !full;
         let dice = &mut self.people[person].dice;
@@ -311,6 +326,9 @@ impl World {
         if let Some(open) = self.people[person].feed_open.take() {
             self.feeds.remove(&open);
         }
+        for open in self.people[person].member.iter_mut().flat_map(Member::disconnect) {
+            self.feeds.remove(&open);
+        }
         if let Some(call) = self.people[person].call.as_mut() {
             call.tried_at = None;
         }
@@ -353,22 +371,18 @@ impl World {
         self.tell(conn, |client| Input::Client { client, request });
     }
 
-    fn post_author(&self, person: usize) -> UserId {
-        UserId::of(&self.history.people[person].key)
-    }
-
     fn post_id(&self, post: &RequestId) -> PostId {
-        PostId { author: self.post_author(self.history.posts[post].author), request: post.clone() }
+        PostId { author: self.user(self.history.posts[post].author), request: post.clone() }
     }
 
-    fn body(&self, person: usize, want: Want, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
+    fn body(&mut self, person: usize, want: Want, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
         let name = |person: usize| self.history.people[person].name.clone();
         let op = match want {
             Want::Register => WriteOp::register(name(person).parse().unwrap()),
             Want::Post { text } => {
                 // To oneself, so that all who see the one see the other; what answers others says so in its text only.
                 let parent = history::parent_of(&text).map(|parent| self.post_id(&parent));
-                let reply_to = parent.filter(|parent| parent.author == self.post_author(person));
+                let reply_to = parent.filter(|parent| parent.author == self.user(person));
                 WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None })
             }
             Want::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
@@ -387,6 +401,7 @@ impl World {
                     after: None,
                 });
             }
+            Want::Member => return self.member_body(person),
             Want::Page { of, since } => return pages::request(name(of), since),
             Want::Users => return RequestBody::Ask(Question::List { part: ListPart::Users, after: String::new() }),
         };
@@ -406,7 +421,8 @@ impl World {
             return;
         }
         conn.down = (conn.down + 1).max(clock + delay);
-        let at = conn.down;
+        let (at, person) = (conn.down, conn.person);
+        self.check_response(person, client, &frame);
         self.at(at, Event::Frame { conn: client.0, frame: Box::new(frame) });
     }
 
@@ -419,6 +435,7 @@ impl World {
         let Some((conn, person)) = self.feeds.get(&feed).copied() else { return };
         let held = self.disks[self.procs[proc].host].vector();
         self.history.on_feed_read(person, &held);
+        self.check_events(person, feed, &frame);
         let clock = self.clock;
         let Some(conn) = self.conns.get_mut(&conn) else { return };
         conn.down = (conn.down + 1).max(clock + delay);
@@ -453,5 +470,6 @@ impl World {
         }
         self.try_call(person);
         self.follow(person);
+        self.open_streams(person);
     }
 }

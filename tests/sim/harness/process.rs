@@ -4,6 +4,7 @@ use gaggle::core::io::Input;
 use gaggle::core::node::{Node, NodeConfig};
 use gaggle::service::commit;
 use gaggle::time::ClockBounds;
+use gaggle::wire::Versions;
 use gaggle::wire::heartbeat::Life;
 
 use super::disk::{LOG_BLOCK, SYNC_FAILED};
@@ -31,7 +32,8 @@ impl World {
         process.drained = false;
         process.clock_bounds = ClockBounds::default();
         let me = process.id;
-        let versions = super::shape::versions(&self.options, proc, process.life);
+        let drawn = super::shape::versions(&self.options, proc, process.life);
+        let versions = if process.is_upgraded { Versions::OURS } else { drawn };
         process.versions = versions;
         let (topology, topology_hash) = (self.topology.clone(), self.topology.hash());
         process.topology = topology_hash;

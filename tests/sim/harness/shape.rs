@@ -10,7 +10,7 @@ use gaggle::topology::{
 use gaggle::wire::Versions;
 
 use super::dice::Dice;
-use super::{Options, Scenario, named};
+use super::{Mutant, Options, Scenario, named};
 
 const M: Role = Role::Master;
 const W: Role = Role::Worker;
@@ -108,12 +108,33 @@ pub(crate) fn posts(seed: u64, posts: Posts) -> PostsKept {
     }
 }
 
+/// The part of a seed's randomness that decides how many members there are.
+const MEMBERS: u64 = 1 << 36;
+
+/// How many members a run has. Some have none, so that quiet clusters are tested too.
+pub(crate) fn members(options: &Options) -> u64 {
+    let mut dice = Dice::of(options.seed, MEMBERS);
+    let share = match options.mutant {
+        None if options.scenario == Scenario::Drawn => 800,
+        Some(Mutant::Leak(_)) => 1_000,
+        None | Some(_) => 0,
+    };
+    if dice.chance(share) { dice.between(3, 5) } else { 0 }
+}
+
+/// The version since which posts have audiences, and clients can use the version 2 protocol.
+pub(crate) const AUDIENCES_SINCE: u16 = 4;
+
 /// The part of the dice that decides which versions of the wire are spoken.
 const WIRES: u64 = u64::MAX - 1;
 
 /// The version in which the cluster of a run began.
 pub(crate) fn first_version(options: &Options) -> u16 {
-    let is_upgraded = Dice::of(options.seed, WIRES).chance(300);
+    let mut dice = Dice::of(options.seed, WIRES);
+    let is_upgraded = dice.chance(300);
+    if is_upgraded && members(options) > 0 && dice.chance(500) {
+        return AUDIENCES_SINCE - 1;
+    }
     if options.scenario == Scenario::Week || is_upgraded { gaggle::wire::VERSION_OLDEST } else { gaggle::wire::VERSION }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
+use std::rc::Rc;
 use std::time::Duration;
 
 use gaggle::core::io::{Input, Output, Outputs};
@@ -19,9 +20,11 @@ use super::clock::Clocks;
 use super::dice::Dice;
 use super::disk::{Disk, Job};
 use super::faults::{Faults, Undo};
+use super::history::privacy::Holding;
 use super::history::{Breach, Facts, History, Promise, Verdict};
 use super::load::Load;
 use super::losses::Backup;
+use super::members::ReadFor;
 use super::network::Link;
 use super::people::{Conn, Person};
 use super::queue::Queue;
@@ -119,6 +122,8 @@ pub(crate) struct Proc {
     pub(crate) left: bool,
     /// It was told to have no duties for the rest of its life.
     pub(crate) drained: bool,
+    /// From its next start on, it runs the current release.
+    pub(crate) is_upgraded: bool,
 }
 
 impl Proc {
@@ -144,6 +149,7 @@ impl Proc {
             writing: false,
             left: false,
             drained: false,
+            is_upgraded: false,
         }
     }
 
@@ -202,6 +208,8 @@ pub(crate) struct World {
     pub(crate) people: Vec<Person>,
     pub(crate) conns: BTreeMap<u64, Conn>,
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
+    /// What the host held during the last read for each query and stream, until the node sends the result.
+    pub(crate) holdings: BTreeMap<ReadFor, Rc<Holding>>,
     pub(crate) history: History,
     pub(crate) backup: Option<Backup>,
     pub(crate) faults: Faults,
@@ -228,7 +236,7 @@ impl World {
         let logs = options.mutant.map_or(Logs::Any, Mutant::logs);
         let posts = super::shape::posts(options.seed, options.mutant.map_or(Posts::Any, Mutant::posts));
         let topology = Topology { posts, ..super::shape::topology(&mut dice, logs, options.shape) };
-        let faults = Faults::draw(&options, topology.hosts.len());
+        let faults = Faults::draw(&options, &topology);
         let (load, calls_until, first_version) = (Load::draw(&options), options.calls_until, first_version(&options));
         let mut procs = Vec::new();
         for (host, spec) in topology.hosts.iter().enumerate() {
@@ -251,6 +259,7 @@ impl World {
             people: Vec::new(),
             conns: BTreeMap::new(),
             feeds: BTreeMap::new(),
+            holdings: BTreeMap::new(),
             history: History { hosts, first_version, ..History::default() },
             backup: None,
             faults,

@@ -248,6 +248,10 @@ impl History {
                 never(true, Promise::P1, || format!("person{index}'s acknowledged {lost:?} is lost"))?;
             }
         }
+        let is_lost = |entry: &&EntryId| !self.hosts[0].holds(**entry) && !self.is_gone(**entry);
+        if let Some(lost) = self.privacy.acknowledged.iter().find(is_lost) {
+            never(true, Promise::P1, || format!("a member's acknowledged {lost:?} is lost"))?;
+        }
         let model = Model::of(&entries);
         for shown in shown {
             for (person, timeline) in &shown.timelines {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gaggle::client::v2;
 use gaggle::id::{Digest, EntryId, Epoch, HostId, Origin, RequestId, Seq, VersionVector};
 use gaggle::service::commit::StoreState;
 use gaggle::service::entry::Entry;
@@ -10,6 +11,7 @@ use gaggle::service::trim::Trim;
 use gaggle::topology::AckLevel;
 use gaggle::wire::client::{Response, ServerFrame};
 
+use super::privacy::AnyEntry;
 use super::{History, Promise, Session, Verdict, never};
 
 /// So long after a chunk of a snapshot a host's vector does not tell what it holds, in microseconds.
@@ -136,6 +138,13 @@ impl History {
             let StoreState { vector, digest: ours, .. } = store_state;
             format!("hosts {host} and {other} hold {vector:?}, with digests {ours:?} and {digest:?}")
         })
+    }
+
+    /// Records when an entry of any version was first durable. Returns whether [`Self::on_entries`] must get it: what members
+    /// write, except their registrations, is left to the checker for P12.
+    pub(crate) fn on_any_entry(&mut self, entry: &AnyEntry, clock: u64) -> bool {
+        self.losses.made_at.entry(entry.id).or_insert(clock);
+        !self.privacy.is_member(entry.user) || matches!(entry.payload, v2::Payload::Register(_))
     }
 
     /// What a commit brought to a host's log.

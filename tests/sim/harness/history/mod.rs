@@ -1,6 +1,6 @@
 //! The judge: what was called, answered, told and committed in a run, in order, and whether it may be so.
 //!
-//! Pure: it is told of each happening ([`sessions`], [`feeds`], [`hosts`]) and of the state at the end ([`end`]), and
+//! Pure: it is told of each happening ([`sessions`], [`feeds`], [`hosts`], [`privacy`]) and of the state at the end ([`end`]), and
 //! knows no node, no network and no chance, so each promise is tested on histories made by hand, a bad one and its good
 //! neighbour ([`tests`]). A breach names the promise that it breaks.
 
@@ -8,6 +8,7 @@ pub(crate) mod end;
 mod feeds;
 mod hosts;
 mod pages;
+pub(crate) mod privacy;
 mod sessions;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ pub(crate) enum Promise {
     P6,
     P7,
     P8,
+    P12,
     /// A rule of the service or of the node's dealings with the world, whatever is promised.
     Rules,
 }
@@ -55,7 +57,9 @@ impl fmt::Display for Promise {
             Self::P3(Session::MonotonicWrites) => f.write_str("P3 (monotonic writes)"),
             Self::P3(Session::WritesFollowReads) => f.write_str("P3 (writes follow reads)"),
             Self::Rules => f.write_str("rules"),
-            Self::P1 | Self::P2 | Self::P4 | Self::P5 | Self::P6 | Self::P7 | Self::P8 => write!(f, "{self:?}"),
+            Self::P1 | Self::P2 | Self::P4 | Self::P5 | Self::P6 | Self::P7 | Self::P8 | Self::P12 => {
+                write!(f, "{self:?}")
+            }
         }
     }
 }
@@ -121,6 +125,8 @@ pub(crate) enum Want {
         since: VersionVector,
     },
     Users,
+    /// What a member has drawn ([`super::members`]).
+    Member,
 }
 
 /// What a call was asked with.
@@ -229,6 +235,7 @@ pub(crate) struct History {
     /// Every entry that was ever committed.
     pub(crate) archive: BTreeMap<EntryId, Entry>,
     pub(crate) losses: Losses,
+    pub(crate) privacy: privacy::Privacy,
     /// Posts whose delete was ever asked for: each may be missing anywhere.
     pub(crate) deleted: BTreeSet<RequestId>,
     /// The largest trim that was ever committed: posts of an earlier time may be missing anywhere.

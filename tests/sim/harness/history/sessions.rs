@@ -97,7 +97,7 @@ impl History {
                 me.seen.remove(post);
                 me.removed.insert(post.clone());
             }
-            Want::Timeline | Want::Page { .. } | Want::Users => {
+            Want::Timeline | Want::Page { .. } | Want::Users | Want::Member => {
                 never(true, Promise::Rules, || format!("{asked:?} is answered by {written:?}"))?;
             }
         }

@@ -86,7 +86,7 @@ impl Script {
             Want::Delete(post) => {
                 Payload::Revision(Revision { post: self.post_id(post), text: None, presentation: None })
             }
-            Want::Register | Want::Timeline | Want::Page { .. } | Want::Users => {
+            Want::Register | Want::Timeline | Want::Page { .. } | Want::Users | Want::Member => {
                 let person = &self.history.people[person];
                 Payload::Register(Register { key: person.key, name: person.name.parse().unwrap() })
             }
