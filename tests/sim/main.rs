@@ -49,7 +49,7 @@ fn promises_hold_in_the_second_seeds() {
     assert_promises_hold(1_000..1_100);
 }
 
-/// `docs/backup.md` says which promises break then.
+/// `docs/how-to/back-up.md` says which guarantees break then.
 #[test]
 fn a_disk_put_back_while_all_others_are_down_breaks_no_fence_and_is_always_found() {
     for seed in 0..40 {

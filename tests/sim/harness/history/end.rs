@@ -1,5 +1,5 @@
 //! The end of a history: after all faults the cluster becomes whole within a bound (P7), and what it then holds is
-//! compared with a model that knows only the entries and the merge rules of DESIGN section 5.
+//! compared with a model that knows only the entries and the merge rules of `docs/design/data-model.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -33,7 +33,7 @@ pub(crate) enum Session {
     WritesFollowReads,
 }
 
-/// What was broken: a promise of DESIGN section 1, or what goes without saying.
+/// What was broken: a guarantee of `docs/design/guarantees.md`, or what goes without saying.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Promise {
     P1,
