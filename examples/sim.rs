@@ -58,6 +58,9 @@ struct Arguments {
     /// So many people, besides those who write restricted posts.
     #[arg(long)]
     people: Option<u64>,
+    /// Leave out the users who write restricted posts.
+    #[arg(long)]
+    no_members: bool,
     /// Of the faults that a seed draws, inflict these: numbers with commas, or `none`.
     #[arg(long)]
     faults: Option<Numbers>,
@@ -99,6 +102,7 @@ impl Arguments {
             scenario: self.scenario,
             shape: self.shape,
             people: self.people,
+            members: !self.no_members,
             faults: self.faults.clone().map(|numbers| numbers.0),
             who: self.who.clone().map(|numbers| numbers.0),
             day: self.day * 1_000_000,
@@ -133,6 +137,9 @@ fn command(options: &Options) -> String {
     add("who", options.who.as_ref().map(list));
     let until = options.calls_until;
     add("until", (until != Options::new(0).calls_until).then(|| format!("{}", until as f64 / 1e6)));
+    if !options.members {
+        command.push_str(" --no-members");
+    }
     command
 }
 

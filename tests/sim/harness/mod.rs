@@ -75,6 +75,7 @@ impl std::str::FromStr for Scenario {
 }
 
 /// How to run one simulation.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 #[derive(Debug, Clone)]
 pub(crate) struct Options {
     pub(crate) seed: u64,
@@ -88,6 +89,8 @@ pub(crate) struct Options {
     pub(crate) shape: Option<Shape>,
     /// How many people; else that is drawn.
     pub(crate) people: Option<u64>,
+    /// Whether the seed may add users who write restricted posts. They make a run about three times as long.
+    pub(crate) members: bool,
     /// Which of them come, and which of the drawn faults; none for all.
     pub(crate) who: Option<BTreeSet<usize>>,
     pub(crate) faults: Option<BTreeSet<usize>>,
@@ -110,6 +113,7 @@ impl Options {
             scenario: Scenario::Drawn,
             shape: None,
             people: None,
+            members: true,
             who: None,
             faults: None,
             faults_until: CALLS_UNTIL - FAULTS_BEFORE,

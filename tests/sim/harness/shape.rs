@@ -115,7 +115,7 @@ const MEMBERS: u64 = 1 << 36;
 pub(crate) fn members(options: &Options) -> u64 {
     let mut dice = Dice::of(options.seed, MEMBERS);
     let share = match options.mutant {
-        None if options.scenario == Scenario::Drawn => 800,
+        None if options.members && options.scenario == Scenario::Drawn => 800,
         Some(Mutant::Leak(_)) => 1_000,
         None | Some(_) => 0,
     };
