@@ -39,6 +39,7 @@ const SNAPSHOT_BYTES: usize = 100;
 pub(crate) const LOG_BLOCK: u64 = 8;
 
 /// What waits for the lock.
+#[expect(clippy::large_enum_variant, reason = "nearly every job is a write")]
 #[derive(Debug)]
 pub(crate) enum Job {
     TakeEpoch,
