@@ -18,7 +18,8 @@ import { Signal, useSignal } from "./signal.js";
  */
 
 const PATH = "/api/v1/conversations";
-const FIRST_PAGE = `${PATH}?limit=40`;
+const PAGE = 40;
+const FIRST_PAGE = `${PATH}?limit=${PAGE}`;
 
 /** @type {Inbox} */
 const EMPTY = { items: [], next: null, isLoaded: false, error: "" };
@@ -84,10 +85,10 @@ async function load(path, known, count) {
   pending = null;
 }
 
-/** Reloads as many conversations as are loaded. */
-export const reloadConversations = () => load(FIRST_PAGE, [], Math.max(1, current().items.length));
+/** Reloads as many conversations as are loaded, and at least a full page: the API links to a next page even from the last one. */
+export const reloadConversations = () => load(FIRST_PAGE, [], Math.max(PAGE, current().items.length));
 
-export const loadMoreConversations = () => load(current().next, current().items, current().items.length + 1);
+export const loadMoreConversations = () => load(current().next, current().items, current().items.length + PAGE);
 
 /**
  * Applies a change at once, and restores the server's state if its request is rejected.

@@ -133,17 +133,16 @@ fn check_home_after_follow(ann: &Page, bob: &Page, gateway: &str) {
     assert_eq!(mark_and_boost(ann, "earlier"), json!([null, true]));
 }
 
-/// The link that "Copy link" gives is the post's permanent one, and opens its thread.
+/// "Copy link" gives a post's `url`, and its permanent `uri` opens its thread.
 fn check_permanent_link(ann: &Page) {
     ann.ask("navigator.clipboard.writeText = async (text) => (window.copied = text)");
     ann.click("main [data-author=bob] [aria-haspopup=menu]");
     ann.click("[data-action=link]");
     let link = ann.ask("return window.copied");
     let id = ann.ask("return document.querySelector('main [data-author=bob]').dataset.post");
-    let url =
-        format!("return fetch('/api/v1/statuses/' + {id}).then((found) => found.json()).then(({{ url }}) => url)");
-    assert_eq!(link, ann.ask(&url));
-    ann.send("/url", &json!({"url": link}));
+    let status = ann.ask(&format!("return fetch('/api/v1/statuses/' + {id}).then((found) => found.json())"));
+    assert_eq!(link, status["url"]);
+    ann.send("/url", &json!({"url": status["uri"]}));
     ann.wait_until(&format!("document.querySelector('.post.main')?.dataset.post === {id}"));
 }
 
