@@ -271,6 +271,21 @@ fn next_conversation(lines: &mut Lines) -> Value {
     serde_json::from_str(lines.next().unwrap().unwrap().strip_prefix("data: ").unwrap()).unwrap()
 }
 
+/// A token that may only write must not get a message back from a write.
+fn check_write_only_token(user: &App, own_message: &Value, conversation: &str) {
+    let app = json!({"client_name": "bot", "redirect_uris": "urn:x", "scopes": "write"});
+    let app = user.call("POST", "/api/v1/apps", "", &app);
+    let grant = json!({"grant_type": "password", "client_id": app["client_id"], "client_secret": app["client_secret"],
+                       "username": user.name, "password": "correct horse", "scope": "write"});
+    let bot = App { token: text(&user.call("POST", "/oauth/token", "", &grant)["access_token"]), ..user.clone() };
+    let status = path_of(own_message);
+    let marks = ["unbookmark", "favourite", "reblog"].map(|action| ("POST", format!("{status}/{action}")));
+    for (method, path) in marks.into_iter().chain([("POST", format!("{conversation}/read")), ("DELETE", status)]) {
+        assert_eq!(bot.ask(method, &path, "").0, 403, "{method} {path}");
+    }
+    act(&bot, &format!("statuses/{}/favourite", text(&bot.post("in public")["id"])));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn direct_messages_form_conversations() {
     with_users(["ann", "bob", "carl"], |[ann, bob, carl], anonymous| {
@@ -289,6 +304,7 @@ async fn direct_messages_form_conversations() {
         for (user, status) in [(&carl, 404), (&anonymous, 401)] {
             assert_eq!([user.ask("POST", &read, "").0, user.ask("DELETE", &path, "").0], [status; 2]);
         }
+        check_write_only_token(&ann, &first, &path);
         assert_eq!(list(&bob, "")[0]["unread"], true);
         assert_eq!(bob.call("POST", &read, "", &Value::Null)["unread"], false);
         assert_eq!(list(&bob, "")[0]["unread"], false);

@@ -62,6 +62,7 @@ async fn find(caller: &Caller, id: &str) -> ApiResult<Conversation> {
 
 async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let mut found = find(&caller, &id).await?;
+    caller.check_read_scope(&found.last)?;
     if found.unread {
         toggle(&caller.client, Operation::read_conversation(found.id, position(&found))).await?;
         found.unread = false;

@@ -35,6 +35,7 @@ pub(super) fn routes() -> Routes {
 /// Sets or clears a mark on a post, and responds with the updated post.
 async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection, value: Value) -> ApiResult {
     let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
     toggle(&caller.client, Operation::set_post(collection, post.post_id(), value)).await?;
     updated(&caller, &post).await
 }
@@ -51,6 +52,7 @@ struct BoostParams {
 /// Boosts a post, and responds with the boost.
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
     // A boost has the visibility of its post, so it cannot honour a request for a smaller audience.
     let is_narrower = params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility());
     ApiError::reject_unsupported([(is_narrower, "boosts with a smaller audience than their post")])?;

@@ -127,7 +127,9 @@ impl StatusParams {
         // The cluster does not know a default that is stored only in the preferences.
         let stored = Some(default_visibility(me))
             .filter(|stored| me.default_visibility.is_none() && *stored != Visibility::Public);
-        self.visibility.or(stored.map(|stored| parent.map_or(stored, |parent| stored.max(parent.visibility()))))
+        // A restricted parent that is at least as narrow overrides it, and the cluster then adds the parent's participants.
+        let inherited = parent.map(PostView::visibility).filter(|visibility| visibility.is_restricted());
+        self.visibility.or(stored.filter(|stored| Some(*stored) > inherited))
     }
 
     /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
@@ -248,6 +250,7 @@ async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
         Ok(post) => post,
         Err(error) => removed(&caller.client, &id).await?.ok_or(error)?,
     };
+    caller.check_read_scope(&post)?;
     let op = match &post.details.boosted_by {
         None => Operation::delete(post.post_id()),
         // The user owns the boost, not the post.

@@ -9,7 +9,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::client::v2::{Client, Profile};
+use crate::client::v2::{Client, PostView, Profile};
 use crate::client::{Place, token_key};
 use crate::topology::Readers;
 use crate::web::entities::account::Accounts;
@@ -124,7 +124,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
             _ => token.scopes.write,
         };
         if !is_allowed {
-            return Err(ApiError::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes"));
+            return Err(outside_scopes());
         }
         // Until the cluster has identified the user, the lookup counts against the address.
         let lookup = gateway.rate_limits.in_flight(anonymous)?;
@@ -179,10 +179,21 @@ impl Caller {
         self.me.as_deref().ok_or_else(ApiError::unauthorized)
     }
 
+    /// Requires the `read` scope for a restricted post. A write whose response contains the post calls this first, because
+    /// otherwise a token that may only write could read direct messages.
+    pub(crate) fn check_read_scope(&self, post: &PostView) -> ApiResult<()> {
+        let may_read = !post.visibility().is_restricted() || self.token.as_ref().is_some_and(|token| token.scopes.read);
+        may_read.then_some(()).ok_or_else(outside_scopes)
+    }
+
     /// Looks up accounts by name.
     pub(crate) async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
         self.gateway.accounts.find(&self.client, &self.base, names).await
     }
+}
+
+fn outside_scopes() -> ApiError {
+    ApiError::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes")
 }
 
 fn find_token(parts: &Parts, base: &str) -> Option<String> {
