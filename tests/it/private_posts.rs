@@ -212,10 +212,11 @@ async fn direct_messages_form_conversations_with_an_unread_state() {
     for (mistake, status) in mistakes {
         assert_eq!(site.run("ann", mistake).await.status, Some(status), "{mistake:?}");
     }
-    let piped = cli::run(&mut site.command("ann", &["chat"]), "/dm bob lost\ndm bob lost\ndm me for details\n").await;
-    assert_eq!((piped.status, piped.err.matches("looks like a direct message").count()), (Some(2), 2), "{piped:?}");
+    // A pipe has no commands: it posts every line.
+    let piped = cli::run(&mut site.command("ann", &["chat"]), "dm bob for details\n").await;
+    assert_eq!(piped.status, Some(0), "{piped:?}");
     let posted = site.column("ann", &["timeline", "--user", "ann"], "text").await;
-    assert_eq!(posted, ["to all of you", "dm me for details"]);
+    assert_eq!(posted, ["to all of you", "dm bob for details"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -20,9 +20,7 @@ use crate::cli::session::Session;
 use crate::cli::tasks::print_aside;
 use crate::cli::verbs::post::WAITING_MAX;
 use crate::cli::verbs::{commands, prompt};
-use crate::client::ClientError;
 use crate::client::v2::{Operation, StreamEvent, StreamKind, Timeline};
-use crate::error::ErrorCode;
 use crate::id::RequestId;
 use crate::limits;
 
@@ -44,19 +42,6 @@ impl Verb for Chat {
             return prompt::run(context, Place::Chat, if self.bell { Bell::On } else { Bell::Off });
         }
         as_person(context, async |session| Lines::new(context.output).run(session).await)
-    }
-}
-
-/// Whether a piped line is meant as a direct message: somebody may be typing through `ssh` without a terminal. A script's
-/// "dm me for details" is still posted, because it names no user.
-async fn is_piped_message(session: &Session, line: &str) -> bool {
-    let Some(name) = recipient(line) else { return false };
-    if line.trim_start().starts_with('/') {
-        return true;
-    }
-    match session.client().profile(Some(name.to_owned())).await {
-        Err(ClientError::Refused(refusal)) => refusal.code != ErrorCode::UnknownUser,
-        Ok(_) | Err(_) => true,
     }
 }
 
@@ -137,11 +122,6 @@ impl Lines {
                 }
                 Said::Post(post) => *text = post.to_owned(),
             }
-        }
-        if let Ok(text) = &line.text
-            && is_piped_message(session, text).await
-        {
-            line.text = Err(not_a_post().hint("send it with `gaggle dm NAME TEXT`, or publish it with `gaggle post`"));
         }
         self.post(session, line);
         Ok(true)
