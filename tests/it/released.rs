@@ -9,9 +9,10 @@ use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 
 use data_encoding::{BASE64, HEXLOWER};
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
 use crate::harness::app::text;
-use crate::harness::{App, Cluster, HOSTS, Status, Ups, cli};
+use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 
 const PASSWORD: &str = "correct horse battery";
 
@@ -85,6 +86,19 @@ pub(crate) fn columns(ended: &cli::Ended, keys: &[&str]) -> Value {
 /// Runs a command whose arguments are separated by spaces, and returns [`columns`] of its output.
 pub(crate) async fn read(cluster: &Cluster, command: &str, keys: &[&str]) -> Value {
     columns(&run_at(cluster, "home", &command.split(' ').collect::<Vec<_>>(), "").await, keys)
+}
+
+/// Repeats a command until the cluster has raised its version, after which the command must succeed.
+pub(crate) async fn once_upgraded(cluster: &Cluster, arguments: &[&str]) {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let ended = run_at(cluster, "home", arguments, "").await;
+        if ended.status == Some(0) {
+            return;
+        }
+        assert!(ended.err.contains("needs-upgrade") && Instant::now() < deadline, "{ended:?}");
+        sleep(LOOK).await;
+    }
 }
 
 /// The posts of `host-262ff237.txt`, in ann's timeline.
@@ -207,4 +221,51 @@ async fn an_export_of_the_release_is_imported_whole() {
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
     check_content(&cluster).await;
+}
+
+/// Checks what the scenario `version-4` wrote: every post has the audience that it had.
+async fn check_restricted(cluster: &Cluster) {
+    login(cluster, &["ann", "bob", "eve"]).await;
+    let posts = [json!(["for everybody", 0]), json!(["for followers", 1]), json!(["for @eve", 0])];
+    let [public, followers, direct] = &posts;
+    for (name, expected) in
+        [("ann", json!(posts)), ("bob", json!([public, followers])), ("eve", json!([public, direct]))]
+    {
+        assert_eq!(
+            read(cluster, &format!("timeline --user ann --as {name}"), &["text", "likes"]).await,
+            expected,
+            "{name}"
+        );
+    }
+    assert_eq!(read(cluster, "requests --as ann", &["name"]).await, json!([["eve"]]));
+    let app = App::at(cluster.doors().into(), "");
+    let ann = app.get("/api/v1/accounts/lookup?acct=ann");
+    assert_eq!((&ann["locked"], &ann["followers_count"]), (&json!(true), &json!(1)));
+    let anonymous = app.get(&format!("/api/v1/accounts/{}/statuses", text(&ann["id"])));
+    let contents: Vec<&Value> = anonymous.as_array().unwrap().iter().map(|status| &status["content"]).collect();
+    assert_eq!(contents, ["<p>for everybody</p>"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_4_keeps_every_audience() {
+    let mut cluster = unpack("host-version-4.txt");
+    start(&mut cluster).await;
+    check_restricted(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_of_version_4_keeps_every_audience() {
+    let mut cluster = without_store(unpack("host-version-4.txt"));
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_restricted(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_version_4_keeps_every_audience() {
+    let mut cluster = without_store(unpack("host-version-4.txt"));
+    start(&mut cluster).await;
+    once_upgraded(&cluster, &["import", "export.jsonl"]).await;
+    cluster.wait("converged", Status::is_converged).await;
+    check_restricted(&cluster).await;
 }

@@ -19,6 +19,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("early-disk.txt", "334408d1add5b49ab1b795cf429b3a7bd351fb5e0c1cee2add01e6643a727444"),
     ("host-262ff237.txt", "2bb473d340c6dc8b283fea54d2bb179050fd215eaa83a7d3ca7a79029a766973"),
     ("host-2f6f3f83.txt", "74f2b2a3d32738c5988d9cda8a7a7d9a064070656cb01f1f6f5ae8eb66a6478d"),
+    ("host-version-4.txt", "78ac2ec96c22c6b3aab97b8a640e322354d6ad22012dde18b55f87facdf610ba"),
 ];
 
 #[test]
