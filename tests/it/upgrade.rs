@@ -1,19 +1,27 @@
-//! An upgrade: every process is replaced in turn by one of another version, while people post.
+//! A rolling upgrade: every process is replaced in turn by one of another version, while users post.
 //!
-//! `GAGGLE_IT_OLD` names the program of an older version to start from. Without it the old one is this one, told to speak
-//! version 0: it writes nothing newer, and ends a connection on which anything newer comes. No `join` is possible then. It
-//! becomes possible when the last process is replaced, and not before.
+//! `GAGGLE_IT_OLD` names the program of a release to start from (`tests/release/mixed` sets it). Apps then also post and
+//! read through the gateways. Without it, the old program is this one speaking version 0: it sends nothing newer, and
+//! closes a connection on which anything newer arrives. Following is then possible only once the last process is replaced.
+
+mod mixed;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use gaggle::client::ClientError;
 use rustix::process::Signal;
+use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::harness::app::text;
 use crate::harness::cli::GAGGLE;
 use crate::harness::keeper::Up;
 use crate::harness::load::Posting;
-use crate::harness::{Cluster, HOSTS, History, LOOK, PATIENCE, Person, Status, Ups};
+use crate::harness::{App, Cluster, HOSTS, History, LOOK, PATIENCE, Person, Status, Ups};
+use crate::released::{once_upgraded, read};
 
 const PEOPLE: usize = 8;
 
@@ -31,6 +39,70 @@ fn needs_upgrade(error: &ClientError) -> bool {
     error.to_string().contains("too old to understand this")
 }
 
+/// While any process is old, the cluster accepts neither a followers-only post nor a direct message.
+async fn check_restricted_posts_are_rejected(cluster: &Cluster, name: &str) {
+    for (visibility, host) in [("followers", "lenss3"), ("direct", "lenss4")] {
+        let post = ["post", "secret", "--visibility", visibility, "--as", name, "--via", host, "--json"];
+        let ended = cluster.gaggle(&post).await;
+        assert!(ended.status != Some(0) && ended.err.contains(r#""error":"needs-upgrade""#), "{ended:?}");
+    }
+}
+
+/// An app that posts and reads its home timeline in turns. Any response but 200 fails the test. Like a load balancer, it
+/// tries the next gateway when a connection fails.
+struct AppLoad {
+    app: App,
+    posted: Arc<AtomicUsize>,
+    stop: DropGuard,
+    task: JoinHandle<()>,
+}
+
+impl AppLoad {
+    /// Registers an account at the gateway with this index, and starts posting there.
+    fn start(cluster: &Cluster, gateway: usize) -> Self {
+        let mut gateways = cluster.doors().to_vec();
+        gateways.rotate_left(gateway);
+        let app = block_in_place(|| App::register(gateways, &format!("app-{gateway}")));
+        let (posted, stop) = (Arc::new(AtomicUsize::new(0)), CancellationToken::new());
+        let (poster, count, stopped) = (app.clone(), Arc::clone(&posted), stop.clone());
+        let task = spawn_blocking(move || {
+            while !stopped.is_cancelled() {
+                let status = poster.post(&format!("number {}", count.load(Ordering::Relaxed)));
+                assert_eq!(poster.get("/api/v1/timelines/home?limit=1")[0]["id"], status["id"]);
+                count.fetch_add(1, Ordering::Relaxed);
+                std::thread::sleep(LOOK);
+            }
+        });
+        Self { app, posted, stop: stop.drop_guard(), task }
+    }
+
+    async fn wait_for_posts(&self, more: usize) {
+        let wanted = self.posted.load(Ordering::Relaxed) + more;
+        while self.posted.load(Ordering::Relaxed) < wanted {
+            assert!(!self.task.is_finished(), "{} got an error", self.app.name);
+            sleep(LOOK).await;
+        }
+    }
+
+    /// Stops posting, and checks that the account has every post exactly once, in order.
+    async fn finish(self) {
+        drop(self.stop);
+        self.task.await.unwrap();
+        let (mut found, mut before) = (Vec::new(), String::new());
+        loop {
+            let page =
+                block_in_place(|| self.app.get(&format!("/api/v1/accounts/{}/statuses?limit=40{before}", self.app.id)));
+            let page = page.as_array().unwrap();
+            let Some(last) = page.last() else { break };
+            before = format!("&max_id={}", text(&last["id"]));
+            found.extend(page.iter().map(|status| text(&status["content"])));
+        }
+        let posted = (0..self.posted.load(Ordering::Relaxed)).rev();
+        assert_eq!(found, posted.map(|number| format!("<p>number {number}</p>")).collect::<Vec<_>>());
+        println!("{}: {} posts and timelines over HTTP, no error", self.app.name, found.len());
+    }
+}
+
 /// Replaces all processes one at a time, none supervised by anybody but this test.
 async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     let cluster = Cluster::prepare(Ups::One);
@@ -43,17 +115,25 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
         people.push(Person::login(&cluster, &format!("poster-{number}")).await);
     }
     let reader = Person::login(&cluster, "reader").await;
+    read(&cluster, "login writer", &[]).await;
     let posting = Posting::start(people);
+    let is_release = std::env::var_os("GAGGLE_IT_OLD").is_some();
+    // Version 0 has no passwords, so apps cannot register.
+    let apps: Vec<AppLoad> = (0..3).filter(|_| is_release).map(|gateway| AppLoad::start(&cluster, gateway)).collect();
     for id in order {
         posting.wait_for_posts(2 * PEOPLE).await;
-        if std::env::var_os("GAGGLE_IT_OLD").is_none() {
+        for app in &apps {
+            app.wait_for_posts(2).await;
+        }
+        check_restricted_posts_are_rejected(&cluster, "writer").await;
+        if !is_release {
             let refused = reader.client.join("poster-0").await.unwrap_err();
             assert!(needs_upgrade(&refused), "{id} is old: {refused}");
         }
         let leaving = nodes.remove(id).unwrap();
         let pid = leaving.pid();
         leaving.signal(Signal::TERM);
-        assert_eq!(tokio::task::block_in_place(|| leaving.wait(PATIENCE)), Some(0), "{id}");
+        assert_eq!(block_in_place(|| leaving.wait(PATIENCE)), Some(0), "{id}");
         nodes.insert(id, node(&[GAGGLE.to_owned()], id));
         let replaced = |status: &Status| {
             let process = status.process(id);
@@ -70,6 +150,12 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
         sleep(LOOK).await;
     }
     posting.wait_for_posts(2 * PEOPLE).await;
+    once_upgraded(&cluster, &["post", "accepted", "--visibility", "followers"]).await;
+    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["accepted"]]));
+    for app in apps {
+        app.wait_for_posts(2).await;
+        app.finish().await;
+    }
     let (history, people) = posting.stop().await;
     check_own_timelines(&cluster, &history, &people).await;
     refuse_the_old(&cluster, nodes, &old).await;
@@ -91,14 +177,14 @@ async fn check_own_timelines(cluster: &Cluster, history: &History, people: &[Per
 async fn refuse_the_old(cluster: &Cluster, mut nodes: BTreeMap<&str, Up>, old: &[String]) {
     let leaving = nodes.remove("W6").unwrap();
     leaving.signal(Signal::TERM);
-    assert_eq!(tokio::task::block_in_place(|| leaving.wait(PATIENCE)), Some(0));
+    assert_eq!(block_in_place(|| leaving.wait(PATIENCE)), Some(0));
     let (program, told) = old.split_first().unwrap();
     let mut trial = std::process::Command::new(program);
     trial.args(told).args(["node", "W6", "--check", "--topology"]).arg(cluster.topology());
     assert!(!trial.output().unwrap().status.success());
     let log = cluster.path("W6-old.log");
     let started = Up::node(old, &cluster.topology(), "W6", log.clone());
-    assert_eq!(tokio::task::block_in_place(|| started.wait(PATIENCE)), Some(1));
+    assert_eq!(block_in_place(|| started.wait(PATIENCE)), Some(1));
     let log = std::fs::read_to_string(log).unwrap();
     assert!(log.contains("start a newer program"), "{log}");
 }
