@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use gaggle::client::ClientError;
+use gaggle::client::{ClientError, ErrorCode};
 use rustix::process::Signal;
 use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::{Instant, sleep};
@@ -36,7 +36,7 @@ fn old_program() -> Vec<String> {
 }
 
 fn needs_upgrade(error: &ClientError) -> bool {
-    error.to_string().contains("too old to understand this")
+    matches!(error, ClientError::Refused(error) if error.code == ErrorCode::NeedsUpgrade)
 }
 
 /// While any process is old, the cluster accepts neither a followers-only post nor a direct message.
