@@ -10,9 +10,7 @@ use crate::id::{ProcessId, UserId, VersionVector};
 use crate::service::device::Device;
 use crate::service::entry::Timestamp;
 use crate::service::export::{ExportCursor, Exported};
-use crate::service::query::{
-    Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, Relation, ShownPost,
-};
+use crate::service::query::{Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, ShownPost};
 use crate::time::Wall;
 use crate::wire::client::{ClusterStatus, RequestBody, Response};
 
@@ -118,12 +116,6 @@ impl Client {
     pub async fn profile(&self, name: Option<String>) -> Result<Profile, ClientError> {
         let take = |answer| if let Answer::People { people, .. } = answer { people.into_iter().next() } else { None };
         self.ask(Question::Profile(name), take).await
-    }
-
-    /// What is between oneself and these people. Names that nobody has are left out.
-    pub(crate) async fn relations(&self, names: Vec<String>) -> Result<Vec<Relation>, ClientError> {
-        let take = |answer| if let Answer::Relations(found) = answer { Some(found) } else { None };
-        self.ask(Question::Relations(names), take).await
     }
 
     /// The hashtags that the caller follows, without `#`.

@@ -36,7 +36,6 @@ impl Session {
     /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
     pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
         let text = text.trim();
-        let unknown = |message: String| Failure::new(Kind::Refused(ErrorCode::UnknownPost), message);
         if let Some(post) = posts::id_of_link(text) {
             return Ok(post);
         }
@@ -66,28 +65,7 @@ impl Session {
             None => Timeline::Marked(Collection::Remove),
         };
         if text == "last" {
-            // Operators may have removed it, or its host is down: an older post must not be taken for it, and perhaps be deleted.
-            let post = self.timeline(own, 1, None).await?.posts.pop();
-            let removed = match self.0.profile {
-                Some(_) => self.timeline(Timeline::Marked(Collection::Remove), posts::ASKED_MAX, None).await?.posts,
-                None => Vec::new(),
-            };
-            let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.created);
-            if let Some(newer) = removed.iter().find(|removed| removed.details.created > made) {
-                let id = short_id(newer.id.as_str());
-                let message = format!("your last post, {id}, was removed by an operator");
-                return Err(unknown(message).hint("specify the post by its id"));
-            }
-            let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
-            if let Some((at, newest)) = noted
-                && post.as_ref().is_none_or(|post| post.details.created < at && post.post_id() != newest)
-            {
-                let id = short_id(newest.request.as_str());
-                return Err(unknown(format!("your last post, {id}, was not found: {WHY_MISSING}"))
-                    .hint("specify the post by its id"));
-            }
-            let done = if self.0.profile.is_some() { "posted" } else { "removed" };
-            return post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")));
+            return self.last_post(own).await;
         }
         // People can delete what operators have removed.
         for list in [own, Timeline::Readable, Timeline::Marked(Collection::Remove)] {
@@ -107,4 +85,34 @@ impl Session {
             prefix()
         )))
     }
+
+    /// The newest post of the user's own timeline.
+    async fn last_post(&self, own: Timeline) -> Result<PostId, Failure> {
+        // Operators may have removed it, or its host is down: an older post must not be taken for it, and perhaps be deleted.
+        let post = self.timeline(own, 1, None).await?.posts.pop();
+        let removed = match self.0.profile {
+            Some(_) => self.timeline(Timeline::Marked(Collection::Remove), posts::ASKED_MAX, None).await?.posts,
+            None => Vec::new(),
+        };
+        let made = post.as_ref().map_or(Hlc::ZERO, |post| post.details.created);
+        if let Some(newer) = removed.iter().find(|removed| removed.details.created > made) {
+            let id = short_id(newer.id.as_str());
+            let message = format!("your last post, {id}, was removed by an operator");
+            return Err(unknown(message).hint("specify the post by its id"));
+        }
+        let noted = self.0.profile.as_ref().and_then(|profile| posts::newest(&profile.newest_path()));
+        if let Some((at, newest)) = noted
+            && post.as_ref().is_none_or(|post| post.details.created < at && post.post_id() != newest)
+        {
+            let id = short_id(newest.request.as_str());
+            return Err(unknown(format!("your last post, {id}, was not found: {WHY_MISSING}"))
+                .hint("specify the post by its id"));
+        }
+        let done = if self.0.profile.is_some() { "posted" } else { "removed" };
+        post.map(|post| post.post_id()).ok_or_else(|| unknown(format!("you have not {done} anything yet")))
+    }
+}
+
+fn unknown(message: String) -> Failure {
+    Failure::new(Kind::Refused(ErrorCode::UnknownPost), message)
 }

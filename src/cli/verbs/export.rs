@@ -17,6 +17,7 @@ use crate::ops::export::{Exporter, Until};
 #[command(
     after_help = "For operators. The export contains private and direct posts; their lines have a `visibility` key.\n\nExamples:\n  gaggle export > all.jsonl\n  gaggle export --follow --since \"$(tail -n 1 all.jsonl | jq -r .cursor)\" >> all.jsonl"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Export {
     /// Keep printing new events until interrupted
     #[arg(long)]

@@ -34,6 +34,7 @@ fn navigate(page: &Page, path: &str) {
     page.ask(&format!("{link}.click()"));
 }
 
+#[expect(clippy::fn_params_excessive_bools, reason = "it is the state of a checkbox")]
 fn save_privacy(page: &Page, gateway: &str, visibility: &str, locked: bool) {
     page.open(&format!("{gateway}/settings"));
     page.click(&format!("[name=privacy] [value={visibility}]"));
