@@ -68,7 +68,11 @@ macro_rules! positional {
                 out: &mut minicbor::Encoder<W>,
                 _: &mut C,
             ) -> Result<(), minicbor::encode::Error<W::Error>> {
-                out.bytes(&$crate::convert::encode(self))?.ok()
+                // Most values are short ids, and a page of posts has hundreds of them: avoid an allocation for each.
+                match postcard::to_slice(self, &mut [0; 96]) {
+                    Ok(bytes) => out.bytes(bytes)?.ok(),
+                    Err(_) => out.bytes(&$crate::convert::encode(self))?.ok(),
+                }
             }
         }
 

@@ -25,7 +25,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     let mut before = ' ';
     while let Some(char) = text[at..].chars().next() {
         let found = match char {
-            _ if Hashtag::may_hold(before) && !needs_no_space(before) => None,
+            'h' | 'H' | '@' | '#' if Hashtag::may_hold(before) && !needs_no_space(before) => None,
             'h' | 'H' => link(&text[at..]),
             '@' => mention(&text[at..]),
             '#' => hashtag(&text[at..]),
@@ -34,7 +34,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
         let Some((part, length)) = found else {
             at += char.len_utf8();
             // A mark belongs to the letter or the picture before it, and `example.org/@ann` is one word.
-            if !is_combining_mark(char) && char != '/' {
+            if (char.is_ascii() || !is_combining_mark(char)) && char != '/' {
                 before = char;
             }
             continue;
