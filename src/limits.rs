@@ -8,6 +8,9 @@ use std::time::Duration;
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 
+/// The wire and cluster version that adds the cluster's own records, process reports and media.
+pub(crate) const VERSION_5: u16 = 5;
+
 // The cluster.
 
 /// Hashtags and mentions of a post by which it is found. Each is a row.

@@ -105,7 +105,9 @@ impl World {
                 Response::Answer(Answer::Posts { posts, more, cursor })
             }
             RequestBody::Assign => Response::Assigned(self.assignment.lock().unwrap().clone().unwrap()),
-            RequestBody::Status | RequestBody::Drain { .. } | RequestBody::Ask(_) => Response::Draining,
+            RequestBody::Status | RequestBody::Health | RequestBody::Drain { .. } | RequestBody::Ask(_) => {
+                Response::Draining
+            }
         }
     }
 }

@@ -16,6 +16,7 @@ use crate::social::model::response::QueryResponse;
 use crate::time::ClockBounds;
 use crate::topology::Readers;
 use crate::wire::client::{FeedFrame, Followed, Request, ServerFrame};
+use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Heartbeat, Life};
 use crate::wire::peer::{PeerHello, PeerMessage};
 
@@ -251,6 +252,8 @@ pub enum Input {
     Damaged,
     /// SIGTERM: hand the duties over and leave.
     Terminate,
+    /// This process's report has changed.
+    Reported(ProcessReport),
     /// A client opened a version 2 stream.
     StreamOpened {
         /// The client.

@@ -21,6 +21,7 @@ mod pending_acks;
 mod person_budget;
 mod person_reads;
 mod primary;
+mod process_reports;
 mod relay;
 mod replica_progress;
 mod replication_receiver;

@@ -26,6 +26,7 @@ use crate::core::health::Monitor;
 use crate::core::hearing::Hearing;
 use crate::core::io::{CommitError, Input, Output, Outputs};
 use crate::core::membership::{Ended, Membership};
+use crate::core::process_reports::ProcessReports;
 use crate::core::relay::Relay;
 use crate::core::reports::Reports;
 use crate::core::retention::{Agreement, SteadyClock};
@@ -44,6 +45,7 @@ use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::peer::PeerMessage;
 
 mod clients;
+mod health;
 mod heartbeats;
 mod peers;
 mod schedule;
@@ -114,6 +116,7 @@ pub struct Node {
     sessions: Sessions,
     director: Director,
     reports: Reports,
+    process_reports: ProcessReports,
     stopped_readers: StoppedReaders,
     monitor: Monitor,
     hearing: Hearing,
@@ -146,6 +149,7 @@ impl Node {
             sessions: Sessions::new(topology.budgets),
             director: Director::default(),
             reports: Reports::new(host, config.versions, at),
+            process_reports: ProcessReports::new(host),
             stopped_readers: StoppedReaders::default(),
             monitor: Monitor::new(at),
             hearing: Hearing::default(),
@@ -250,8 +254,7 @@ impl Node {
             Input::Peer { from, message } => self.on_message(now, from, message, out),
             Input::Heartbeat { from, heartbeat } => self.on_heartbeat(now, from, heartbeat, out),
             Input::Sibling { process, life, pid } => {
-                let ended = self.members.on_life(now.mono, process, life, pid);
-                if ended == Ended::Yes {
+                if self.members.on_life(now.mono, process, life, pid) == Ended::Yes {
                     self.duties.on_gone(process);
                 }
                 self.decide(now, out);
@@ -305,6 +308,7 @@ impl Node {
             Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, (epoch, result), out),
             Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
             Input::Damaged => self.reports.on_damaged(),
+            Input::Reported(report) => self.on_own_report(report, out),
             Input::Terminate => self.on_terminate(now, out),
         }
     }

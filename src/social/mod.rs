@@ -23,7 +23,7 @@ mod moderation;
 mod notifications;
 mod posts;
 pub(crate) mod query;
-mod records;
+pub(crate) mod records;
 pub(crate) mod search;
 pub(crate) mod streams;
 pub(crate) mod tables;

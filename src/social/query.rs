@@ -18,7 +18,7 @@ use crate::social::search::{self, hashtags};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{PostCache, Viewer};
-use crate::social::{conversations, export, graph, notifications, timelines};
+use crate::social::{conversations, export, graph, notifications, records, timelines};
 use crate::topology::Readers;
 
 /// A query, and who sends it.
@@ -102,6 +102,7 @@ impl QueryRequest {
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
             Query::Conversations { before, limit } => conversations::list(viewer, *before, *limit),
             Query::Conversation(id) => conversations::one(viewer, *id),
+            Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })
     }
 }

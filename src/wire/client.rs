@@ -24,6 +24,7 @@ use crate::social::model::tagged;
 use crate::topology::{AckLevel, Role};
 use crate::wire::Versions;
 use crate::wire::frame::{self, FrameError};
+use crate::wire::health::ClusterHealth;
 use crate::wire::heartbeat::{Duty, Life};
 use crate::wire::report::{HostHealth, HostReport};
 use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
@@ -177,6 +178,8 @@ pub enum RequestBody {
         #[serde(with = "tagged::exact")]
         op: Operation,
     },
+    /// [`Self::Status`] with what the processes report. Since version 5.
+    Health,
     /// Stands for a request that the process cannot read, or that is newer than the connection's version. It is never sent.
     #[serde(skip)]
     Unsupported,
@@ -188,7 +191,7 @@ impl RequestBody {
 
     /// Whether it belongs to the version 2 protocol.
     pub(crate) fn is_tagged(&self) -> bool {
-        matches!(self, Self::Execute { .. } | Self::Query(_) | Self::Replay { .. })
+        matches!(self, Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health)
     }
 
     /// Whether it is an imported write.
@@ -202,9 +205,13 @@ impl RequestBody {
             Self::Write { id, .. } | Self::Import { id, .. } | Self::Execute { id, .. } | Self::Replay { id, .. } => {
                 Some(id)
             }
-            Self::Assign | Self::Status | Self::Drain { .. } | Self::Ask(_) | Self::Query(_) | Self::Unsupported => {
-                None
-            }
+            Self::Assign
+            | Self::Status
+            | Self::Health
+            | Self::Drain { .. }
+            | Self::Ask(_)
+            | Self::Query(_)
+            | Self::Unsupported => None,
         }
     }
 
@@ -213,9 +220,13 @@ impl RequestBody {
         match self {
             Self::Write { op, .. } | Self::Import { op, .. } => Some(Cow::Owned(op.clone().into())),
             Self::Execute { op, .. } | Self::Replay { op, .. } => Some(Cow::Borrowed(op)),
-            Self::Assign | Self::Status | Self::Drain { .. } | Self::Ask(_) | Self::Query(_) | Self::Unsupported => {
-                None
-            }
+            Self::Assign
+            | Self::Status
+            | Self::Health
+            | Self::Drain { .. }
+            | Self::Ask(_)
+            | Self::Query(_)
+            | Self::Unsupported => None,
         }
     }
 
@@ -233,7 +244,7 @@ impl RequestBody {
             Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
             Self::Query(query) => Self::Ask(query.into_v1()?),
             Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },
-            Self::Unsupported => return None,
+            Self::Health | Self::Unsupported => return None,
             Self::Assign
             | Self::Status
             | Self::Drain { .. }
@@ -297,6 +308,8 @@ pub enum Response {
     },
     /// To `Query`.
     Queried(#[serde(with = "tagged::lenient")] QueryResponse),
+    /// To `Health`.
+    Health(Box<ClusterStatus>, #[serde(with = "tagged::lenient")] ClusterHealth),
 }
 
 /// A write that was acknowledged.

@@ -3,10 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::{Epoch, HostId, VersionVector};
+use crate::limits::VERSION_5;
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::LogDigest;
 use crate::replica::snapshot::Part;
+use crate::social::model::tagged;
 use crate::time::Hlc;
+use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::report::{HeardHost, HostReport};
 use crate::wire::{VERSION_OLDEST, Versions};
@@ -98,6 +101,8 @@ pub enum PeerMessage {
     Report(HostReport),
     /// Relay to its primary, for the report: how it hears other hosts.
     Heard(Vec<HeardHost>),
+    /// Process to its relay, about itself; relay to other relays, about its host; relay to siblings, about all processes.
+    ProcessReports(#[serde(with = "tagged::lenient")] Vec<ProcessReport>),
 }
 
 /// What the sending end of a replication stream says.
@@ -154,6 +159,7 @@ impl PeerMessage {
             | Self::VectorResponse { .. } => VERSION_OLDEST,
             Self::FromSender { message, .. } => message.since(),
             Self::Report(_) | Self::Heard(_) => 1,
+            Self::ProcessReports(_) => VERSION_5,
         }
     }
 

@@ -42,7 +42,7 @@ impl Route {
     pub(super) fn of(body: &RequestBody) -> Self {
         match body {
             RequestBody::Assign => Self::Session,
-            RequestBody::Status => Self::Any,
+            RequestBody::Status | RequestBody::Health => Self::Any,
             RequestBody::Drain { process } => Self::Process(*process),
             RequestBody::Write { .. }
             | RequestBody::Import { .. }
@@ -415,6 +415,7 @@ pub(super) fn is_answer(body: &RequestBody, response: &Response) -> bool {
     match response {
         Response::Assigned(_) => matches!(body, RequestBody::Assign),
         Response::Status(_) => matches!(body, RequestBody::Status),
+        Response::Health(..) => matches!(body, RequestBody::Health),
         Response::Draining => matches!(body, RequestBody::Drain { .. }),
         Response::Written(_) => body.write_id().is_some(),
         Response::Answer(_) => matches!(body, RequestBody::Ask(_) | RequestBody::Query(_)),

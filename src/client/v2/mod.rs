@@ -28,6 +28,7 @@
 //! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
 //! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
 
+mod cluster;
 mod handle;
 pub(super) mod read;
 mod stream;

@@ -349,6 +349,7 @@ impl Client {
             Response::Answer(answer) => take(answer.into()),
             Response::Assigned(_)
             | Response::Status(_)
+            | Response::Health(..)
             | Response::Draining
             | Response::Written(_)
             | Response::Missing { .. } => None,

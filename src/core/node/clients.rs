@@ -1,8 +1,8 @@
 //! What clients ask, each question to its machine. Only the primary answers a person's requests.
 
 use super::Node;
-use crate::core::io::{Output, Outputs, ReadId};
-use crate::core::status::{cluster_status, for_strangers};
+use crate::core::io::{Output, Outputs, Rank, ReadId};
+use crate::core::share::Share;
 use crate::core::waiting_requests::ClientRequest;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
@@ -11,9 +11,10 @@ use crate::service::feed::StreamStep;
 use crate::service::query::{Answer, Question};
 use crate::social::model::operation::Operation;
 use crate::social::model::query::{PostsQuery, Query};
+use crate::social::model::record::{operator_id, operator_key};
 use crate::social::model::response::QueryResponse;
 use crate::time::{Instant, Now};
-use crate::wire::client::{ClusterStatus, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
+use crate::wire::client::{FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
 
@@ -40,7 +41,13 @@ impl Node {
                 let cluster = self.members.cluster(&self.config.topology, own, director);
                 Ok(Response::Assigned(self.director.assign(now.mono, client, &cluster)))
             }
-            RequestBody::Status => Ok(self.status(now, client)),
+            RequestBody::Status => {
+                Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
+            }
+            RequestBody::Health => {
+                let (status, health) = self.cluster_health(now, self.rank_of(client, &request));
+                Ok(Response::Health(Box::new(status), health))
+            }
             RequestBody::Drain { process } => self.drain_process(client, *process, out),
             RequestBody::Unsupported => Err(Refusal::new(
                 ErrorCode::BadRequest,
@@ -81,15 +88,19 @@ impl Node {
         }
         if (is_import || query.is_some_and(Query::is_for_operators)) && !self.sessions.is_operator(client) {
             let message =
-                "only operators may import, export, and read a password's hash: run it on a machine of the cluster";
+                "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
-        let (key, share) = self.sessions.log_in(now.mono, client, request.key)?;
+        // Processes poll their own records. That opens no session, or the host would never be idle.
+        let (key, share) = if matches!(query, Some(Query::ClusterRecords(..))) && request.key.is_none() {
+            (operator_key(), Share::Key(operator_id()))
+        } else {
+            self.sessions.log_in(now.mono, client, request.key)?
+        };
         let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
         // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
-        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
-            || matches!(query, Some(Query::Record(collection, _)) if collection.is_secret());
+        let needs_all = op.is_some_and(|op| !op.tolerates_lag()) || query.is_some_and(Query::reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }
@@ -138,18 +149,9 @@ impl Node {
         }
     }
 
-    /// The whole cluster as this process knows it.
-    pub fn cluster_status(&mut self, now: Now) -> ClusterStatus {
-        self.report_own(now);
-        let (own, director) = (self.own_record(now), self.current_director(now));
-        let cluster = self.members.cluster(&self.config.topology, own, director);
-        cluster_status(now.mono, &cluster, &self.reports)
-    }
-
-    fn status(&mut self, now: Now, client: ClientId) -> Response {
-        let status = self.cluster_status(now);
-        let is_operator = self.sessions.is_operator(client);
-        Response::Status(Box::new(if is_operator { status } else { for_strangers(status) }))
+    /// A gateway that acts for a user has that user's rank.
+    fn rank_of(&self, client: ClientId, request: &Request) -> Rank {
+        if self.sessions.is_operator(client) && request.key.is_none() { Rank::Operator } else { Rank::Person }
     }
 
     fn drain_process(&self, client: ClientId, process: ProcessId, out: &mut Outputs) -> Result<Response, Refusal> {

@@ -158,6 +158,7 @@ impl Node {
         if self.relay.is_active() {
             self.reports.relay(now.mono, &self.members, out);
         }
+        self.spread_reports(self.process_reports.to_repeat(now.mono), out);
     }
 
     /// As the primary: brings the report on this host up to date.

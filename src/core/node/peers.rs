@@ -58,6 +58,7 @@ impl Node {
                     self.reports.on_report(now.mono, report);
                 }
             }
+            PeerMessage::ProcessReports(reports) => self.on_process_reports(now, from, reports, out),
             PeerMessage::Heard(heard) => {
                 if self.duties.leader(Duty::Relay) == Some(from) {
                     self.monitor.on_heard(now.mono, heard);
@@ -199,6 +200,7 @@ fn bears_on_duties(message: &PeerMessage) -> bool {
         | PeerMessage::FromReceiver { .. }
         | PeerMessage::VectorRequest
         | PeerMessage::Report(_)
+        | PeerMessage::ProcessReports(_)
         | PeerMessage::Heard(_) => false,
     }
 }

@@ -112,6 +112,7 @@ impl Primary {
             ),
             RequestBody::Assign
             | RequestBody::Status
+            | RequestBody::Health
             | RequestBody::Drain { .. }
             | RequestBody::Ask(_)
             | RequestBody::Query(_)

@@ -6,6 +6,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::acme;
 use super::post::{AUDIENCES_SINCE, Visibility};
 use super::tagged::{self, positional};
 use crate::limits;
@@ -82,6 +83,8 @@ pub(crate) enum Access {
     Local,
     /// Only a gateway may read them, on behalf of the owner. They are not exported.
     Secret,
+    /// Only the cluster's processes and operators may read them, and never on behalf of a user. They are not exported.
+    Cluster,
 }
 
 /// The declaration of a collection.
@@ -191,12 +194,42 @@ collections! {
     ConversationRead: Id, typed::<Marker>(), Owner(ANY), Local, ("read", "read"), AUDIENCES_SINCE;
     /// Up to which message the owner has removed a conversation from the list.
     ConversationRemoved: Id, typed::<Marker>(), Owner(ANY), Local, ("remove", "removed"), AUDIENCES_SINCE;
+    /// The cluster's account at an ACME server.
+    AcmeAccount: Id, typed::<acme::Account>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// The gateways' certificate and its private key.
+    AcmeCertificate: Id, typed::<acme::Certificate>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// An intermediate certificate, by its hash.
+    AcmeIssuer: Id, typed::<acme::Issuer>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// The last attempt to obtain a certificate.
+    AcmeAttempt: Id, typed::<acme::Attempt>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
 const _: () = assert!(Collection::ALL.len() <= 128);
 
 positional!(Collection);
+
+/// The value type of a collection with [`Access::Cluster`].
+pub(crate) trait OperatorRecord: Encode<()> + for<'a> Decode<'a, ()> {
+    /// The collection that holds values of this type.
+    const COLLECTION: Collection;
+}
+
+impl OperatorRecord for acme::Account {
+    const COLLECTION: Collection = Collection::AcmeAccount;
+}
+
+impl OperatorRecord for acme::Certificate {
+    const COLLECTION: Collection = Collection::AcmeCertificate;
+}
+
+impl OperatorRecord for acme::Issuer {
+    const COLLECTION: Collection = Collection::AcmeIssuer;
+}
+
+impl OperatorRecord for acme::Attempt {
+    const COLLECTION: Collection = Collection::AcmeAttempt;
+}
 
 impl Collection {
     /// The collections that hide an account from their owner.
@@ -218,9 +251,14 @@ impl Collection {
         self.schema().access == Access::Public
     }
 
-    /// Whether only gateways may read it.
+    /// Whether only processes of the cluster may read it.
     pub(crate) fn is_secret(self) -> bool {
-        self.schema().access == Access::Secret
+        matches!(self.schema().access, Access::Secret | Access::Cluster)
+    }
+
+    /// Whether it holds the cluster's own state, such as its members and certificates.
+    pub(crate) fn is_of_cluster(self) -> bool {
+        self.schema().access == Access::Cluster
     }
 
     /// Whether exports include it.

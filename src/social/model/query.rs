@@ -310,6 +310,9 @@ pub enum Query {
     /// One of the caller's conversations.
     #[n(17)]
     Conversation(#[n(0)] ConversationId),
+    /// One page of a collection of the cluster's own records, after a key. Only for operators.
+    #[n(18)]
+    ClusterRecords(#[n(0)] Collection, #[n(1)] Option<UserId>),
 }
 
 impl Query {
@@ -345,6 +348,7 @@ impl Query {
             Self::Names { part, .. } => *part == ListPart::JoinedBy,
             Self::Notifications { before, .. } => before.is_some(),
             Self::Conversations { .. } => true,
+            Self::ClusterRecords(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
         }
@@ -352,6 +356,12 @@ impl Query {
 
     /// Whether only a process of the cluster or an operator may send it.
     pub(crate) fn is_for_operators(&self) -> bool {
-        matches!(self, Self::Export(..)) || matches!(self, Self::Record(collection, _) if collection.is_secret())
+        matches!(self, Self::Export(..)) || self.reads_secrets()
+    }
+
+    /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
+    pub(crate) fn reads_secrets(&self) -> bool {
+        matches!(self, Self::ClusterRecords(..))
+            || matches!(self, Self::Record(collection, _) if collection.is_secret())
     }
 }

@@ -2,13 +2,17 @@
 //!
 //! Their positional encoding extends that of the version 1 `Set`, so every stored `Set` is a record.
 
+use std::fmt;
+
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
 use super::post::PostId;
 use super::tagged::{self, positional};
 use crate::id::{Hashtag, PostText, PublicKey, UserId};
+use crate::time::Hlc;
 
 /// The cluster version since which an invite record can revoke credentials. An older process would store it and ignore it.
 const LOCKOUT_SINCE: u16 = 3;
@@ -21,6 +25,28 @@ pub(crate) fn operator_key() -> PublicKey {
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub(crate) fn operator_id() -> UserId {
     UserId::of(&operator_key())
+}
+
+/// The key of an [`OperatorRecord`] that is known by a name.
+#[allow(dead_code, reason = "ACME is its first user")]
+pub(crate) fn key_of(name: impl AsRef<[u8]>) -> UserId {
+    UserId::of(&PublicKey(blake3::derive_key("gaggle record keys", name.as_ref())))
+}
+
+/// An [`OperatorRecord`] as it is read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Stored<T> {
+    pub(crate) key: UserId,
+    /// The timestamp of its last write.
+    pub(crate) written: Hlc,
+    pub(crate) value: T,
+}
+
+impl<T: OperatorRecord> Stored<T> {
+    /// Decodes an item of a listing.
+    pub(crate) fn decode((key, written, value): (UserId, Hlc, Value)) -> Option<Self> {
+        Some(Self { key, written, value: value.get()? })
+    }
 }
 
 /// The key of a record. A request names an account by its name (`A = String`), an entry by its id.
@@ -66,7 +92,7 @@ impl RecordKey {
 }
 
 /// The value of a record.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Value {
     /// A toggle is on.
@@ -77,6 +103,18 @@ pub enum Value {
     Text(PostText),
     /// The tagged bytes of the collection's value type.
     Typed(#[serde(with = "serde_bytes")] Vec<u8>),
+}
+
+/// Omits typed values, which may hold private keys and must not reach a log.
+impl fmt::Debug for Value {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::On => out.write_str("On"),
+            Self::Off => out.write_str("Off"),
+            Self::Text(text) => out.debug_tuple("Text").field(text).finish(),
+            Self::Typed(bytes) => write!(out, "Typed({} bytes)", bytes.len()),
+        }
+    }
 }
 
 impl Value {

@@ -386,4 +386,15 @@ pub enum QueryResponse {
         #[n(1)]
         next: Option<Hlc>,
     },
+    /// A page of the cluster's own records.
+    #[n(12)]
+    #[non_exhaustive]
+    ClusterRecords {
+        /// The key, timestamp and value of each record that is not deleted, by ascending key.
+        #[n(0)]
+        found: Vec<(UserId, Hlc, Value)>,
+        /// The key after which the next page starts, if there may be one.
+        #[n(1)]
+        next: Option<UserId>,
+    },
 }

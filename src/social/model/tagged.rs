@@ -86,7 +86,9 @@ macro_rules! positional {
 pub(super) use positional;
 
 positional!(
+    crate::id::HostId,
     crate::id::PostText,
+    crate::id::ProcessId,
     crate::id::PublicKey,
     crate::id::RequestId,
     crate::id::Seq,

@@ -1,5 +1,7 @@
 //! The admission of records. Most of it follows from the collection's declaration; [`check_feature`] lists the rest.
 
+pub(crate) mod cluster;
+
 use crate::error::{ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::replica::keys;

@@ -197,6 +197,23 @@ impl<'a> View<'a> {
         last.into_iter().map(|(key, at, _)| (key, at)).collect()
     }
 
+    /// The first key after `after` that an owner has ever written in a collection.
+    pub(crate) fn next_key(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        after: Option<&RecordKey>,
+    ) -> Option<RecordKey> {
+        let prefix = records::collection_prefix(owner, collection);
+        let from = after.map_or_else(|| prefix.clone(), |key| keys::end(&records::prefix(owner, collection, key)));
+        let mut found = None;
+        self.rows.ascend(Table::Settings, &from, &keys::end(&prefix), &mut |key, value| {
+            found = RecordRow::parse(key, value).map(|(_, row)| row.record.key);
+            Walk::Stop
+        });
+        found
+    }
+
     /// The number of keys that an owner has ever written in a collection, up to `max`. All other writes wait meanwhile,
     /// so this decodes no values and skips long histories.
     pub(crate) fn count_keys(&self, owner: UserId, collection: Collection, max: usize) -> usize {

@@ -4,6 +4,7 @@
 //! released and never changes: a new message gets a new version and a file of its own.
 
 mod tagged;
+mod v5;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

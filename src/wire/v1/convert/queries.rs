@@ -145,7 +145,9 @@ impl Query {
             Self::FollowedTags => Question::FollowedTags,
             Self::Totals => Question::Totals,
             Self::Export(cursor, _) => Question::Export(cursor),
-            Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) => return None,
+            Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
+                return None;
+            }
         })
     }
 }

@@ -266,7 +266,7 @@ impl QueryResponse {
                 Answer::Exported { lines: down(items, ExportItem::into_v1), cursor, more }
             }
             Self::OnlyHidden { upto } => Answer::OnlyHidden { upto },
-            Self::Conversations { .. } => return None,
+            Self::Conversations { .. } | Self::ClusterRecords { .. } => return None,
         })
     }
 }

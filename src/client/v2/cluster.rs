@@ -1,0 +1,66 @@
+//! Calls about the cluster itself: its health, and the records that only its processes and operators may use.
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::client::handle;
+use crate::error::ErrorCode;
+use crate::id::UserId;
+use crate::social::admission::needs_upgrade;
+use crate::social::model::operation::Operation;
+use crate::social::model::query::Query;
+use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value};
+use crate::social::model::response::QueryResponse;
+use crate::topology::AckLevel;
+use crate::wire::client::{ClusterStatus, RequestBody, Response, Written};
+use crate::wire::health::ClusterHealth;
+
+#[allow(dead_code, reason = "status is its first user")]
+impl handle::Client {
+    /// The cluster's status, and what its processes report. The latter is empty if the server is older than version 5.
+    pub(crate) async fn health(&self) -> Result<(ClusterStatus, ClusterHealth), ClientError> {
+        let take = |response| {
+            if let Response::Health(status, health) = response { Some((*status, health)) } else { None }
+        };
+        match self.call(RequestBody::Health, self.deadline(), take).await {
+            Err(ClientError::Refused(error))
+                if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) =>
+            {
+                Ok((self.status().await?, ClusterHealth::default()))
+            }
+            result => result,
+        }
+    }
+}
+
+#[allow(dead_code, reason = "ACME and membership are its first users")]
+impl Client {
+    /// Writes a record, and waits for every reachable host.
+    pub(crate) async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
+        self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
+    }
+
+    /// Deletes a record, if it exists.
+    pub(crate) async fn delete_record<T: OperatorRecord>(&self, key: UserId) -> Result<(), ClientError> {
+        self.write_unless(ErrorCode::NotJoined, Operation::set(T::COLLECTION, RecordKey::Id(key), Value::Off)).await
+    }
+
+    /// All records of a type, by ascending key.
+    pub(crate) async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
+        let (mut all, mut after) = (Vec::new(), None);
+        loop {
+            let take = |response| {
+                if let QueryResponse::ClusterRecords { found, next } = response { Some((found, next)) } else { None }
+            };
+            let (found, next) = match self.query(Query::ClusterRecords(T::COLLECTION, after), take).await {
+                // A version 4 server cannot decode the query.
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => Err(needs_upgrade())?,
+                page => page?,
+            };
+            all.extend(found.into_iter().filter_map(Stored::decode));
+            after = next;
+            if after.is_none() {
+                return Ok(all);
+            }
+        }
+    }
+}

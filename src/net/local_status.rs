@@ -1,0 +1,103 @@
+//! The link between this process's node and the work that runs beside it on other threads, such as the gateway.
+//!
+//! It is in memory, so it works when nothing else does: a gateway can report that it reaches no primary.
+
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, OnceLock};
+use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{Instant, timeout};
+
+use crate::id::ProcessId;
+use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
+
+/// A gateway that has not confirmed its state for this long has stopped working.
+const GATEWAY_SILENCE: Duration = Duration::from_secs(5);
+/// How long the node may take to respond.
+const NODE_WAIT: Duration = Duration::from_secs(1);
+/// The queries that may wait for the node.
+const QUERIES_MAX: usize = 16;
+
+/// A query for the cluster's health, as the channel for its response.
+type HealthQuery = oneshot::Sender<ClusterHealth>;
+
+/// What this operating system process reports, and a way to ask its node what the others report.
+#[derive(Debug, Default)]
+pub(crate) struct LocalStatus {
+    parts: watch::Sender<Parts>,
+    node: OnceLock<mpsc::Sender<HealthQuery>>,
+}
+
+/// The parts of the report, each set by its owner.
+#[derive(Debug, Default)]
+pub(crate) struct Parts {
+    gateway: Option<(Instant, GatewayReport)>,
+    alarms: BTreeMap<&'static str, Vec<Alarm>>,
+    gauges: BTreeMap<&'static str, u64>,
+}
+
+#[allow(dead_code, reason = "the gateway, membership and media are its first users")]
+impl LocalStatus {
+    /// The status of this process, which runs at most one node.
+    pub(crate) fn get() -> &'static Self {
+        static STATUS: LazyLock<LocalStatus> = LazyLock::new(LocalStatus::default);
+        &STATUS
+    }
+
+    /// Sets or confirms the gateway's state. The gateway must do so at least once a second.
+    pub(crate) fn set_gateway(&self, report: GatewayReport) {
+        self.parts.send_if_modified(|parts| {
+            parts.gateway.replace((Instant::now(), report.clone())).is_none_or(|(_, old)| old != report)
+        });
+    }
+
+    /// Replaces the alarms from one source. They appear in every host's status.
+    pub(crate) fn set_alarms(&self, source: &'static str, alarms: Vec<Alarm>) {
+        self.parts.send_if_modified(|parts| parts.alarms.insert(source, alarms.clone()).unwrap_or_default() != alarms);
+    }
+
+    /// Sets a measurement. It appears in every host's status and metrics.
+    pub(crate) fn set_gauge(&self, name: &'static str, value: u64) {
+        self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
+    }
+
+    /// What this process's node knows about all processes; `None` if it is not running or does not respond.
+    pub(crate) async fn cluster(&self) -> Option<ClusterHealth> {
+        let (query, response) = oneshot::channel();
+        let ask = async {
+            self.node.get()?.send(query).await.ok()?;
+            response.await.ok()
+        };
+        timeout(NODE_WAIT, ask).await.ok()?
+    }
+
+    /// Connects the node, which receives the changes and the queries.
+    pub(crate) fn attach(&self) -> (watch::Receiver<Parts>, mpsc::Receiver<HealthQuery>) {
+        let (sender, queries) = mpsc::channel(QUERIES_MAX);
+        self.node.get_or_init(|| sender);
+        (self.parts.subscribe(), queries)
+    }
+}
+
+#[allow(dead_code, reason = "the runtime is its first user")]
+impl Parts {
+    /// The report as of now.
+    pub(crate) fn report(&self, process: ProcessId) -> ProcessReport {
+        let stuck = || GatewayReport::closed(Alarm::new("stuck", "it has stopped responding", "restart its process"));
+        let current = |(at, report): &(Instant, GatewayReport)| {
+            if at.elapsed() < GATEWAY_SILENCE { report.clone() } else { stuck() }
+        };
+        ProcessReport {
+            process,
+            gateway: self.gateway.as_ref().map(current),
+            alarms: self.alarms.values().flatten().cloned().collect(),
+            gauges: self.gauges.iter().map(|(name, value)| Gauge { name: (*name).to_owned(), value: *value }).collect(),
+        }
+    }
+
+    /// When the report changes by itself, unless the gateway confirms its state before.
+    pub(crate) fn expiry(&self) -> Option<Instant> {
+        self.gateway.as_ref().map(|(at, _)| *at + GATEWAY_SILENCE)
+    }
+}

@@ -1,0 +1,74 @@
+//! The messages and entries that wire version 5 adds. New samples go to the end of a list.
+
+use super::{Sample, host, process, sample, status, unhex, user};
+use crate::social::model::acme;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
+use crate::social::model::query::Query;
+use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
+use crate::social::model::response::QueryResponse;
+use crate::time::Hlc;
+use crate::wire::client::{RequestBody, Response};
+use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
+use crate::wire::peer::PeerMessage;
+
+/// The entry that writes one of the cluster's own records.
+fn record<T: OperatorRecord>(value: &T) -> Sample {
+    let record = Record { collection: T::COLLECTION, key: RecordKey::Id(user()), value: Value::of(value) };
+    sample(&format!("Record.{:?}", T::COLLECTION), Payload::Record(record))
+}
+
+fn cluster_records() -> Vec<Sample> {
+    let issuer = acme::Issuer { der: vec![1, 2] };
+    let page =
+        QueryResponse::ClusterRecords { found: vec![(user(), Hlc(400), Value::of(&issuer))], next: Some(user()) };
+    vec![
+        sample("Query.ClusterRecords", RequestBody::Query(Query::ClusterRecords(Collection::AcmeIssuer, Some(user())))),
+        sample("Queried.ClusterRecords", Response::Queried(page)),
+        record(&acme::Account { url: "https://ca/1".into(), key: vec![3], thumbprint: "t".into() }),
+        record(&acme::Certificate { der: vec![1, 2], key: vec![3], issuers: vec![user()] }),
+        record(&issuer),
+        record(&acme::Attempt { by: process(), retry_at: 500, orders: 1, outages: 2, error: Some("e".into()) }),
+    ]
+}
+
+fn health() -> Vec<Sample> {
+    let (problem, certificate_expires) = (Some(Alarm::new("code", "problem", "next")), Some(500));
+    let report = ProcessReport {
+        process: process(),
+        gateway: Some(GatewayReport {
+            problem: problem.clone(),
+            is_listening: true,
+            connections: 3,
+            certificate_expires,
+        }),
+        alarms: problem.iter().cloned().collect(),
+        gauges: vec![Gauge { name: "bytes".into(), value: 300 }],
+    };
+    let gateway = GatewayStatus {
+        process: process(),
+        host: host(),
+        problem,
+        is_listening: true,
+        connections: 3,
+        certificate_expires,
+    };
+    let health = ClusterHealth { gateways: vec![gateway], processes: vec![report.clone()], hosts_up: vec![host()] };
+    vec![
+        sample("ProcessReports", PeerMessage::ProcessReports(vec![report])),
+        sample("Request.Health", RequestBody::Health),
+        sample("Response.Health", Response::Health(Box::new(status()), health)),
+    ]
+}
+
+#[test]
+fn every_version_5_message_is_read_from_its_bytes() {
+    let samples = [
+        // One list for each feature.
+        cluster_records(),
+        health(),
+    ];
+    for sample in samples.into_iter().flatten() {
+        assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);
+    }
+}
