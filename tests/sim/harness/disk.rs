@@ -377,6 +377,7 @@ impl World {
         if running.takes {
             let verdict = self.history.on_taken(host, (running.proc, running.life), store_state.epoch);
             self.judge(verdict);
+            self.history.on_promoted(host, self.clock);
         }
         let verdict = self.history.on_durable(host, &store_state, running.snapshot, self.clock);
         self.judge(verdict);

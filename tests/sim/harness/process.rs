@@ -82,6 +82,8 @@ impl World {
         }
         let (id, host) = (self.procs[proc].id, self.procs[proc].host);
         self.note(|| format!("{id} dies"));
+        // The end of an earlier fault may kill a process after the healing, and briefly enough to go unnoticed.
+        self.history.sound_since = None;
         let process = &mut self.procs[proc];
         process.state = State::Dead;
         process.node = None;

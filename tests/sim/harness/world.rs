@@ -424,6 +424,9 @@ impl World {
         }
         let now = self.now(proc);
         self.note_input(proc, &input);
+        if let Input::Peer { message: PeerMessage::ReplicaProgress { vector, .. }, .. } = &input {
+            self.history.on_confirmed(self.procs[proc].host, vector, self.clock);
+        }
         let mut out = std::mem::take(&mut self.outputs);
         if let Some(node) = self.procs[proc].node.as_mut() {
             node.handle_input(now, input, &mut out);

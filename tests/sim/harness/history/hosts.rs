@@ -20,6 +20,11 @@ const FUZZY: u64 = 3_000_000;
 /// So long after all was well a write that had waited for its copies until then has been answered, in microseconds.
 const SOUND_AFTER: u64 = 1_000_000;
 
+/// How long a primary waits for copies, in microseconds.
+fn ack_wait() -> u64 {
+    u64::try_from(gaggle::limits::ACK_WAIT.as_micros()).unwrap_or(u64::MAX)
+}
+
 /// A process in one of its lives.
 pub(crate) type Writer = (usize, u32);
 
@@ -43,12 +48,22 @@ pub(crate) struct Facts {
     /// A snapshot was adopted: the log does not hold all that is held.
     adopted: bool,
     held_posts: BTreeSet<RequestId>,
+    /// When the primary took over, and the entries of that moment that no other host has confirmed to it yet.
+    inherited: Option<(u64, VersionVector)>,
+    /// The last time at which a primary had waited in vain for that confirmation, and so waited for no copies.
+    unconfirmed_at: Option<u64>,
 }
 
 impl Facts {
     /// What a backup of it holds.
     pub(crate) fn backup(&self) -> Self {
-        Self { takers: BTreeMap::new(), ..self.clone() }
+        Self { takers: BTreeMap::new(), inherited: None, unconfirmed_at: None, ..self.clone() }
+    }
+
+    /// The last time, up to now, at which the primary waited for no copies because its inherited entries were overdue.
+    fn last_unconfirmed(&self, clock: u64) -> Option<u64> {
+        let is_overdue = |(since, left): &(u64, VersionVector)| !left.is_empty() && clock - since >= ack_wait();
+        self.inherited.as_ref().is_some_and(is_overdue).then_some(clock).or(self.unconfirmed_at)
     }
 
     fn vector(&self) -> VersionVector {
@@ -82,6 +97,22 @@ impl History {
         never(taker != writer, Promise::P6, || {
             format!("host {host}: {writer:?} takes {epoch:?}, which {taker:?} had taken")
         })
+    }
+
+    /// A new primary starts with what its host holds, and does not know what other hosts hold.
+    pub(crate) fn on_promoted(&mut self, host: usize, clock: u64) {
+        let facts = &mut self.hosts[host];
+        facts.unconfirmed_at = facts.last_unconfirmed(clock);
+        facts.inherited = Some((clock, facts.vector()));
+    }
+
+    /// The primary learns what another host holds.
+    pub(crate) fn on_confirmed(&mut self, host: usize, held: &VersionVector, clock: u64) {
+        let facts = &mut self.hosts[host];
+        facts.unconfirmed_at = facts.last_unconfirmed(clock);
+        if let Some((_, left)) = &mut facts.inherited {
+            *left = left.iter().filter(|(origin, seq)| held.get(*origin) < *seq).collect();
+        }
     }
 
     /// P6: under an epoch commits only who took it, and nobody once a newer one was taken.
@@ -223,7 +254,7 @@ impl History {
         let mut alone = self.beyond(&held, |origin| self.held_elsewhere(host, origin));
         // The other copy may have been lost a moment ago: two failures at once.
         alone.retain(|entry| !self.losses.held.holds(*entry));
-        self.check_unseen(&alone, clock, "host is down")
+        self.check_unseen(&alone, self.hosts[host].last_unconfirmed(clock), clock, "host is down")
     }
 
     /// The entries of a vector after what is left of each origin.
@@ -242,26 +273,27 @@ impl History {
 
     /// A host's disk is emptied, or put back to a backup.
     pub(crate) fn on_replaced(&mut self, host: usize, new: Facts, clock: u64) -> Verdict {
+        let unconfirmed = self.hosts[host].last_unconfirmed(clock);
         let before = std::mem::replace(&mut self.hosts[host], new).vector();
         let left = |origin| self.hosts[host].vector().get(origin).max(self.held_elsewhere(host, origin));
         let gone = self.beyond(&before, left);
-        let verdict = self.check_unseen(&gone, clock, "disk is lost");
+        let verdict = self.check_unseen(&gone, unconfirmed, clock, "disk is lost");
         self.losses.gone.extend(gone);
         self.losses.held.merge(&before);
         verdict
     }
 
-    /// Nobody has seen what had to have two copies and had one.
-    fn check_unseen(&self, alone: &[EntryId], clock: u64, whose: &str) -> Verdict {
+    /// Nobody has seen what had to have two copies and had one. Entries up to `unconfirmed` did not have to.
+    fn check_unseen(&self, alone: &[EntryId], unconfirmed: Option<u64>, clock: u64, whose: &str) -> Verdict {
         // A write of which fewer copies could be had is answered after this, shown, and lost if it must be; and nothing waits
         // then for hosts that lack it.
-        let wait = u64::try_from(gaggle::limits::ACK_WAIT.as_micros()).unwrap_or(u64::MAX);
-        let waited = |entry: &EntryId| self.losses.made_at.get(entry).is_none_or(|at| clock - at >= wait);
+        let waited = |entry: &EntryId| self.losses.made_at.get(entry).is_none_or(|at| clock - at >= ack_wait());
         if alone.iter().any(waited) {
             return Ok(());
         }
         let seen = |entry: EntryId| self.people.iter().position(|person| person.token.vector.holds(entry));
         let blamed = alone.iter().filter(|entry| !self.losses.thin.contains(&entry.origin));
+        let blamed = blamed.filter(|entry| self.losses.made_at.get(entry).copied() > unconfirmed);
         match blamed.copied().find_map(|entry| Some(entry).zip(seen(entry))) {
             Some((entry, person)) => never(true, Promise::P3(Session::MonotonicReads), || {
                 format!("person{person} has seen {entry:?}, and the {whose} that had the only copy")

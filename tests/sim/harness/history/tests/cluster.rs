@@ -98,6 +98,26 @@ fn p3_nobody_has_seen_what_only_a_dead_host_has() {
     assert_eq!(broken_by(1), Some(Promise::P3(Session::MonotonicReads)));
 }
 
+#[test]
+fn p3_a_new_primary_stops_waiting_for_copies_if_no_host_confirms_what_it_inherited() {
+    const SECOND: u64 = 1_000_000;
+    let broken_by = |confirmed_at: Option<u64>| {
+        let (mut script, _, inherited) = posted_on(2);
+        script.history.on_promoted(0, 0);
+        if let Some(clock) = confirmed_at {
+            script.history.on_confirmed(0, &[(inherited.id.origin, inherited.id.seq)].into_iter().collect(), clock);
+        }
+        let asked = script.call(0, "b", post("b"));
+        let entry = script.entry(0, &asked, 2);
+        assert_eq!(script.history.on_entries(0, std::slice::from_ref(&entry), SECOND), Ok(()));
+        assert_eq!(script.commit(0, std::slice::from_ref(&entry)), Ok(()));
+        assert_eq!(script.acknowledge(0, &asked, &entry), Ok(()));
+        broken(script.history.on_dark(0, SECOND + 1))
+    };
+    assert_eq!(broken_by(None), None);
+    assert_eq!(broken_by(Some(1)), Some(Promise::P3(Session::MonotonicReads)));
+}
+
 /// Two posts held everywhere, and what a host shows their author of them.
 fn shows(ids: &[&str]) -> Option<Promise> {
     let mut script = Script::new();
