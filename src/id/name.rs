@@ -302,7 +302,9 @@ impl UserId {
 
 /// Writes bytes as lower-case hexadecimal.
 fn hex(bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    HEXLOWER.encode_write(bytes, f)
+    // `encode_write` would clear a kilobyte for each id.
+    let mut digits = [0; 64];
+    bytes.chunks(32).try_for_each(|bytes| f.write_str(HEXLOWER.encode_mut_str(bytes, &mut digits[..2 * bytes.len()])))
 }
 
 /// Reads so many bytes in hexadecimal.

@@ -19,6 +19,10 @@ pub enum Part<'a> {
 
 /// Divides a text into its parts.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
+    // Most texts have none of the signs that a mention, a hashtag and a link need.
+    if !text.is_empty() && memchr::memchr3(b'@', b'#', b'/', text.as_bytes()).is_none() {
+        return vec![Part::Plain(text)];
+    }
     let mut parts = Vec::new();
     let mut plain = 0;
     let mut at = 0;

@@ -91,7 +91,7 @@ pub(crate) type Accounts = BTreeMap<String, Option<Arc<Account>>>;
 
 /// The account with this name, in any case.
 pub(crate) fn named<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Account> {
-    accounts.get(&name.to_lowercase())?.as_deref()
+    accounts.get(name).or_else(|| accounts.get(&name.to_lowercase()))?.as_deref()
 }
 
 /// A name as apps show it. It is lowercase, so that `Iena` with a capital i cannot pass for `lena`.

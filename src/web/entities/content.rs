@@ -31,7 +31,12 @@ impl<'a> Renderer<'a> {
 
     /// Renders a text as paragraphs.
     pub(super) fn paragraphs(mut self, text: &str) -> String {
-        let paragraphs = text.trim().split("\n\n").filter(|text| !text.trim().is_empty());
+        let text = text.trim();
+        // Splitting is slow to set up, and most posts are one line.
+        if !text.is_empty() && !text.contains('\n') {
+            return html! { p { (self.inline(text)) } }.into_string();
+        }
+        let paragraphs = text.split("\n\n").filter(|text| !text.trim().is_empty());
         html! { @for text in paragraphs { p { (self.inline(text.trim_matches('\n'))) } } }.into_string()
     }
 
@@ -78,7 +83,8 @@ struct Text<'a>(&'a str);
 impl Render for Text<'_> {
     fn render_to(&self, html: &mut String) {
         let mut rest = self.0;
-        while let Some(at) = rest.find(['\n', '\'']) {
+        html.reserve(rest.len());
+        while let Some(at) = memchr::memchr2(b'\n', b'\'', rest.as_bytes()) {
             rest[..at].render_to(html);
             html.push_str(if rest[at..].starts_with('\n') { "<br />" } else { "&#39;" });
             rest = &rest[at + 1..];

@@ -1,11 +1,15 @@
 //! Timestamps in the formats of the API.
 
+use jiff::fmt::temporal::DateTimePrinter;
+
 use crate::time::Hlc;
+
+const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
 /// An RFC 3339 time with milliseconds.
 pub(crate) fn time(hlc: Hlc) -> String {
     let micros = i64::try_from(hlc.wall().0).unwrap_or_default();
-    format!("{:.3}", jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
+    PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
 
 /// The date of a timestamp, in UTC.

@@ -143,9 +143,9 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         spoiler_text: how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str),
         visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
-        uri: format!("{}/{slug}", permanent_url(details.user, base)),
+        uri: [&permanent_url(details.user, base), "/", &slug].concat(),
         // Clients such as toot take the id from the end of this URL, so it stays numeric.
-        url: format!("{base}/@{}/{id}", handle(&post.author)),
+        url: [base, "/@", &handle(&post.author), "/", &id].concat(),
         replies_count: details.replies,
         reblogs_count: details.boosts,
         favourites_count: details.likes,

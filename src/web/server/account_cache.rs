@@ -37,10 +37,10 @@ impl AccountCache {
     pub(crate) async fn find(&self, client: &Client, base: &Arc<str>, names: BTreeSet<String>) -> ApiResult<Accounts> {
         let (mut found, mut unknown) = (Accounts::new(), Vec::new());
         {
-            let known = self.lock();
+            let (known, now) = (self.lock(), Instant::now());
             for name in names {
                 let key = (Arc::clone(base), name.to_lowercase());
-                match known.get(&key).filter(|(at, _)| at.elapsed() < TTL) {
+                match known.get(&key).filter(|(at, _)| now - *at < TTL) {
                     Some((_, user)) => drop(found.insert(key.1, Some(Arc::clone(user)))),
                     None => unknown.push(key.1),
                 }
