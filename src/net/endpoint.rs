@@ -5,42 +5,30 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use quinn::crypto::rustls::HandshakeData;
 use quinn::{
-    AsyncUdpSocket, ClientConfig, ConnectError, Connection, ConnectionError, Endpoint, EndpointConfig, Incoming,
-    ServerConfig, TransportConfig,
+    AsyncUdpSocket, ClientConfig, ConnectError, Connection, ConnectionError, Endpoint, EndpointConfig, ServerConfig,
+    TransportConfig,
 };
 use quinn_proto::HashedConnectionIdGenerator;
-use rustls::pki_types::CertificateDer;
-use tokio::sync::{Mutex, mpsc};
-use tokio::task::JoinSet;
+use tokio::sync::{Mutex, Notify, mpsc};
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::budget::Budget;
 use crate::id::PublicKey;
+use crate::limits;
+use crate::net::accept::{accept_all, proved_key};
 use crate::net::close::{CloseCode, CloseReason};
+use crate::net::datagrams::SingleDatagrams;
 use crate::net::identity::Identity;
 use crate::net::link::{Alpn, Link};
-use crate::net::places::Places;
+use crate::net::memory::Meter;
 use crate::net::socket::{self, BindError};
 use crate::net::{tls, transport};
-use crate::time::Instant;
-use crate::{convert, limits};
 
-/// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
-/// longer than a second is refused, so that the client tries elsewhere.
-const HANDSHAKES_VERIFIED_MAX: usize = 16 * limits::HANDSHAKES_MAX;
-/// Of these, from one address: it may begin handshakes and finish none.
-const ADDRESS_HANDSHAKES_MAX: usize = HANDSHAKES_VERIFIED_MAX / 4;
-/// Connections that were closed and still take room. QUIC keeps each for as long as its other side's parameters say, up to a minute, and some round trips.
-const CLOSED_MAX: usize = limits::CLIENTS_MAX / 8;
-/// While there are more of them, an address gets so many new connections in so long.
-const ADDRESS_RATE: (u64, Duration) = (100, Duration::from_secs(5));
-/// Connections between processes, in both directions. They do not count as clients.
-const PEER_LINKS_MAX: usize = 2 * limits::HOSTS_MAX * limits::HOST_PROCESSES_MAX;
 /// Established connections that wait for [`NodeEndpoint::accept`].
 const ACCEPTED_WAITING_MAX: usize = 256;
+/// Bytes of further packets that may wait with connection attempts that are not accepted yet: for one, and for all.
+const ATTEMPT_BYTES_MAX: (u64, u64) = (16 << 10, 4 << 20);
 /// Labels of secrets that are derived from the process's key.
 const CONNECTION_IDS: &str = "quic connection ids";
 const RESETS: &str = "quic stateless resets";
@@ -114,10 +102,12 @@ impl NodeEndpoint {
     /// As [`Self::bind`], on an open socket, which may be a simulated one.
     pub fn over(socket: Arc<dyn AsyncUdpSocket>, identity: Identity) -> Result<Self, BindError> {
         let server = server_config(&identity).map_err(BindError::Tls)?;
-        let endpoint = socket::endpoint(socket, endpoint_config(&identity), Some(server))?;
+        let arrived = Arc::new(Notify::new());
+        let socket = Arc::new(SingleDatagrams::new(socket, Arc::clone(&arrived)));
+        let endpoint = socket::endpoint(socket, endpoint_config(&identity), Some(server.clone()))?;
         let (sender, accepted) = mpsc::channel(ACCEPTED_WAITING_MAX);
         let expected = Arc::new(OnceLock::new());
-        let accepting = accept_all(endpoint.clone(), sender, Arc::clone(&expected));
+        let accepting = accept_all(endpoint.clone(), server, arrived, sender, Arc::clone(&expected));
         #[expect(clippy::disallowed_methods, reason = "the handle stops it with the endpoint")]
         let acceptor = AbortOnDropHandle::new(tokio::spawn(accepting));
         Ok(Self {
@@ -228,7 +218,7 @@ fn server_config(identity: &Identity) -> Result<ServerConfig, String> {
     let key = identity.certified().map_err(|error| error.to_string())?;
     let tokens = ring::hkdf::Salt::new(ring::hkdf::HKDF_SHA256, &[]).extract(&identity.derive(RETRIES));
     let mut config = ServerConfig::new(Arc::new(tls::accepting(key)?), Arc::new(tokens));
-    config.transport_config(transport::accepting());
+    config.incoming_buffer_size(ATTEMPT_BYTES_MAX.0).incoming_buffer_size_total(ATTEMPT_BYTES_MAX.1);
     Ok(config)
 }
 
@@ -248,7 +238,7 @@ async fn dial(
     };
     let connection = connect(endpoint, addr, crypto, transport).await?;
     let peer_key = proved_key(&connection);
-    Ok(Link::new(connection, alpn, peer_key))
+    Ok(Link::new(Meter::new(connection), alpn, peer_key))
 }
 
 pub(crate) async fn connect(
@@ -298,139 +288,4 @@ fn dial_error(addr: SocketAddr, error: ConnectionError) -> DialError {
         (_, ConnectionError::LocallyClosed | ConnectionError::CidsExhausted) => DialError::Local { addr, why },
         (_, error) => DialError::Refused { addr, reason: error.into() },
     }
-}
-
-/// Accepts connections. Each handshake has its own task, so none waits for another.
-async fn accept_all(endpoint: Endpoint, accepted: mpsc::Sender<Link>, expected: Arc<OnceLock<BTreeSet<SocketAddr>>>) {
-    let clients = Places::new(limits::CLIENTS_MAX, limits::ADDRESS_CLIENTS_MAX);
-    let verified = Places::new(HANDSHAKES_VERIFIED_MAX, ADDRESS_HANDSHAKES_MAX);
-    let (mut rates, start) = (Budget::new(ADDRESS_RATE.0, ADDRESS_RATE.1), tokio::time::Instant::now());
-    let mut handshakes = JoinSet::new();
-    loop {
-        let incoming = tokio::select! {
-            incoming = endpoint.accept() => incoming,
-            Some(_) = handshakes.join_next() => continue,
-        };
-        let Some(incoming) = incoming else { return };
-        let load = Load {
-            handshakes: handshakes.len(),
-            connections: endpoint.open_connections(),
-            free_clients: clients.free(),
-        };
-        let addr = incoming.remote_address();
-        let is_peer = expected.get().is_some_and(|expected| expected.contains(&addr));
-        let (source, place) = match (incoming.may_retry(), is_peer) {
-            (true, _) => (Source::Unverified, None),
-            (false, true) => (Source::Peer, None),
-            (false, false) => {
-                let (now, network) = (Instant::default() + start.elapsed(), convert::network(addr.ip()));
-                let is_hasty = load.has_many_closed() && rates.take(now, network, 1).is_err();
-                let place = verified.take(network).filter(|_| !is_hasty);
-                (if place.is_some() { Source::Verified } else { Source::OverShare }, place)
-            }
-        };
-        match decide(load, source) {
-            Decision::Accept => {
-                let handshake = shake_hands(incoming, Arc::clone(&clients), accepted.clone());
-                handshakes.spawn(async move {
-                    handshake.await;
-                    drop(place);
-                });
-            }
-            // This cannot fail: only unverified addresses get a Retry.
-            Decision::Retry => drop(incoming.retry()),
-            Decision::Refuse => incoming.refuse(),
-        }
-    }
-}
-
-/// The load of an endpoint.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Load {
-    pub(crate) handshakes: usize,
-    pub(crate) connections: usize,
-    /// Client connections that may still be accepted.
-    pub(crate) free_clients: usize,
-}
-
-impl Load {
-    fn has_many_closed(self) -> bool {
-        let open = self.handshakes + (limits::CLIENTS_MAX - self.free_clients) + PEER_LINKS_MAX;
-        self.connections > open + CLOSED_MAX
-    }
-}
-
-/// What is known about the source address of a new connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Source {
-    /// It may be forged.
-    Unverified,
-    /// It has answered a Retry.
-    Verified,
-    /// It has answered a Retry, and has begun as many handshakes as one address may.
-    OverShare,
-    /// It has answered a Retry, and is the address of another process.
-    Peer,
-}
-
-/// What to do with a new connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Decision {
-    Accept,
-    Retry,
-    Refuse,
-}
-
-/// Under load, Retry stops forged addresses, and clients above the limits are refused. Other processes are always
-/// accepted, so that a rush of clients after a failure does not keep the hosts apart.
-pub(crate) fn decide(load: Load, source: Source) -> Decision {
-    let busy = load.handshakes >= limits::HANDSHAKES_MAX || load.free_clients == 0 || load.has_many_closed();
-    let full = load.connections >= limits::CLIENTS_MAX + PEER_LINKS_MAX || load.handshakes >= HANDSHAKES_VERIFIED_MAX;
-    match source {
-        Source::Unverified if busy || full => Decision::Retry,
-        Source::Verified if full => Decision::Refuse,
-        Source::OverShare => Decision::Refuse,
-        Source::Unverified | Source::Verified | Source::Peer => Decision::Accept,
-    }
-}
-
-/// Finishes the handshake of a new connection.
-async fn shake_hands(incoming: Incoming, clients: Arc<Places<IpAddr>>, accepted: mpsc::Sender<Link>) {
-    let addr = incoming.remote_address();
-    let connecting = match incoming.accept() {
-        Ok(connecting) => connecting,
-        Err(error) => return tracing::debug!(%addr, %error, "invalid initial packet"),
-    };
-    let connection = match timeout(limits::CONNECT_TIMEOUT, connecting).await {
-        Ok(Ok(connection)) => connection,
-        Ok(Err(error)) => return tracing::debug!(%addr, %error, "handshake failed"),
-        Err(_) => return tracing::debug!(%addr, "handshake timed out"),
-    };
-    let peer_key = proved_key(&connection);
-    let refuse = |code: CloseCode, reason: &str| connection.close(code.into(), reason.as_bytes());
-    let link = match agreed_alpn(&connection) {
-        Some(Alpn::Peer) if peer_key.is_none() => {
-            return refuse(CloseCode::WrongIdentity, "a process must authenticate with its key");
-        }
-        Some(Alpn::Peer) => Link::new(connection, Alpn::Peer, peer_key),
-        Some(Alpn::Client) => match clients.take(convert::network(addr.ip())) {
-            Some(place) => Link::new(connection, Alpn::Client, peer_key).with_place(place),
-            None => return refuse(CloseCode::Busy, "too many clients, or too many from this address"),
-        },
-        None => return refuse(CloseCode::Version, "no common protocol"),
-    };
-    // This fails only if the endpoint is closed, and then the connection is, too.
-    let _ = accepted.send(link).await;
-}
-
-fn agreed_alpn(connection: &Connection) -> Option<Alpn> {
-    let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
-    let name = data.protocol?;
-    [Alpn::Peer, Alpn::Client].into_iter().find(|alpn| alpn.name() == name)
-}
-
-/// The key that the other side has proved, as the verifiers of [`tls`] have checked.
-fn proved_key(connection: &Connection) -> Option<PublicKey> {
-    let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
-    tls::key_of(chain.first()?)
 }

@@ -4,11 +4,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quinn::{Connection, RecvStream, SendDatagramError, SendStream};
+use quinn::{RecvStream, SendDatagramError, SendStream};
 use tokio::time::{sleep, timeout};
 
 use crate::id::PublicKey;
 use crate::net::close::{CloseCode, CloseReason};
+use crate::net::memory::{Meter, MeteredStream, Usage};
 use crate::net::places::Place;
 use crate::wire::{ALPN_CLIENT, ALPN_PEER};
 use crate::{convert, limits};
@@ -55,7 +56,10 @@ pub enum DatagramError {
 const DRAIN_ROUND_TRIPS: u32 = 30;
 /// An honest client retires an id when its address changes.
 const RETIRED_IDS_MAX: u64 = 1_000;
-const RETIRED_IDS_LOOK: Duration = Duration::from_secs(5);
+/// So many frames may wait while nothing is read from one check to the next. The window holds fewer full ones.
+const STALLED_FRAMES_MAX: usize = 256;
+/// The interval at which a client's connection is checked for these limits.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Why a stream was not opened.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -71,7 +75,7 @@ pub enum OpenError {
 /// An open connection. Clones share it. It stays open until it is closed, or the last clone and stream are dropped.
 #[derive(Debug, Clone)]
 pub struct Link {
-    connection: Connection,
+    meter: Arc<Meter>,
     alpn: Alpn,
     peer_key: Option<PublicKey>,
     /// Counts the connections of clients.
@@ -79,8 +83,8 @@ pub struct Link {
 }
 
 impl Link {
-    pub(crate) fn new(connection: Connection, alpn: Alpn, peer_key: Option<PublicKey>) -> Self {
-        Self { connection, alpn, peer_key, place: None }
+    pub(super) fn new(meter: Arc<Meter>, alpn: Alpn, peer_key: Option<PublicKey>) -> Self {
+        Self { meter, alpn, peer_key, place: None }
     }
 
     pub(crate) fn with_place(mut self, place: Place<IpAddr>) -> Self {
@@ -100,7 +104,7 @@ impl Link {
 
     /// The address of the other side. It may change.
     pub fn remote_addr(&self) -> SocketAddr {
-        let addr = self.connection.remote_address();
+        let addr = self.meter.connection.remote_address();
         SocketAddr::new(addr.ip().to_canonical(), addr.port())
     }
 
@@ -112,34 +116,55 @@ impl Link {
     /// Waits after the end, for as long as QUIC keeps a connection with this round trip. The other side can make that hours, by
     /// acknowledging late, so its place must last as long.
     pub(crate) async fn drained(&self) {
-        sleep(self.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
+        sleep(self.meter.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
     }
 
-    /// Returns when the other side has retired far more connection ids than it can have used. quinn queues a new one for each, without a limit.
-    pub(crate) async fn wastes_ids(&self) {
-        while self.connection.stats().frame_rx.retire_connection_id < RETIRED_IDS_MAX {
-            sleep(RETIRED_IDS_LOOK).await;
+    /// Returns, with the reason, when the other side makes quinn keep memory in a way that no honest client does.
+    pub(crate) async fn wastes_memory(&self) -> &'static str {
+        let mut before = (0, 0);
+        loop {
+            sleep(CHECK_INTERVAL).await;
+            // quinn queues a new id for each one that is retired, without a limit.
+            if self.meter.connection.stats().frame_rx.retire_connection_id >= RETIRED_IDS_MAX {
+                return "too many connection ids were retired";
+            }
+            let (read, waiting) = self.meter.frames();
+            if read == before.0 && waiting.min(before.1) > STALLED_FRAMES_MAX {
+                return "data has waited behind a gap for too long";
+            }
+            before = (read, waiting);
         }
+    }
+
+    /// What the connection is charged for.
+    pub(crate) fn usage(&self) -> Arc<Usage> {
+        Arc::clone(&self.meter.usage)
+    }
+
+    /// Credits what is read from a stream of this connection. Frames of other streams stay charged.
+    pub(crate) fn metered(&self, stream: RecvStream) -> MeteredStream {
+        MeteredStream { stream, usage: self.usage() }
     }
 
     /// Has at most so many bytes on their way to the other side: each connection keeps them until they have arrived.
     pub(crate) fn limit_sent(&self, bytes: u64) {
-        self.connection.set_send_window(bytes);
+        self.meter.connection.set_send_window(bytes);
     }
 
-    /// Lets a process of the cluster send more at a time than anybody else may.
+    /// Lets a process of the cluster send more at a time than anybody else may, and stops charging it for memory.
     pub(crate) fn widen(&self) {
-        self.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
+        self.meter.usage.on_process();
+        self.meter.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
     }
 
     /// Lets the other side open so many bidirectional streams.
     pub(crate) fn allow_streams(&self, count: usize) {
-        self.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());
+        self.meter.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());
     }
 
     /// Opens a bidirectional stream. The other side sees it when the first bytes arrive.
     pub async fn open_bi(&self) -> Result<(SendStream, RecvStream), OpenError> {
-        match timeout(limits::STREAM_TIMEOUT, self.connection.open_bi()).await {
+        match timeout(limits::STREAM_TIMEOUT, self.meter.connection.open_bi()).await {
             Ok(opened) => opened.map_err(|error| OpenError::Closed(error.into())),
             Err(_) => Err(OpenError::Timeout),
         }
@@ -147,7 +172,7 @@ impl Link {
 
     /// Opens a unidirectional stream.
     pub async fn open_uni(&self) -> Result<SendStream, OpenError> {
-        match timeout(limits::STREAM_TIMEOUT, self.connection.open_uni()).await {
+        match timeout(limits::STREAM_TIMEOUT, self.meter.connection.open_uni()).await {
             Ok(opened) => opened.map_err(|error| OpenError::Closed(error.into())),
             Err(_) => Err(OpenError::Timeout),
         }
@@ -155,24 +180,24 @@ impl Link {
 
     /// The next bidirectional stream that the other side opens. Cancel-safe.
     pub async fn accept_bi(&self) -> Result<(SendStream, RecvStream), CloseReason> {
-        self.connection.accept_bi().await.map_err(CloseReason::from)
+        self.meter.connection.accept_bi().await.map_err(CloseReason::from)
     }
 
     /// The next unidirectional stream that the other side opens. Cancel-safe.
     pub async fn accept_uni(&self) -> Result<RecvStream, CloseReason> {
-        self.connection.accept_uni().await.map_err(CloseReason::from)
+        self.meter.connection.accept_uni().await.map_err(CloseReason::from)
     }
 
     /// Sends a heartbeat of at most [`limits::HEARTBEAT_BYTES_MAX`] bytes, without waiting. If the buffer is full, the
     /// oldest unsent one is dropped.
     pub fn send_datagram(&self, bytes: Vec<u8>) -> Result<(), DatagramError> {
         let length = bytes.len();
-        let fits = self.connection.max_datagram_size().unwrap_or(limits::HEARTBEAT_BYTES_MAX);
+        let fits = self.meter.connection.max_datagram_size().unwrap_or(limits::HEARTBEAT_BYTES_MAX);
         let max = fits.min(limits::HEARTBEAT_BYTES_MAX);
         if length > max {
             return Err(DatagramError::TooLong { length, max });
         }
-        self.connection.send_datagram(bytes.into()).map_err(|error| match error {
+        self.meter.connection.send_datagram(bytes.into()).map_err(|error| match error {
             SendDatagramError::UnsupportedByPeer | SendDatagramError::Disabled => DatagramError::Unsupported,
             SendDatagramError::TooLarge => DatagramError::TooLong { length, max },
             SendDatagramError::ConnectionLost(error) => DatagramError::Closed(error.into()),
@@ -181,21 +206,21 @@ impl Link {
 
     /// The next datagram. Cancel-safe. Check its length before decoding.
     pub async fn read_datagram(&self) -> Result<Vec<u8>, CloseReason> {
-        self.connection.read_datagram().await.map(Vec::from).map_err(CloseReason::from)
+        self.meter.connection.read_datagram().await.map(Vec::from).map_err(CloseReason::from)
     }
 
     /// Closes the connection at once. Data that was not sent yet is dropped.
     pub fn close(&self, code: CloseCode, reason: &str) {
-        self.connection.close(code.into(), reason.as_bytes());
+        self.meter.connection.close(code.into(), reason.as_bytes());
     }
 
     /// Waits until the connection is closed, and returns the reason.
     pub async fn closed(&self) -> CloseReason {
-        self.connection.closed().await.into()
+        self.meter.connection.closed().await.into()
     }
 
     /// The reason, if the connection is closed.
     pub fn close_reason(&self) -> Option<CloseReason> {
-        self.connection.close_reason().map(CloseReason::from)
+        self.meter.connection.close_reason().map(CloseReason::from)
     }
 }

@@ -8,13 +8,16 @@
 //! do. The side that connects finishes its handshake before the other side has checked its key, so a peer is up only
 //! when its `Hello` has arrived.
 
+mod accept;
 pub mod certs;
 pub mod close;
+mod datagrams;
 pub mod endpoint;
 pub mod framing;
 pub mod identity;
 pub mod link;
 mod local_status;
+mod memory;
 pub mod places;
 mod random;
 mod socket;
@@ -30,6 +33,7 @@ pub use framing::{FrameReader, FrameSender, FrameWriter, ReadError, SendError, W
 pub use identity::{Identity, IdentityError};
 pub use link::{Alpn, DatagramError, Link, OpenError};
 pub(crate) use local_status::LocalStatus;
+pub(crate) use memory::{MeteredStream, Usage};
 pub use places::{Place, Places};
 pub use random::{NoRandomness, random_bytes};
 pub use socket::BindError;

@@ -17,7 +17,8 @@ use socket2::SockRef;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use super::endpoint::{Decision, Load, Source, connect, decide};
+use super::accept::{Decision, Load, Source, decide};
+use super::endpoint::connect;
 use super::*;
 use crate::id::{ProcessId, PublicKey};
 use crate::limits;
@@ -179,7 +180,7 @@ async fn many_handshakes_at_once_succeed_after_a_retry() {
 #[test]
 fn processes_are_accepted_when_clients_are_not() {
     let sources = [Source::Unverified, Source::Verified, Source::Peer];
-    let calm = Load { handshakes: 0, connections: 0, free_clients: 1 };
+    let calm = Load { handshakes: 0, connections: 0, free_clients: 1, is_crowded: false };
     let crowd = Load { handshakes: limits::HANDSHAKES_MAX, ..calm };
     let flood = Load { handshakes: 100 * limits::HANDSHAKES_MAX, ..calm };
     let full = Load { connections: 2 * limits::CLIENTS_MAX, free_clients: 0, ..calm };

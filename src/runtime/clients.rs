@@ -18,7 +18,7 @@ use crate::core::io::{Input, Rank};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId};
 use crate::limits;
-use crate::net::{CloseCode, FrameReader, FrameWriter, Link, ReadError};
+use crate::net::{CloseCode, FrameReader, FrameWriter, Link, MeteredStream, ReadError};
 use crate::social::model::query::Scope;
 use crate::wire::TAGGED_SINCE;
 use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, StreamRequest};
@@ -59,7 +59,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     let Ok(Ok((send, recv))) = timeout(limits::CONNECT_TIMEOUT, link.accept_bi()).await else {
         return (CloseCode::BadFrame, "no stream for requests was opened".to_owned());
     };
-    let mut reader = FrameReader::with_max(recv, limits::CLIENT_FRAME_BYTES_MAX);
+    let mut reader = FrameReader::with_max(link.metered(recv), limits::CLIENT_FRAME_BYTES_MAX);
     let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
         Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
         Ok(ClientFrame::Request(_) | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. }) => {
@@ -79,7 +79,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
         Rank::Operator => link.widen(),
     }
-    let opened = Event::ClientOpened { client, key, rank, addr, frames };
+    let opened = Event::ClientOpened { client, key, rank, addr, frames, usage: link.usage() };
     if shared.client_events.send(opened).await.is_err() {
         return end(CloseCode::Goodbye);
     }
@@ -94,7 +94,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
             }
             Err(error) => (CloseCode::TooSlow, error.to_string()),
         },
-        () = link.wastes_ids() => (CloseCode::BadFrame, "too many connection ids were retired".to_owned()),
+        reason = link.wastes_memory() => (CloseCode::TooSlow, reason.to_owned()),
         // Unread, a byte of these keeps the whole packet that it came in.
         Ok(_) = link.read_datagram() => (CloseCode::BadFrame, "clients send no datagrams".to_owned()),
         Ok(_) = link.accept_uni() => (CloseCode::BadFrame, "clients open no unidirectional streams".to_owned()),
@@ -107,7 +107,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
 async fn read_requests(
     shared: &Shared,
     Caller { client, version }: Caller,
-    mut reader: FrameReader<RecvStream>,
+    mut reader: FrameReader<MeteredStream>,
 ) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
     loop {

@@ -25,7 +25,7 @@ use crate::core::share::Share;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
 use crate::limits;
-use crate::net::FrameSender;
+use crate::net::{FrameSender, Usage};
 use crate::service::answer::QueryRequest;
 use crate::service::cache::Cache;
 use crate::service::rows::{Limited, Rows};
@@ -91,6 +91,7 @@ pub(super) struct DriverChannels {
 #[derive(Debug)]
 struct Client {
     frames: FrameSender,
+    usage: Arc<Usage>,
     /// Requests without an answer.
     unanswered: usize,
     key: Option<PublicKey>,
@@ -251,8 +252,8 @@ impl Driver {
                 // anyway.
                 let _ = self.channels.watcher.try_send(Command::Look);
             }
-            Event::ClientOpened { client, key, rank, addr, frames } => {
-                self.clients.insert(client, Client { frames, unanswered: 0, key, rank, addr, person: None });
+            Event::ClientOpened { client, key, rank, addr, frames, usage } => {
+                self.clients.insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, person: None });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
             Event::Request { client, request, permit } => {
@@ -300,6 +301,9 @@ impl Driver {
         let mut person = None;
         // If the store fails here, it fails in the request, too.
         let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
+        if person.is_some() {
+            client.usage.on_account();
+        }
         client.person = person.map(|person| (person, now + IDENTIFIED_FOR));
         self.next.push_back(Input::ClientIdentified { client: id, share: client.share() });
     }

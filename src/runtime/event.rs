@@ -1,13 +1,14 @@
 //! What the driver receives: inputs for the node, and the channels for its answers.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::lanes::Lanes;
 use crate::core::io::{Input, Rank};
 use crate::id::{ClientId, FeedId, ProcessId, PublicKey, SessionToken, VersionVector};
-use crate::net::FrameSender;
+use crate::net::{FrameSender, Usage};
 use crate::wire::client::{ClusterStatus, FeedFrame, Request, StreamRequest};
 use crate::wire::peer::PeerHello;
 
@@ -51,6 +52,8 @@ pub(super) enum Event {
         addr: IpAddr,
         /// Where its replies go. Dropping this ends the connection.
         frames: FrameSender,
+        /// The memory that it is charged for.
+        usage: Arc<Usage>,
     },
     /// A client's request.
     Request {

@@ -6,6 +6,7 @@ import datetime
 import json
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import time
@@ -219,6 +220,76 @@ async def window_hogs(scene):
     await asyncio.sleep(2)
     taken = sum(min(conn._quic._remote_max_data_used, conn._quic._remote_max_data) for conn in conns)
     return "40 connections, 8 MiB each behind a gap", f"took {taken >> 20} MiB; {await all_end(conns, 0.1)}"
+
+
+def coalesced(size):
+    """Sends a packet at the end of a datagram of this size, after a Handshake packet that cannot be decrypted."""
+    def sender(conn, _):
+        cid = conn._quic._peer_cid.cid
+        length = size - 80
+        junk = b"\xe0\0\0\0\1" + bytes([len(cid)]) + cid + b"\0" + (length | 2 << 30).to_bytes(4, "big") + bytes(length)
+        return lambda packet, to: conn._transport.sendto(junk + packet, to)
+    return sender
+
+
+def batched(_, sock):
+    """Sends a packet as the last of 51 segments, which the receiving kernel hands over in one buffer."""
+    segment = [(socket.SOL_UDP, 103, (1200).to_bytes(2, sys.byteorder))]  # UDP_SEGMENT
+    return lambda packet, to: sock.sendmsg([bytes(60_000), packet], segment, 0, to)
+
+
+async def behind_gaps(scene, count, sender):
+    """Single bytes behind gaps, in the request stream and in handshake data, from four addresses for ten seconds."""
+    conns = []
+    for index in range(count):
+        conn = await dial(scene.port, configure(), source=f"127.0.0.{2 + index % 4}")
+        conn.hello()
+        conns.append(conn)
+    await asyncio.sleep(0.5)
+    senders = [sender(conn, socket.socket(fileno=os.dup(conn._transport.get_extra_info("socket").fileno()))) for conn in conns]
+    limit, sent = time.monotonic() + 10, 0
+    for step in range(1_800):
+        offset = (100 + step // 2 * 2 | 1 << 14).to_bytes(2, "big")
+        for conn, send in zip(conns, senders):
+            if conn.end is None and conn._quic._close_event is None and time.monotonic() < limit:
+                conn.raw((b"\x06" if step % 2 else b"\x0e\0") + offset + b"\1x", send=send)
+                sent += 1
+                await asyncio.sleep(0)
+    return f"{count} connections, {sent} packets with one byte behind a gap", await all_end(conns, 12)
+
+
+@attack
+async def gaps_in_batches(scene):
+    return await behind_gaps(scene, 20, batched)
+
+
+@attack
+async def gaps_in_long_datagrams(scene):
+    return await behind_gaps(scene, 20, coalesced(60_000))
+
+
+@attack
+async def gaps_in_full_datagrams(scene):
+    return await behind_gaps(scene, 200, coalesced(1_400))
+
+
+@attack
+async def anonymous_crowd(scene):
+    conns = []
+    for index in range(4_000):
+        conn = await dial(scene.port, configure(), source=f"127.0.0.{2 + index % 6}")
+        if conn.end is None:
+            conn.hello()
+        conns.append(conn)
+        # One in a hundred of the earlier ones shows that it is alive, so that none times out.
+        for earlier in conns[index % 100::100]:
+            if earlier.end is None and index // 100 % 4 == 0:
+                earlier.raw(b"\1\0\0\0")
+    kept = sum(1 for conn in conns if conn.end is None)
+    for conn in conns:
+        conn.close()
+        conn.abandon()
+    return "4,000 anonymous connections from six addresses", f"{kept} kept"
 
 
 @attack

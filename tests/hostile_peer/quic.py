@@ -173,7 +173,7 @@ class Conn(QuicConnectionProtocol):
         self.send(0, HELLO)
         return 0
 
-    def raw(self, *payloads):
+    def raw(self, *payloads, send=None):
         """Sends each payload as a packet of its own, encrypted, and told to nobody: aioquic does not repeat it."""
         quic = self._quic
         builder = QuicPacketBuilder(host_cid=quic.host_cid, is_client=True, max_datagram_size=quic._max_datagram_size,
@@ -186,7 +186,7 @@ class Conn(QuicConnectionProtocol):
         # Or aioquic would end the connection itself, when the server acknowledges them.
         quic._spaces[tls.Epoch.ONE_RTT].largest_sent_packet = builder.packet_number - 1
         for datagram in datagrams:
-            self._transport.sendto(datagram, quic.get_peer_address())
+            (send or self._transport.sendto)(datagram, quic.get_peer_address())
 
     async def move(self):
         """Goes on from another port."""
@@ -236,9 +236,9 @@ class Relay(asyncio.DatagramProtocol):
         self.conn.datagram_received(data, addr)
 
 
-def udp():
+def udp(source=HERE):
     sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    sock.bind((HERE, 0))
+    sock.bind((source, 0))
     sock.setblocking(False)
     return sock
 
@@ -252,10 +252,10 @@ async def until(condition, wait):
     return True
 
 
-async def dial(port, config, wait=5.0):
+async def dial(port, config, wait=5.0, source=HERE):
     """A connection, whether its handshake succeeds or not (see `end`)."""
     loop = asyncio.get_running_loop()
-    _, conn = await loop.create_datagram_endpoint(lambda: Conn(QuicConnection(configuration=config)), sock=udp())
+    _, conn = await loop.create_datagram_endpoint(lambda: Conn(QuicConnection(configuration=config)), sock=udp(source))
     conn.connect((HERE, port))
     try:
         await asyncio.wait_for(conn.wait_connected(), wait)

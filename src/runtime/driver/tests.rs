@@ -66,7 +66,14 @@ impl Rig {
         let (near, far) = tokio::io::duplex(1 << 20);
         let (frames, writer) = FrameWriter::with_wait(near, limits::CLIENT_FRAMES_WAITING_MAX, PATIENCE);
         let client = ClientId(client);
-        self.driver.on_event(Event::ClientOpened { client, key: Some(KEY), rank, addr: addr.into(), frames });
+        self.driver.on_event(Event::ClientOpened {
+            client,
+            key: Some(KEY),
+            rank,
+            addr: addr.into(),
+            frames,
+            usage: Arc::default(),
+        });
         self.driver.next.clear();
         (writer, FrameReader::new(far))
     }
