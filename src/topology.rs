@@ -3,8 +3,14 @@
 //! A [`Topology`] has 1 to `HOSTS_MAX` hosts with 1 to `HOST_PROCESSES_MAX` processes each, and no host name, process
 //! id or address twice. [`Topology::parse`] checks that, and names file, line and reason of what it refuses.
 
+mod acme;
+mod address;
+mod dns;
 mod model;
 mod parse;
+mod settings;
+mod source;
 
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
-pub use parse::TopologyError;
+pub(crate) use settings::Settings;
+pub use source::TopologyError;

@@ -66,7 +66,7 @@ impl TopologyFile {
         let mut processes = self.topology.processes().filter(|process| counts(process.host));
         let addr = processes.find_map(|process| process.http)?;
         let web = &self.topology.web;
-        let scheme = if web.tls.is_some() { "https" } else { "http" };
+        let scheme = if self.settings.is_https(&self.topology) { "https" } else { "http" };
         Some(web.url.as_ref().map_or_else(|| format!("{scheme}://{addr}"), |url| url.clone()))
     }
 

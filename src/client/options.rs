@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use crate::client::error::ClientError;
 use crate::id::{HostId, ProcessId, PublicKey, SessionToken};
-use crate::net::{ClientEndpoint, Identity, Keyring};
-use crate::topology::Topology;
+use crate::net::{ClientEndpoint, Identity, Keyring, parse_topology};
 
 /// How long a call waits for its answer unless told otherwise.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -72,8 +71,8 @@ impl ClientOptions {
         let path = path.as_ref();
         let text = std::fs::read_to_string(path)
             .map_err(|error| ClientError::Invalid(format!("cannot read {}: {error}", path.display())))?;
-        let topology =
-            Topology::parse(&text, &path.to_string_lossy()).map_err(|error| ClientError::Invalid(error.to_string()))?;
+        let (topology, _) =
+            parse_topology(&text, &path.to_string_lossy()).map_err(|error| ClientError::Invalid(error.to_string()))?;
         let certs = path.parent().unwrap_or(Path::new("")).join(&topology.certs);
         let keys = Keyring::load(&certs).map_err(|error| ClientError::Invalid(error.to_string()))?;
         // Masters direct clients, so they are asked first. The sort keeps the file's order among equals.

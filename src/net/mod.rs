@@ -20,6 +20,7 @@ mod local_status;
 mod memory;
 pub mod places;
 mod random;
+mod resolve;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -36,6 +37,7 @@ pub(crate) use local_status::LocalStatus;
 pub(crate) use memory::{MeteredStream, Usage};
 pub use places::{Place, Places};
 pub use random::{NoRandomness, random_bytes};
+pub(crate) use resolve::{lookup, parse_topology};
 pub use socket::BindError;
 pub(crate) use socket::bind;
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::UdpSocket;
+use std::net::{IpAddr, UdpSocket};
 use std::path::{Component, Path, PathBuf};
 
 use crate::client::{Identity, Keyring, PublicKey};
 use crate::id::{HostId, ProcessId};
 use crate::ops::error::Error;
-use crate::runtime::{HostPlace, Occupied, occupied};
-use crate::topology::{HostSpec, ProcessSpec, Topology};
+use crate::runtime::{HostPlace, Occupied, occupied, parse_topology};
+use crate::topology::{HostSpec, ProcessSpec, Settings, Topology};
 
 /// The file that commands use by default, relative to the working directory.
 pub(crate) const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -25,6 +25,7 @@ pub(super) const SYSTEM_HOME: &str = "/var/lib/gaggle";
 pub(crate) struct TopologyFile {
     pub(crate) path: PathBuf,
     pub(crate) topology: Topology,
+    pub(crate) settings: Settings,
 }
 
 impl TopologyFile {
@@ -35,9 +36,9 @@ impl TopologyFile {
             Error::invalid(format!("{full}: {error}")).hint("specify a topology file with --topology FILE")
         })?;
         let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
-        let topology = Topology::parse(&text, &name)
+        let (topology, settings) = parse_topology(&text, &name)
             .map_err(|error| Error::invalid(error).hint(format!("fix {full}, then run: gaggle config check {full}")))?;
-        Ok(Self { path: path.to_owned(), topology })
+        Ok(Self { path: path.to_owned(), topology, settings })
     }
 
     /// The file's path, for messages.
@@ -60,15 +61,36 @@ impl TopologyFile {
 
     /// The location of a host's data.
     pub(crate) fn place(&self, host: HostId) -> HostPlace {
-        HostPlace { topology: self.topology.clone(), base: self.base(), host }
+        HostPlace { topology: self.settings.bound(&self.topology), base: self.base(), host }
     }
 
-    /// The hosts whose addresses belong to this machine.
+    /// What keeps a host's processes from starting on this machine, if anything does.
+    pub(crate) fn occupied(&self, host: HostId) -> std::io::Result<Option<Occupied>> {
+        occupied(&self.settings.bound(&self.topology), &self.base(), host)
+    }
+
+    /// Whether a process listens on an address that this machine does not have.
+    pub(super) fn is_elsewhere(&self, process: &ProcessSpec) -> bool {
+        is_foreign(self.settings.listen(process).ip())
+    }
+
+    /// The hosts that belong to this machine.
     pub(crate) fn hosts_here(&self) -> Vec<HostId> {
-        let is_here = |host: &&HostSpec| match occupied(&self.topology, &self.base(), host.id) {
-            Ok(found) => !matches!(found, Some(Occupied::Elsewhere(..))),
+        if let Some(this_host) = self.settings.this_host {
+            return self.topology.host(this_host).map(|host| host.id).into_iter().collect();
+        }
+        // Every machine can bind the unspecified address, so the advertised address or the private key decides.
+        let runs_elsewhere = |process: &ProcessSpec| {
+            self.settings.listen(process).ip().is_unspecified()
+                && (process.addr.ip().is_unspecified() || is_foreign(process.addr.ip()))
+                && !self.private_key(process.id).exists()
+        };
+        let is_here = |host: &&HostSpec| match self.occupied(host.id) {
+            Ok(Some(Occupied::Elsewhere(..))) => false,
+            Ok(Some(Occupied::Running(_))) => true,
+            Ok(None | Some(Occupied::InUse(..))) => !host.processes.iter().all(runs_elsewhere),
             // Only the user that runs the processes can read their pid files.
-            Err(_) => !host.processes.iter().any(is_elsewhere),
+            Err(_) => !host.processes.iter().any(|process| self.is_elsewhere(process)),
         };
         self.topology.hosts.iter().filter(is_here).map(|host| host.id).collect()
     }
@@ -131,7 +153,7 @@ pub(crate) fn shown(path: &Path) -> String {
     below.unwrap_or(path).display().to_string()
 }
 
-/// Whether a process's address belongs to another machine.
-pub(super) fn is_elsewhere(process: &ProcessSpec) -> bool {
-    UdpSocket::bind((process.addr.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+/// Whether an IP address belongs to another machine.
+pub(super) fn is_foreign(ip: IpAddr) -> bool {
+    UdpSocket::bind((ip, 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }

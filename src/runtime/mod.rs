@@ -37,9 +37,12 @@ mod writer;
 
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
+pub(crate) use process::run_node_with;
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
 pub use restart::{LocalNode, OPEN_DOOR};
 
 /// The header of a backup.
 pub use crate::store::BackupHead;
 pub use crate::store::disk_bytes;
+
+pub(crate) use crate::net::parse_topology;

@@ -31,7 +31,7 @@ use crate::limits;
 use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
 use crate::service::commit::{self, StoreState};
 use crate::store::{LmdbStore, OpenError, Store};
-use crate::topology::{HostSpec, ProcessSpec, Topology};
+use crate::topology::{HostSpec, ProcessSpec, Settings, Topology};
 use crate::wire::{VERSION, VERSION_OLDEST, Versions};
 
 /// How long queued messages have to leave at a clean shutdown.
@@ -93,12 +93,20 @@ pub enum RunError {
 ///
 /// Call it once, from the main thread: if that ends, the kernel kills the process with its supervisor.
 pub fn run_node(options: NodeOptions, file: PathBuf) -> Result<(), RunError> {
+    // The caller may have built the topology without this file.
+    let text = std::fs::read_to_string(&file).unwrap_or_default();
+    let settings = Topology::parse_with_settings(&text, "").map(|(_, settings)| settings).unwrap_or_default();
+    run_node_with(options, settings, file)
+}
+
+/// Like [`run_node`], with the settings that were parsed together with the topology.
+pub(crate) fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) -> Result<(), RunError> {
     // Its path, also if the file is replaced from now on.
     let program = std::env::current_exe().map_err(start_error)?;
     follow_parent()?;
     let process = LocalProcess::find(&options)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(start_error)?;
-    let result = runtime.block_on(run(&options, (file, program.clone()), &process));
+    let result = runtime.block_on(run(&options, settings, (file, program.clone()), &process));
     // Do not wait for threads: one may wait for a lock that is never released.
     runtime.shutdown_background();
     match result? {
@@ -193,6 +201,7 @@ fn listen(addr: SocketAddr) -> Result<TcpListener, RunError> {
 /// Returns what comes after this process, unless it was told to end.
 async fn run(
     options: &NodeOptions,
+    settings: Settings,
     (file, program): (PathBuf, PathBuf),
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
@@ -202,7 +211,7 @@ async fn run(
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
     // Before a key is made: a process that was started on a wrong machine must leave none there.
-    let socket = bind(process.spec.addr).map_err(start_error)?;
+    let socket = bind(settings.listen(&process.spec)).map_err(start_error)?;
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
     let store: Arc<dyn Store> = Arc::new(usable(options.place()?.open())?);
     let store_in_use = Arc::downgrade(&store);
@@ -213,8 +222,9 @@ async fn run(
     // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
     let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
 
+    let topology_hash = settings.unresolved(&options.topology).hash();
     let setup = tasks::Setup {
-        config: NodeConfig { pid: me.pid, ..node_config(options, &*store)? },
+        config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
         store,
         keyring,
@@ -229,7 +239,7 @@ async fn run(
     metrics.map(|serve| tracker.spawn(cancel.clone().run_until_cancelled_owned(serve)));
     let (ending, mut successor) = oneshot::channel();
     let turn = pids::pid_folder(&process.data, process.spec.host).join("turn");
-    let restart = Restart { me: options.id, file, topology: options.topology.clone(), turn, program };
+    let restart = Restart { me: options.id, file, topology: options.topology.clone(), settings, turn, program };
     tracker.spawn(restart.run(asked, cancel.clone(), events, ending));
     ChildMessage::Ready { ready: options.id }.send();
     tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));

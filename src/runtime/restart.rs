@@ -29,12 +29,15 @@ use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::core::io::Input;
 use crate::id::ProcessId;
-use crate::topology::Topology;
+use crate::net::lookup;
+use crate::topology::{ProcessSpec, Settings, Topology};
 
 /// Between two looks at the topology file.
 const LOOK: Duration = Duration::from_millis(500);
 /// The same after the program could not start: each attempt costs a process.
 const LOOK_AFTER_TRIAL: Duration = Duration::from_secs(5);
+/// The interval at which the DNS names of processes are resolved again.
+const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a successor has to find the others, before the next process of its host may go.
 const SETTLE: Duration = Duration::from_secs(1);
 /// So often is looked whether somebody starts a process again that has ended, 50 ms apart.
@@ -75,6 +78,8 @@ pub(super) struct Restart {
     pub(super) file: PathBuf,
     /// What it said when this process started.
     pub(super) topology: Topology,
+    /// The file's other settings at that time.
+    pub(super) settings: Settings,
     /// The file whose lock says whose turn it is.
     pub(super) turn: PathBuf,
     /// What the successor runs.
@@ -117,13 +122,15 @@ impl Restart {
         let _ = std::fs::remove_file(outdated_path(&pid_path));
         self.settle().await;
         let (mut last, mut refused, mut asked) = (String::new(), String::new(), false);
-        let mut harmless = None;
+        let (mut harmless, mut has_moved) = (None, false);
         let door = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
+        let mut moved = std::pin::pin!(self.moved().fuse());
         loop {
             tokio::select! {
                 () = sleep_until_beat(pause) => {}
                 _ = signal.recv() => asked = true,
+                () = &mut moved => has_moved = true,
             }
             pause = LOOK;
             let mut is_waiting = false;
@@ -131,7 +138,7 @@ impl Restart {
             let is_changed = change != Ok(Change::Nothing);
             let reason = match change {
                 Ok(Change::Unsettled) => continue,
-                Ok(Change::Nothing) if !asked => {
+                Ok(Change::Nothing) if !asked && !has_moved => {
                     if !std::mem::take(&mut refused).is_empty() {
                         let _ = std::fs::remove_file(outdated_path(&pid_path));
                     }
@@ -180,6 +187,19 @@ impl Restart {
         }
     }
 
+    /// Returns when the DNS name of a process resolves to a new address.
+    async fn moved(&self) {
+        while self.settings.has_names() {
+            tokio::time::sleep(RESOLVE_INTERVAL).await;
+            let (settings, topology) = (self.settings.clone(), self.topology.clone());
+            let resolved = tokio::task::spawn_blocking(move || settings.resolved(&topology, lookup)).await;
+            if resolved.is_ok_and(|resolved| resolved != self.topology) {
+                return tracing::info!("the DNS name of a process has a new address: restarting");
+            }
+        }
+        std::future::pending().await
+    }
+
     /// What the file means now. `last` is its text at the look before, and `harmless` one that is known to change nothing: to parse it
     /// at each look would be a twelfth of all that an idle process does.
     fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
@@ -198,8 +218,9 @@ impl Restart {
 
     /// What this text means for this process, or why it could not start with it.
     fn change(&self, text: &str) -> Result<Change, String> {
-        let topology = Topology::parse(text, &self.file.to_string_lossy()).map_err(|error| error.to_string())?;
-        if topology == self.topology {
+        let parsed = Topology::parse_with_settings(text, &self.file.to_string_lossy());
+        let (topology, settings) = parsed.map_err(|error| error.to_string())?;
+        if topology == self.settings.unresolved(&self.topology) && settings == self.settings {
             return Ok(Change::Nothing);
         }
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
@@ -210,9 +231,11 @@ impl Restart {
         }
         // Also another host: it would refuse the file, and go on alone.
         let runs = |host| self.topology.host(host).is_some();
-        if let Some(old) =
-            self.topology.processes().find(|old| topology.renames(old.host, (old.id, Some(old.addr)), runs))
-        {
+        let is_renamed = |old: &&ProcessSpec| {
+            topology.renames(old.host, (old.id, Some(old.addr).filter(|addr| !addr.ip().is_unspecified())), runs)
+        };
+        // In a managed file, a new host at the address of a removed one is a replacement.
+        if let Some(old) = self.topology.processes().find(is_renamed).filter(|_| settings.this_host.is_none()) {
             return Err(format!(
                 "{} has the data of {}: a host cannot be renamed; to replace it, remove it first",
                 old.id, old.host
@@ -222,16 +245,15 @@ impl Restart {
             return Ok(Change::Removed);
         };
         let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
-        if new.addr != old.addr {
-            UdpSocket::bind(new.addr).map_err(cannot_use)?;
+        let (listen, before) = (settings.listen(new), self.settings.listen(old));
+        if listen != before
+            && let Err(error) = UdpSocket::bind(listen)
+            && (error.kind() != ErrorKind::AddrInUse || !overlap(listen, before))
+        {
+            return Err(cannot_use(error));
         }
-        // This process still has its present ports. One at all addresses of the machine is in the way of one at any, and the reverse.
-        let is_own = |addr: SocketAddr| {
-            let is_in_the_way = |own: &SocketAddr| {
-                own.port() == addr.port() && (own.ip().is_unspecified() || addr.ip().is_unspecified())
-            };
-            [old.http, old.metrics].iter().flatten().any(is_in_the_way)
-        };
+        // This process still has its present ports.
+        let is_own = |addr: SocketAddr| [old.http, old.metrics].iter().flatten().any(|own| overlap(*own, addr));
         for (new, old) in [(new.http, old.http), (new.metrics, old.metrics)] {
             if let Some(addr) = new.filter(|_| new != old)
                 && let Err(error) = TcpListener::bind(addr)
@@ -270,6 +292,11 @@ impl Restart {
             PidFile::Process(_) | PidFile::Missing | PidFile::Left => Ok(()),
         }
     }
+}
+
+/// Whether two different addresses cannot both be bound, because one of them is the unspecified address with the same port.
+fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
+    one.port() == other.port() && (one.ip().is_unspecified() || other.ip().is_unspecified())
 }
 
 /// Tries whether a program could start in this one's place: it may be for another system, or too old for the data. The present one may
@@ -419,7 +446,14 @@ mod tests {
 
     fn restart(topology: &str, turn: PathBuf) -> Restart {
         let topology = Topology::parse(topology, "t.toml").unwrap();
-        Restart { me: "W1".parse().unwrap(), file: "t.toml".into(), topology, turn, program: PathBuf::new() }
+        Restart {
+            me: "W1".parse().unwrap(),
+            file: "t.toml".into(),
+            topology,
+            settings: Settings::default(),
+            turn,
+            program: PathBuf::new(),
+        }
     }
 
     #[test]

@@ -138,6 +138,14 @@ pub struct Web {
     pub contact: Option<String>,
 }
 
+impl Web {
+    /// The DNS name or IP address in `url`, without the port. An IPv6 address keeps its brackets.
+    pub(crate) fn host(&self) -> Option<&str> {
+        let (_, authority) = self.url.as_ref()?.split_once("://")?;
+        Some(authority.rsplit_once(':').filter(|_| !authority.ends_with(']')).map_or(authority, |(host, _)| host))
+    }
+}
+
 /// Who may register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

@@ -1,7 +1,7 @@
 //! From the text of a topology file to a checked [`Topology`], or to the line that is wrong.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU64;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -10,7 +10,12 @@ use std::time::Duration;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::acme::RawAcme;
+use super::address::{name_and_port, unresolved};
+use super::dns::RawDns;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
+use super::settings::Settings;
+use super::source::{Source, TopologyError};
 use crate::id::{HostId, ProcessId, is_word};
 use crate::limits::{HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
 
@@ -20,19 +25,11 @@ const LOG_ENTRIES_KEPT: u64 = 100_000;
 /// The default of `[log] max`. It bounds the disk space that a missing host costs the others.
 const LOG_ENTRIES_MAX: u64 = 2_000_000;
 
-/// What is wrong with a topology file, and where.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{file}:{line}: {reason}")]
-pub struct TopologyError {
-    file: String,
-    line: usize,
-    reason: String,
-}
-
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawTopology {
     cluster: Spanned<String>,
+    this_host: Option<Spanned<String>>,
     #[serde(default = "default_data")]
     data: PathBuf,
     #[serde(default = "default_certs")]
@@ -47,6 +44,8 @@ struct RawTopology {
     web: RawWeb,
     #[serde(default)]
     people: RawPeople,
+    acme: Option<Spanned<RawAcme>>,
+    dns: Option<Spanned<RawDns>>,
     #[serde(default)]
     host: Vec<RawHost>,
 }
@@ -60,6 +59,7 @@ struct RawWeb {
     #[serde(default)]
     behind_proxy: bool,
     contact: Option<String>,
+    floating_address: Option<IpAddr>,
 }
 
 #[derive(Deserialize, Default)]
@@ -100,6 +100,7 @@ struct RawPosts {
 #[serde(deny_unknown_fields)]
 struct RawHost {
     name: Spanned<String>,
+    public: Option<IpAddr>,
     #[serde(default)]
     process: Vec<RawProcess>,
 }
@@ -110,6 +111,7 @@ struct RawProcess {
     id: Spanned<String>,
     role: Role,
     addr: Spanned<String>,
+    listen: Option<Spanned<String>>,
     http: Option<Spanned<String>>,
     metrics: Option<Spanned<String>>,
 }
@@ -137,31 +139,55 @@ fn default_certs() -> PathBuf {
 
 /// Checks a file, and remembers in which line each name and address was defined.
 struct Checker<'a> {
-    text: &'a str,
-    file: &'a str,
+    source: Source<'a>,
+    settings: Settings,
     hosts: BTreeMap<HostId, usize>,
     ids: BTreeMap<ProcessId, usize>,
     addrs: BTreeMap<SocketAddr, usize>,
-    /// Addresses of TCP, which do not collide with those of UDP.
-    https: BTreeMap<SocketAddr, usize>,
+    named_addrs: BTreeMap<(String, u16), usize>,
+    /// The `http` and `metrics` addresses so far.
+    tcp: Vec<TcpUse>,
     is_http_safe: bool,
 }
 
+/// Identifies the machine of a process by its `addr`.
+#[derive(Clone, PartialEq, Eq)]
+enum Machine {
+    Loopback,
+    Ip(IpAddr),
+    Name(String),
+}
+
+/// A TCP address that a process listens on.
+struct TcpUse {
+    addr: SocketAddr,
+    host: HostId,
+    machine: Machine,
+    line: usize,
+}
+
 impl Topology {
-    /// Reads the text of a topology file. `file_name` appears in the error only.
+    /// Reads the text of a topology file. `file_name` appears in the error only. DNS names are not resolved: a process that has
+    /// one gets the unspecified address, `0.0.0.0`, with its port.
     pub fn parse(text: &str, file_name: &str) -> Result<Self, TopologyError> {
+        Self::parse_with_settings(text, file_name).map(|(topology, _)| topology)
+    }
+
+    /// Like [`Self::parse`], and also returns the file's other settings.
+    pub(crate) fn parse_with_settings(text: &str, file_name: &str) -> Result<(Self, Settings), TopologyError> {
         let mut checker = Checker {
-            text,
-            file: file_name,
+            source: Source { text, file: file_name },
+            settings: Settings::default(),
             hosts: BTreeMap::new(),
             ids: BTreeMap::new(),
             addrs: BTreeMap::new(),
-            https: BTreeMap::new(),
+            named_addrs: BTreeMap::new(),
+            tcp: Vec::new(),
             is_http_safe: false,
         };
         let raw: RawTopology = toml::from_str(text)
-            .map_err(|error| checker.refuse(error.span().unwrap_or(0..0), one_line(error.message())))?;
-        checker.topology(raw)
+            .map_err(|error| checker.source.error(error.span().unwrap_or(0..0), one_line(error.message())))?;
+        Ok((checker.topology(raw)?, checker.settings))
     }
 }
 
@@ -170,27 +196,18 @@ fn one_line(message: &str) -> String {
 }
 
 /// Whether only this machine reaches the cluster.
-fn is_local(web: &Web, hosts: &[HostSpec]) -> bool {
-    let mut addrs =
-        hosts.iter().flat_map(|host| &host.processes).flat_map(|process| [Some(process.addr), process.http]);
+fn is_local(web: &Web, hosts: &[HostSpec], settings: &Settings) -> bool {
+    let processes = hosts.iter().flat_map(|host| &host.processes);
+    let mut addrs = processes.flat_map(|process| [Some(process.addr), Some(settings.listen(process)), process.http]);
     web.url.is_none() && !web.behind_proxy && addrs.all(|addr| addr.is_none_or(|addr| addr.ip().is_loopback()))
 }
 
 impl Checker<'_> {
-    fn line(&self, span: &Range<usize>) -> usize {
-        let start = span.start.min(self.text.len());
-        1 + self.text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count()
-    }
-
-    fn refuse(&self, span: Range<usize>, reason: impl Into<String>) -> TopologyError {
-        TopologyError { file: self.file.to_owned(), line: self.line(&span), reason: reason.into() }
-    }
-
     fn topology(&mut self, raw: RawTopology) -> Result<Topology, TopologyError> {
         let cluster = raw.cluster.get_ref();
         if cluster.is_empty() || cluster.len() > 32 || !is_word(cluster) {
             let reason = format!("a cluster name must be 1 to 32 letters, digits, '_' or '-', not {cluster:?}");
-            return Err(self.refuse(raw.cluster.span(), reason));
+            return Err(self.source.error(raw.cluster.span(), reason));
         }
         let kept = raw.log.kept.unwrap_or(LOG_ENTRIES_KEPT);
         let max = raw.log.max.as_ref().map_or_else(|| LOG_ENTRIES_MAX.max(kept), |max| *max.get_ref());
@@ -198,20 +215,21 @@ impl Checker<'_> {
             && max < kept
         {
             let reason = format!("[log] max is {max}, but must be at least [log] kept ({kept})");
-            return Err(self.refuse(stated.span(), reason));
+            return Err(self.source.error(stated.span(), reason));
         }
         let posts = self.posts(&raw.posts)?;
         if raw.host.is_empty() {
-            return Err(self.refuse(0..0, "there is no host: add a [[host]] with at least one [[host.process]]"));
+            return Err(self.source.error(0..0, "there is no host: add a [[host]] with at least one [[host.process]]"));
         }
         if let Some(host) = raw.host.get(HOSTS_MAX) {
-            return Err(self.refuse(host.name.span(), format!("a cluster has at most {HOSTS_MAX} hosts")));
+            return Err(self.source.error(host.name.span(), format!("a cluster has at most {HOSTS_MAX} hosts")));
         }
         let web = self.web(&raw.web)?;
+        self.settings = self.settings(&raw, &web)?;
         // Passwords and tokens must not cross a network in the clear.
-        self.is_http_safe = web.tls.is_some() || web.behind_proxy;
+        self.is_http_safe = web.tls.is_some() || web.behind_proxy || self.settings.acme.is_some();
         let hosts = raw.host.iter().map(|host| self.host(host)).collect::<Result<Vec<_>, _>>()?;
-        let is_local = is_local(&web, &hosts);
+        let is_local = is_local(&web, &hosts, &self.settings);
         let registration = if is_local { Registration::Open } else { Registration::Invite };
         let readers = if raw.people.public.unwrap_or(is_local) { Readers::Everybody } else { Readers::People };
         Ok(Topology {
@@ -235,49 +253,73 @@ impl Checker<'_> {
             let host = ["https://", "http://"].iter().find_map(|scheme| url.get_ref().strip_prefix(scheme));
             if host.is_none_or(|host| host.is_empty() || host.contains(['/', ' '])) {
                 let reason = "url must be a scheme and a host, such as \"https://social.example\"";
-                return Err(self.refuse(url.span(), format!("{reason}, not {:?}", url.get_ref())));
+                return Err(self.source.error(url.span(), format!("{reason}, not {:?}", url.get_ref())));
             }
         }
         let tls = match (&raw.cert, &raw.key) {
             (Some(cert), Some(key)) => Some((cert.get_ref().clone(), key.get_ref().clone())),
             (None, None) => None,
             (Some(one), None) | (None, Some(one)) => {
-                return Err(self.refuse(one.span(), "cert and key must be set together"));
+                return Err(self.source.error(one.span(), "cert and key must be set together"));
             }
         };
         let url = raw.url.as_ref().map(|url| as_origin(url.get_ref()));
         Ok(Web { url, tls, behind_proxy: raw.behind_proxy, contact: raw.contact.clone() })
     }
 
-    fn addr(&self, what: &str, example: &str, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
-        let text = raw.get_ref();
-        let reason = || format!("{what} must be IP:PORT, such as {example}, not {text:?}; DNS names are not supported");
-        text.parse().map_err(|_| self.refuse(raw.span(), reason()))
+    /// Validates the tables that only [`Settings`] holds. Hosts and processes add their own keys later.
+    fn settings(&self, raw: &RawTopology, web: &Web) -> Result<Settings, TopologyError> {
+        let source = &self.source;
+        let this_host = |name: &Spanned<String>| {
+            name.get_ref().parse::<HostId>().map_err(|error| source.error(name.span(), error.to_string()))
+        };
+        Ok(Settings {
+            this_host: raw.this_host.as_ref().map(this_host).transpose()?,
+            acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,
+            dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
+            floating_address: raw.web.floating_address,
+            ..Settings::default()
+        })
     }
 
-    fn http(&mut self, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
-        let (span, addr) = (raw.span(), self.addr("http", "127.0.0.1:6080", raw)?);
+    /// An address that a process binds.
+    fn local_addr(&self, key: &str, example: &str, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
+        let text = raw.get_ref();
+        let reason = || format!("{key} must be IP:PORT, such as {example}, not {text:?}");
+        text.parse().map_err(|_| self.source.error(raw.span(), reason()))
+    }
+
+    fn http(&mut self, raw: &Spanned<String>, host: HostId, machine: &Machine) -> Result<SocketAddr, TopologyError> {
+        let (span, addr) = (raw.span(), self.local_addr("http", "127.0.0.1:6080", raw)?);
         if !addr.ip().is_loopback() && !self.is_http_safe {
             let reason = format!(
-                "{addr} can be reached from other machines: set [web] cert and key, or behind_proxy = true if a proxy \
-                 terminates TLS"
+                "{addr} can be reached from other machines: set [web] cert and key, add [acme], or set behind_proxy = true \
+                 if a proxy terminates TLS"
             );
-            return Err(self.refuse(span, reason));
+            return Err(self.source.error(span, reason));
         }
-        self.only(addr, span)
+        self.claim_tcp(addr, span, host, machine)
     }
 
-    fn metrics(&mut self, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
-        let addr = self.addr("metrics", "127.0.0.1:6090", raw)?;
-        self.only(addr, raw.span())
+    fn metrics(&mut self, raw: &Spanned<String>, host: HostId, machine: &Machine) -> Result<SocketAddr, TopologyError> {
+        let addr = self.local_addr("metrics", "127.0.0.1:6090", raw)?;
+        self.claim_tcp(addr, raw.span(), host, machine)
     }
 
-    /// Refuses a second use of an address for HTTP.
-    fn only(&mut self, addr: SocketAddr, span: Range<usize>) -> Result<SocketAddr, TopologyError> {
-        match self.https.insert(addr, self.line(&span)) {
-            Some(line) => Err(self.refuse(span, format!("address {addr} is already used on line {line}"))),
-            None => Ok(addr),
+    /// Rejects a second use of a TCP address on one machine.
+    fn claim_tcp(
+        &mut self,
+        addr: SocketAddr,
+        span: Range<usize>,
+        host: HostId,
+        machine: &Machine,
+    ) -> Result<SocketAddr, TopologyError> {
+        let collides = |other: &&TcpUse| other.addr == addr && (other.host == host || other.machine == *machine);
+        if let Some(TcpUse { line, .. }) = self.tcp.iter().find(collides) {
+            return Err(self.source.error(span, format!("address {addr} is already used on line {line}")));
         }
+        self.tcp.push(TcpUse { addr, host, machine: machine.clone(), line: self.source.line(&span) });
+        Ok(addr)
     }
 
     fn posts(&self, raw: &RawPosts) -> Result<PostsKept, TopologyError> {
@@ -287,42 +329,77 @@ impl Checker<'_> {
                 let age = age(text.get_ref());
                 Some(age.filter(|age| *age >= POSTS_AGE_MIN).ok_or_else(|| {
                     let reason = "max_age must be whole days or hours, such as \"90d\" or \"36h\", and at least \"1h\"";
-                    self.refuse(text.span(), format!("{reason}, not {:?}", text.get_ref()))
+                    self.source.error(text.span(), format!("{reason}, not {:?}", text.get_ref()))
                 })?)
             }
         };
         if let Some(count) = raw.max_count.as_ref().filter(|count| *count.get_ref() == 0) {
-            return Err(self.refuse(count.span(), "max_count must be at least 1"));
+            return Err(self.source.error(count.span(), "max_count must be at least 1"));
         }
         Ok(PostsKept { max_age, max_count: raw.max_count.as_ref().map(|count| *count.get_ref()) })
     }
 
     fn host(&mut self, raw: &RawHost) -> Result<HostSpec, TopologyError> {
         let span = raw.name.span();
-        let id: HostId = raw.name.get_ref().parse().map_err(|error| self.refuse(span.clone(), format!("{error}")))?;
-        if let Some(line) = self.hosts.insert(id, self.line(&span)) {
-            return Err(self.refuse(span, format!("host {id} is already defined on line {line}")));
+        let id: HostId =
+            raw.name.get_ref().parse().map_err(|error| self.source.error(span.clone(), format!("{error}")))?;
+        if let Some(line) = self.hosts.insert(id, self.source.line(&span)) {
+            return Err(self.source.error(span, format!("host {id} is already defined on line {line}")));
         }
         if raw.process.is_empty() {
-            return Err(self.refuse(span, format!("host {id} has no process: add a [[host.process]]")));
+            return Err(self.source.error(span, format!("host {id} has no process: add a [[host.process]]")));
         }
         if let Some(process) = raw.process.get(HOST_PROCESSES_MAX) {
             let reason = format!("host {id} has more than {HOST_PROCESSES_MAX} processes");
-            return Err(self.refuse(process.id.span(), reason));
+            return Err(self.source.error(process.id.span(), reason));
         }
         let processes = raw.process.iter().map(|process| self.process(id, process)).collect::<Result<_, _>>()?;
+        self.settings.public.extend(raw.public.map(|ip| (id, ip)));
         Ok(HostSpec { id, processes })
     }
 
     fn process(&mut self, host: HostId, raw: &RawProcess) -> Result<ProcessSpec, TopologyError> {
         let span = raw.id.span();
-        let id: ProcessId = raw.id.get_ref().parse().map_err(|error| self.refuse(span.clone(), format!("{error}")))?;
-        if let Some(line) = self.ids.insert(id, self.line(&span)) {
-            return Err(self.refuse(span, format!("process {id} is already defined on line {line}")));
+        let id: ProcessId =
+            raw.id.get_ref().parse().map_err(|error| self.source.error(span.clone(), format!("{error}")))?;
+        if let Some(line) = self.ids.insert(id, self.source.line(&span)) {
+            return Err(self.source.error(span, format!("process {id} is already defined on line {line}")));
         }
-        let (span, addr) = (raw.addr.span(), self.addr("an address", "127.0.0.1:6001", &raw.addr)?);
+        let (addr, machine) = self.advertised(id, &raw.addr)?;
+        if let Some(listen) = &raw.listen {
+            let local = self.local_addr("listen", "0.0.0.0:6001", listen)?;
+            if local.port() == 0 {
+                return Err(self.source.error(listen.span(), "listen needs a nonzero port"));
+            }
+            self.settings.listen.insert(id, local);
+        }
+        let http = raw.http.as_ref().map(|http| self.http(http, host, &machine)).transpose()?;
+        let metrics = raw.metrics.as_ref().map(|metrics| self.metrics(metrics, host, &machine)).transpose()?;
+        Ok(ProcessSpec { id, host, role: raw.role, addr, http, metrics })
+    }
+
+    /// The address at which others reach a process, and the machine that it identifies.
+    fn advertised(&mut self, id: ProcessId, raw: &Spanned<String>) -> Result<(SocketAddr, Machine), TopologyError> {
+        let (span, text) = (raw.span(), raw.get_ref());
+        if let Ok(addr) = text.parse::<SocketAddr>() {
+            let ip = addr.ip().to_canonical();
+            return Ok((self.literal(addr, span)?, if ip.is_loopback() { Machine::Loopback } else { Machine::Ip(ip) }));
+        }
+        let Some((name, port)) = name_and_port(text).filter(|(_, port)| *port != 0) else {
+            let reason = format!("an address must be IP:PORT or NAME:PORT, such as 127.0.0.1:6001, not {text:?}");
+            return Err(self.source.error(span, reason));
+        };
+        if let Some(line) = self.named_addrs.insert((name.clone(), port), self.source.line(&span)) {
+            return Err(self.source.error(span, format!("address {text} is already used on line {line}")));
+        }
+        self.settings.names.insert(id, name.clone());
+        Ok((unresolved(port), Machine::Name(name)))
+    }
+
+    /// Rejects an IP address that other processes cannot connect to.
+    fn literal(&mut self, addr: SocketAddr, span: Range<usize>) -> Result<SocketAddr, TopologyError> {
         if addr.port() == 0 || addr.ip().is_unspecified() {
-            return Err(self.refuse(
+            return Err(self.source.error(
                 span,
                 format!("other processes cannot connect to {addr}: use the machine's IP address and a nonzero port"),
             ));
@@ -333,20 +410,18 @@ impl Checker<'_> {
         {
             let reason =
                 format!("{addr} needs the index of its network interface, as in [{}%2]:{}", v6.ip(), v6.port());
-            return Err(self.refuse(span, reason));
+            return Err(self.source.error(span, reason));
         }
         let is_v4 = |addr: &SocketAddr| addr.ip().to_canonical().is_ipv4();
         if let Some((other, line)) = self.addrs.iter().find(|(other, _)| is_v4(other) != is_v4(&addr)) {
             let reason =
                 format!("{addr} cannot reach {other} on line {line}: the addresses must be all IPv4 or all IPv6");
-            return Err(self.refuse(span, reason));
+            return Err(self.source.error(span, reason));
         }
-        if let Some(line) = self.addrs.insert(addr, self.line(&span)) {
-            return Err(self.refuse(span, format!("address {addr} is already used on line {line}")));
+        if let Some(line) = self.addrs.insert(addr, self.source.line(&span)) {
+            return Err(self.source.error(span, format!("address {addr} is already used on line {line}")));
         }
-        let http = raw.http.as_ref().map(|http| self.http(http)).transpose()?;
-        let metrics = raw.metrics.as_ref().map(|metrics| self.metrics(metrics)).transpose()?;
-        Ok(ProcessSpec { id, host, role: raw.role, addr, http, metrics })
+        Ok(addr)
     }
 }
 
@@ -358,181 +433,4 @@ fn as_origin(url: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SMALL: &str = "cluster = \"c\"\n[[host]]\nname = \"a\"\n[[host.process]]\nid = \"A1\"\nrole = \"worker\"\naddr = \"127.0.0.1:7001\"\n";
-
-    fn refusal(text: &str) -> String {
-        Topology::parse(text, "t.toml").unwrap_err().to_string()
-    }
-
-    fn process(id: &str, port: u16) -> String {
-        format!("[[host.process]]\nid = \"{id}\"\nrole = \"worker\"\naddr = \"127.0.0.1:{port}\"\n")
-    }
-
-    #[test]
-    fn addresses_that_do_not_reach_each_other_are_refused() {
-        let second = |addr: &str| format!("{SMALL}{}", process("A2", 7002).replace("127.0.0.1:7002", addr));
-        assert!(refusal(&second("[::1]:7002")).contains("[::1]:7002 cannot reach 127.0.0.1:7001 on line 7"));
-        assert!(refusal(&second("[fe80::1]:7002")).contains("[fe80::1%2]:7002"));
-        assert!(refusal(&second("a.example:7002")).contains("DNS names are not supported"));
-        assert!(Topology::parse(&second("[::ffff:127.0.0.1]:7002"), "t.toml").is_ok());
-    }
-
-    #[test]
-    fn the_smallest_file_has_defaults() {
-        let topology = Topology::parse(SMALL, "t.toml").unwrap();
-        assert_eq!(topology.ack, AckLevel::Peer);
-        assert_eq!((topology.data, topology.certs), ("data".into(), "certs".into()));
-        assert_eq!(topology.log_entries_kept, LOG_ENTRIES_KEPT);
-        assert_eq!(topology.hosts.len(), 1);
-        assert_eq!(topology.hosts[0].processes[0].id, "A1".parse().unwrap());
-    }
-
-    #[test]
-    fn the_files_of_this_repository_are_valid() {
-        let lenss = Topology::parse(include_str!("../../topology/lenss.toml"), "lenss.toml").unwrap();
-        let placed: Vec<String> = lenss
-            .processes()
-            .map(|process| format!("{} {} {} {}", process.host, process.id, process.role, process.addr.port()))
-            .collect();
-        assert_eq!(
-            placed,
-            [
-                "lenss1 M1 master 6001",
-                "lenss1 M2 master 6002",
-                "lenss1 M3 master 6003",
-                "lenss1 M4 connector 6004",
-                "lenss3 W5 worker 6005",
-                "lenss3 W6 worker 6006",
-                "lenss3 W7 connector 6007",
-                "lenss4 W8 worker 6008",
-                "lenss4 W9 worker 6009",
-                "lenss4 W10 connector 6010",
-            ]
-        );
-        let spread = Topology::parse(include_str!("../../topology/spread.toml"), "spread.toml").unwrap();
-        assert_eq!(spread.hosts.iter().map(|host| host.processes.len()).collect::<Vec<_>>(), [4, 4, 4]);
-        assert_ne!(lenss.hash(), spread.hash());
-    }
-
-    #[test]
-    fn unknown_keys_are_refused_with_their_line() {
-        assert!(refusal(&format!("colour = 1\n{SMALL}")).starts_with("t.toml:1: unknown field `colour`"));
-        assert!(refusal(&format!("{SMALL}weight = 3\n")).starts_with("t.toml:8: unknown field `weight`"));
-        assert!(refusal(&SMALL.replace("name = \"a\"", "name = \"a\"\nrack = 1")).starts_with("t.toml:4: "));
-        assert!(refusal(&format!("{SMALL}[log]\nsize = 3\n")).starts_with("t.toml:9: unknown field `size`"));
-    }
-
-    #[test]
-    fn duplicates_are_refused_with_both_lines() {
-        assert_eq!(
-            refusal(&format!("{SMALL}{}", process("A1", 7002))),
-            "t.toml:9: process A1 is already defined on line 5"
-        );
-        assert_eq!(
-            refusal(&format!("{SMALL}{}", process("A2", 7001))),
-            "t.toml:11: address 127.0.0.1:7001 is already used on line 7"
-        );
-        assert_eq!(
-            refusal(&format!("{SMALL}[[host]]\nname = \"a\"\n{}", process("A2", 7002))),
-            "t.toml:9: host a is already defined on line 3"
-        );
-    }
-
-    #[test]
-    fn a_host_without_a_process_is_refused() {
-        assert!(refusal(&format!("{SMALL}[[host]]\nname = \"b\"\n")).starts_with("t.toml:9: host b has no process"));
-        assert!(refusal("cluster = \"c\"\n").starts_with("t.toml:1: there is no host"));
-    }
-
-    #[test]
-    fn too_many_are_refused() {
-        let many: String = (0..16).map(|n| process(&format!("B{n}"), 8000 + n)).collect();
-        assert_eq!(refusal(&format!("{SMALL}{many}")), "t.toml:69: host a has more than 16 processes");
-        let hosts: String =
-            (0..16).map(|n| format!("[[host]]\nname = \"h{n}\"\n{}", process(&format!("B{n}"), 8000 + n))).collect();
-        assert_eq!(refusal(&format!("{SMALL}{hosts}")), "t.toml:99: a cluster has at most 16 hosts");
-    }
-
-    #[test]
-    fn bad_names_roles_and_addresses_are_refused() {
-        assert!(refusal(&SMALL.replace("\"A1\"", "\"A 1\"")).starts_with("t.toml:5: a process id must be"));
-        assert!(refusal(&SMALL.replace("\"a\"", "\"\"")).starts_with("t.toml:3: a host name must be"));
-        assert!(refusal(&SMALL.replace("\"c\"", "\"a/b\"")).starts_with("t.toml:1: a cluster name must be"));
-        assert!(refusal(&SMALL.replace("worker", "king")).starts_with("t.toml:6: unknown variant `king`"));
-        assert!(refusal(&SMALL.replace("127.0.0.1:7001", "here")).starts_with("t.toml:7: an address must be"));
-        assert!(
-            refusal(&SMALL.replace("127.0.0.1:7001", "0.0.0.0:7001")).starts_with("t.toml:7: other processes cannot")
-        );
-        assert!(refusal(&SMALL.replace(":7001", ":0")).starts_with("t.toml:7: other processes cannot"));
-        assert!(refusal(&format!("ack = \"some\"\n{SMALL}")).starts_with("t.toml:1: unknown variant `some`"));
-        assert!(refusal(&format!("{SMALL}[log]\nkept = 9\nmax = 3\n")).starts_with("t.toml:10: [log] max is 3"));
-        assert!(refusal("cluster = \n").starts_with("t.toml:1: "));
-    }
-
-    #[test]
-    fn posts_are_limited_by_age_and_count() {
-        let posts = |text: &str| Topology::parse(&format!("{SMALL}[posts]\n{text}"), "t.toml").unwrap().posts;
-        let days = |days: u32| Some(crate::time::DAY * days);
-        assert_eq!(posts(""), PostsKept::default());
-        assert_eq!(posts("max_age = \"90d\"\n"), PostsKept { max_age: days(90), max_count: None });
-        assert_eq!(posts("max_age = \"48h\"\nmax_count = 7\n"), PostsKept { max_age: days(2), max_count: Some(7) });
-        for wrong in ["", "d", "0h", "90", "9m", "+1d", "1.5d", "99999999999d", "1é"] {
-            let text = refusal(&format!("{SMALL}[posts]\nmax_age = \"{wrong}\"\n"));
-            assert!(text.starts_with("t.toml:9: max_age must be whole days or hours"), "{text}");
-        }
-        assert!(refusal(&format!("{SMALL}[posts]\nmax_count = 0\n")).starts_with("t.toml:9: max_count must be"));
-        for budget in ["megabytes_per_day", "registrations_per_hour"] {
-            assert!(refusal(&format!("{SMALL}[people]\n{budget} = 0\n")).starts_with("t.toml:9: "), "{budget}");
-        }
-        assert!(refusal(&format!("{SMALL}[posts]\nage = 3\n")).starts_with("t.toml:9: unknown field `age`"));
-    }
-
-    #[test]
-    fn browsers_are_served_in_the_clear_on_this_machine_only() {
-        let web = |addr: &str, web: &str| format!("{SMALL}http = \"{addr}\"\n[web]\n{web}");
-        let topology = Topology::parse(&web("127.0.0.1:6080", "url = \"https://G.example:443\"\n"), "t.toml").unwrap();
-        assert_eq!(topology.hosts[0].processes[0].http, Some("127.0.0.1:6080".parse().unwrap()));
-        assert_eq!(topology.web.url.as_deref(), Some("https://g.example"));
-        assert!(refusal(&web("0.0.0.0:6080", "")).starts_with("t.toml:8: 0.0.0.0:6080 can be reached from other"));
-        for safe in ["behind_proxy = true\n", "cert = \"a.pem\"\nkey = \"b.pem\"\n"] {
-            assert!(Topology::parse(&web("0.0.0.0:6080", safe), "t.toml").is_ok());
-        }
-        assert!(refusal(&web("here", "")).starts_with("t.toml:8: http must be"));
-        let metrics = |addr: &str| format!("{SMALL}http = \"127.0.0.1:6080\"\nmetrics = \"{addr}\"\n");
-        let topology = Topology::parse(&metrics("127.0.0.1:6090"), "t.toml").unwrap();
-        assert_eq!(topology.hosts[0].processes[0].metrics, Some("127.0.0.1:6090".parse().unwrap()));
-        assert!(refusal(&metrics("127.0.0.1:6080")).contains("already used on line 8"));
-        assert!(refusal(&web("127.0.0.1:1", "cert = \"a\"\n")).starts_with("t.toml:10: cert and key"));
-        assert!(refusal(&web("127.0.0.1:1", "url = \"g.example\"\n")).starts_with("t.toml:10: url must be"));
-    }
-
-    #[test]
-    fn a_cluster_that_others_reach_takes_and_shows_nothing_without_being_told() {
-        let rules = |text: &str| {
-            let topology = Topology::parse(text, "t.toml").unwrap();
-            (topology.registration, topology.readers)
-        };
-        let away = SMALL.replace("127.0.0.1", "192.0.2.1");
-        assert_eq!(rules(SMALL), (Registration::Open, Readers::Everybody));
-        assert_eq!(rules(&away), (Registration::Invite, Readers::People));
-        assert_eq!(rules(&format!("{SMALL}[web]\nbehind_proxy = true\n")), (Registration::Invite, Readers::People));
-        let told = format!("{away}[people]\nregistration = \"closed\"\npublic = true\n");
-        assert_eq!(rules(&told), (Registration::Closed, Readers::Everybody));
-    }
-
-    #[test]
-    fn the_hash_ignores_comments_and_folders() {
-        let topology = Topology::parse(SMALL, "t.toml").unwrap();
-        let commented = Topology::parse(&format!("# a comment\ndata = \"elsewhere\"\n{SMALL}"), "t.toml").unwrap();
-        let other = Topology::parse(&SMALL.replace("7001", "7002"), "t.toml").unwrap();
-        assert_eq!(topology.hash(), commented.hash());
-        assert_ne!(topology.hash(), other.hash());
-        let posts = |text: &str| Topology::parse(&format!("{SMALL}[posts]\n{text}"), "t.toml").unwrap().hash();
-        assert_eq!(topology.hash(), posts(""));
-        assert_ne!(topology.hash(), posts("max_count = 7\n"));
-        assert_eq!(topology.hash(), 0x65ae_4cce, "hosts with different versions compare their hashes");
-    }
-}
+mod tests;

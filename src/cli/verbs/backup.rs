@@ -215,7 +215,11 @@ mod tests {
         }
         let topology = Topology::parse(&text, "t.toml").unwrap();
         let data = folder.path().join(&topology.data);
-        let file = || TopologyFile { path: folder.path().join("t.toml"), topology: topology.clone() };
+        let file = || TopologyFile {
+            path: folder.path().join("t.toml"),
+            topology: topology.clone(),
+            settings: Default::default(),
+        };
         let here = |named: Option<&str>| {
             let place = local_host_place(&file(), named.map(|host| host.parse().unwrap()));
             place.map(|place| place.host.to_string()).map_err(|failure| (failure.kind, failure.message))

@@ -32,7 +32,8 @@ impl Verb for Config {
         let Action::Check { file } = self.action;
         let file = file.map_or_else(|| context.topology(), |path| Ok(TopologyFile::read(&path)?))?;
         let topology = &file.topology;
-        let (cluster, ack, hash) = (&topology.cluster, topology.ack, format!("{:08x}", topology.hash()));
+        let (cluster, ack, hash) =
+            (&topology.cluster, topology.ack, format!("{:08x}", file.settings.unresolved(topology).hash()));
         let (hosts, processes) = (topology.hosts.len(), topology.processes().count());
         let value =
             json!({"cluster": cluster, "hosts": hosts, "processes": processes, "ack": ack.to_string(), "hash": hash});

@@ -16,7 +16,7 @@ use crate::cli::options::LogOptions;
 use crate::cli::output::{is_journal, wants_colours};
 use crate::cli::runner::Verb;
 use crate::id::ProcessId;
-use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node, tell_removed};
+use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
 use crate::web::{self, DoorOptions};
 
 /// Between two attempts to serve browsers and apps.
@@ -54,7 +54,7 @@ impl Verb for Node {
         start_log(self.log.filter()?);
         allow_connections();
         open_door(&file, self.id)?;
-        run_node(options, file.path).map_err(failure)
+        run_node_with(options, file.settings, file.path).map_err(failure)
     }
 }
 

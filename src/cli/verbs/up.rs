@@ -25,7 +25,7 @@ use crate::client::ClusterStatus;
 use crate::id::{HostId, ProcessId};
 use crate::ops::clock::now;
 use crate::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
-use crate::runtime::{Occupied, check_no_host_is_renamed, occupied};
+use crate::runtime::{Occupied, check_no_host_is_renamed};
 use crate::topology::{Role, Topology};
 use page_link::page_link;
 
@@ -124,7 +124,7 @@ async fn check_free(file: &TopologyFile, hosts: &[HostId]) -> Result<(), Failure
     let deadline = now() + END_WAIT;
     loop {
         // What cannot be looked at, a process will refuse with the reason.
-        let found = hosts.iter().find_map(|host| occupied(&file.topology, &file.base(), *host).ok().flatten());
+        let found = hosts.iter().find_map(|host| file.occupied(*host).ok().flatten());
         match found {
             None => return Ok(()),
             Some(Occupied::Elsewhere(id, addr)) => {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::finding::{Finding, bad, good};
 use crate::id::ProcessId;
 use crate::limits;
-use crate::ops::topology_file::{TopologyFile, is_elsewhere};
-use crate::runtime::{LocalNode, Occupied, occupied};
+use crate::ops::topology_file::TopologyFile;
+use crate::runtime::{LocalNode, Occupied};
 use crate::topology::{HostSpec, ProcessSpec};
 
 /// How long a gateway may take to accept a connection.
@@ -23,12 +23,14 @@ pub(super) struct Checked {
 
 /// Checks the processes and gateways of a host on this machine.
 pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Checked {
-    let found = occupied(&file.topology, &file.base(), host.id);
+    let found = file.occupied(host.id);
     let paused = paused(file, host);
     let (mut findings, is_stopped) = match &found {
         Ok(Some(Occupied::Running(running))) if paused.len() < running.len() => (check_gateways(host, &paused), false),
         // The other program may be this host under another name. Its status then reveals that.
-        Ok(Some(Occupied::InUse(_, addr))) if host.processes.iter().any(|process| process.addr == *addr) => {
+        Ok(Some(Occupied::InUse(_, addr)))
+            if host.processes.iter().any(|process| file.settings.listen(process) == *addr) =>
+        {
             (Vec::new(), false)
         }
         Ok(None | Some(Occupied::Running(_) | Occupied::InUse(..))) => (Vec::new(), true),
@@ -56,7 +58,7 @@ pub(super) fn check_buffers() -> Finding {
 
 fn check_running(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Option<Occupied>>) -> Finding {
     let (check, name) = ("ports", host.id);
-    if let Some(ProcessSpec { id, addr, .. }) = host.processes.iter().find(|process| is_elsewhere(process)) {
+    if let Some(ProcessSpec { id, addr, .. }) = host.processes.iter().find(|process| file.is_elsewhere(process)) {
         let hint = format!("compare `ip address` with {}", file.shown());
         return bad(check, format!("{addr} of {id} is not an address of this machine"), hint);
     }
