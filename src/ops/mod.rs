@@ -12,6 +12,8 @@ pub(crate) mod error;
 pub(crate) mod export;
 mod file_alarms;
 pub(crate) mod import;
+#[allow(dead_code, reason = "`gaggle init` is its first user")]
+pub(crate) mod keepalived;
 pub(crate) mod latency;
 pub(crate) mod mirror;
 pub(crate) mod reporter;

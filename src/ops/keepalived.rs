@@ -1,0 +1,202 @@
+//! keepalived's configuration for a floating address: one IP address that moves to a machine whose gateway is ready.
+//!
+//! Every machine gets the same base priority and lists no peers (VRRP uses multicast), so the file stays valid when hosts
+//! are added. Three checks raise the priority, and a machine takes the address only from one with a lower priority.
+//! A failed check never withdraws the address, because ACME must reach some machine before any gateway is ready.
+//!
+//! `tests/outage` runs this configuration with keepalived.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
+
+use if_addrs::IfAddr;
+
+use crate::id::HostId;
+use crate::topology::{Settings, Topology};
+
+/// Seconds between advertisements. A takeover needs three missed ones and a skew, about 0.5 s. That is before TCP's second
+/// retransmission (0.6 s) and its first repeated SYN (1 s).
+const ADVERT_SECONDS: &str = "0.15";
+
+/// An address of one of this machine's network interfaces.
+#[derive(Debug)]
+struct Interface {
+    name: String,
+    address: IpAddr,
+    prefix: u8,
+}
+
+/// The text of `keepalived.conf` for `host`, which must be this machine.
+pub(crate) fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<String> {
+    let floating = settings.floating_address.ok_or_else(|| io::Error::other("no floating address is configured"))?;
+    let mut processes = topology.processes().filter(|process| process.host == host);
+    let Some((process, gateway)) = processes.find_map(|process| Some((process, process.http?))) else {
+        return Err(io::Error::other(format!("{host} has no gateway. Give one of its processes an `http` address")));
+    };
+    if topology.processes().any(|other| other.addr.ip() == floating) {
+        return Err(io::Error::other(format!(
+            "{floating} is the address of a host. Choose an unused floating address"
+        )));
+    }
+    let interfaces = interfaces()?;
+    let interface = choose(&interfaces, process.addr.ip(), floating).map_err(io::Error::other)?;
+    // Port 80 answers before there is a certificate, and costs no TLS handshake.
+    let (scheme, port) = match &settings.acme {
+        Some(acme) => ("http", acme.http),
+        None if settings.is_https(topology) => ("https", gateway.port()),
+        None => ("http", gateway.port()),
+    };
+    let local = match gateway.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        ip @ (IpAddr::V4(_) | IpAddr::V6(_)) => ip,
+    };
+    Ok(render(floating, interface, &format!("{scheme}://{}/readyz", SocketAddr::new(local, port))))
+}
+
+/// The lines that tell the operator how to use the configuration in `file`. Empty without a floating address.
+pub(crate) fn next_steps(topology: &Topology, settings: &Settings, file: &Path) -> Vec<String> {
+    let Some(floating) = settings.floating_address else { return Vec::new() };
+    let quoted = file.display().to_string().replace('\'', r"'\''");
+    let mut lines = vec![
+        "Start keepalived on this machine, as root:".to_owned(),
+        "  apt install keepalived curl".to_owned(),
+        format!("  install -b -m 644 '{quoted}' /etc/keepalived/keepalived.conf && systemctl restart keepalived"),
+    ];
+    if let Some(name) = topology.web.host().filter(|_| settings.dns.is_none()) {
+        lines.push(format!("Point {name} at {floating}."));
+    }
+    lines
+}
+
+fn interfaces() -> io::Result<Vec<Interface>> {
+    let convert = |found: if_addrs::Interface| {
+        let prefix = match &found.addr {
+            IfAddr::V4(addr) => addr.prefixlen,
+            IfAddr::V6(addr) => addr.prefixlen,
+        };
+        // The label of a secondary address is `eth0:1`.
+        Interface { name: found.name.split(':').next().unwrap_or_default().to_owned(), address: found.ip(), prefix }
+    };
+    Ok(if_addrs::get_if_addrs()?.into_iter().map(convert).collect())
+}
+
+/// The name of an interface on the floating address's network. The one with the machine's `own` address is preferred, but
+/// the cluster may use a private network while the floating address is on a public one.
+fn choose(interfaces: &[Interface], own: IpAddr, floating: IpAddr) -> Result<&str, String> {
+    let near = interfaces.iter().filter(|interface| interface.reaches(floating));
+    let chosen = near.min_by_key(|interface| interface.address != own);
+    chosen.map(|interface| interface.name.as_str()).ok_or_else(|| {
+        format!(
+            "the floating address {floating} is on none of this machine's networks. Choose an unused address of the \
+             network that all machines share, or use --dns for machines in different places"
+        )
+    })
+}
+
+impl Interface {
+    /// Whether `other` is on this interface's network.
+    fn reaches(&self, other: IpAddr) -> bool {
+        let shared_bits = match (self.address, other) {
+            (IpAddr::V4(own), IpAddr::V4(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
+            (IpAddr::V6(own), IpAddr::V6(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
+            (IpAddr::V4(_), IpAddr::V6(_)) | (IpAddr::V6(_), IpAddr::V4(_)) => return false,
+        };
+        shared_bits >= u32::from(self.prefix)
+    }
+}
+
+fn render(floating: IpAddr, interface: &str, readiness_url: &str) -> String {
+    // Virtual routers on one network need different ids, and their addresses usually differ in the last byte.
+    let last_byte = match floating {
+        IpAddr::V4(ip) => ip.octets()[3],
+        IpAddr::V6(ip) => ip.octets()[15],
+    };
+    let router_id = last_byte.max(1);
+    let curl = "/usr/bin/curl -q --silent --insecure --globoff --noproxy * --max-time 0.9";
+    format!(
+        r#"# Written by `gaggle init`. It stays valid when hosts are added or removed.
+global_defs {{
+    vrrp_version 3
+    script_user nobody
+    enable_script_security
+    # A busy machine must not miss advertisements.
+    vrrp_priority -20
+    max_auto_priority
+    # After a split, the loser makes the winner announce the address again.
+    vrrp_higher_prio_send_advert true
+    vrrp_garp_master_delay 1
+    vrrp_garp_lower_prio_delay 1
+}}
+
+# The gateway runs, so it can answer ACME challenges.
+vrrp_script gaggle_listens {{
+    script "{curl} {readiness_url}"
+    interval 1
+    fall 2
+    weight 20
+}}
+
+# The gateway serves.
+vrrp_script gaggle_ready {{
+    script "{curl} --fail {readiness_url}"
+    interval 1
+    fall 2
+    weight 80
+}}
+
+# The host hears another host. A machine that was cut off believes that it holds the address, and must lose on its return.
+vrrp_script gaggle_connected {{
+    script "{curl} --fail {readiness_url}?peers"
+    interval 1
+    fall 2
+    rise 5
+    weight 40
+}}
+
+vrrp_instance gaggle {{
+    state BACKUP
+    interface {interface}
+    virtual_router_id {router_id}
+    priority 100
+    advert_int {ADVERT_SECONDS}
+    virtual_ipaddress {{
+        {floating}
+    }}
+    track_script {{
+        gaggle_listens
+        gaggle_ready
+        gaggle_connected
+    }}
+}}
+"#
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ip(text: &str) -> IpAddr {
+        text.parse().unwrap()
+    }
+
+    #[test]
+    fn the_interface_is_on_the_network_of_the_floating_address() {
+        let found = [("wlan0", "10.0.0.9", 24), ("eth0", "10.0.0.1", 24), ("eth1", "2001:db8::1", 64)];
+        let found = found.map(|(name, address, prefix)| Interface { name: name.into(), address: ip(address), prefix });
+        let chosen = |floating| choose(&found, ip("10.0.0.1"), ip(floating));
+        assert_eq!(chosen("10.0.0.200"), Ok("eth0"));
+        assert_eq!(chosen("2001:db8::100"), Ok("eth1"));
+        assert!(chosen("10.0.1.200").unwrap_err().contains("10.0.1.200 is on none of this machine's networks"));
+        assert!(chosen("2001:db8:0:1::100").is_err());
+    }
+
+    #[test]
+    fn the_router_id_is_valid_for_every_address() {
+        let text = |floating| render(ip(floating), "eth0", "http://127.0.0.1:80/readyz");
+        assert!(text("10.0.0.200").contains("virtual_router_id 200\n"));
+        assert!(text("2001:db8::100").contains("virtual_router_id 1\n"));
+    }
+}
