@@ -12,6 +12,7 @@
 //! | module | job |
 //! |---|---|
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
+//! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
 //! | `api` | the client API: one module per resource, each with its own routes |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
@@ -19,6 +20,8 @@
 //! | `params`, `response`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
 mod api;
+#[allow(dead_code, reason = "the gateway starts it once gateways report their readiness")]
+mod dns;
 mod entities;
 mod error;
 mod gateway;
@@ -30,5 +33,7 @@ mod server;
 mod token;
 mod ui;
 
+#[allow(unused_imports, reason = "`gaggle init` is its first user")]
+pub(crate) use dns::delegation;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;

@@ -1,0 +1,109 @@
+//! An authoritative DNS server for the cluster's own name, in every gateway.
+//!
+//! The name resolves to the gateways that this host knows to be ready. A host that is cut off therefore lists only
+//! itself, which suits the resolvers that can still reach it. The server never recurses.
+
+mod responder;
+mod sockets;
+#[cfg(test)]
+mod testing;
+mod zone;
+
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use crate::client::{Alarm, GatewayStatus, LocalStatus};
+use crate::id::ProcessId;
+use crate::topology::{ProcessSpec, Settings, Topology};
+use responder::Responder;
+use sockets::{Sockets, lock};
+use zone::{Candidate, Readiness, Zone};
+
+/// The pause between reads of the gateways' readiness.
+const REFRESH_PAUSE: Duration = Duration::from_millis(250);
+/// A node that takes longer to report counts as knowing no gateway.
+const REFRESH_MAX: Duration = Duration::from_secs(1);
+/// The pause between attempts to bind the port.
+const BIND_PAUSE: Duration = Duration::from_secs(1);
+
+/// The NS and glue records that delegate the name to the cluster, in zone file syntax. Empty without `[dns]`.
+pub(crate) fn delegation(topology: &Topology, settings: &Settings) -> Vec<String> {
+    zone_of(topology, settings).map(|zone| zone.delegation()).unwrap_or_default()
+}
+
+/// Runs the server of process `id` until the future is dropped. Returns at once without `[dns]`.
+pub(crate) async fn run(topology: Topology, settings: Settings, id: ProcessId) {
+    let (Some(dns), Some(me)) = (&settings.dns, topology.process(id)) else { return };
+    let Some(zone) = zone_of(&topology, &settings) else {
+        let alarm = Alarm::new("dns_name", "the name in `url` cannot be a DNS zone", "Choose a shorter, ASCII name");
+        return LocalStatus::get().set_alarms("dns", vec![alarm]);
+    };
+    let sockets = loop {
+        match bind(me, &settings, dns.port) {
+            Ok(sockets) => break sockets,
+            Err(error) => LocalStatus::get().set_alarms("dns", vec![bind_alarm(id, dns.port, &error)]),
+        }
+        sleep(BIND_PAUSE).await;
+    };
+    LocalStatus::get().set_alarms("dns", Vec::new());
+    let responder = Mutex::new(Responder::new(zone));
+    let refresh = async {
+        loop {
+            let health = timeout(REFRESH_MAX, LocalStatus::get().cluster()).await.ok().flatten();
+            let gateways = health.iter().flat_map(|health| &health.gateways);
+            let candidates = gateways.filter_map(|gateway| candidate(gateway, &topology, &settings)).collect();
+            lock(&responder).gateways = zone::listed(candidates);
+            sleep(REFRESH_PAUSE).await;
+        }
+    };
+    tokio::select! {
+        () = sockets.serve(&responder) => {}
+        () = refresh => {}
+    }
+}
+
+fn zone_of(topology: &Topology, settings: &Settings) -> Option<Zone> {
+    let gateways = topology.processes().filter(|process| process.http.is_some());
+    let hosts = gateways.filter_map(|process| Some((process.host, public_ip(process, settings)?)));
+    Zone::new(topology.web.host()?, settings.dns.as_ref()?.ttl, hosts)
+}
+
+/// None while the process's host name does not resolve.
+fn public_ip(process: &ProcessSpec, settings: &Settings) -> Option<IpAddr> {
+    Some(settings.public_ip(process)).filter(|address| !address.is_unspecified())
+}
+
+fn candidate(gateway: &GatewayStatus, topology: &Topology, settings: &Settings) -> Option<Candidate> {
+    let readiness = if gateway.is_ready() {
+        Readiness::Ready
+    } else if gateway.is_listening && settings.acme.is_some() {
+        Readiness::Listening
+    } else {
+        return None;
+    };
+    let address = public_ip(topology.process(gateway.process)?, settings)?;
+    Some(Candidate { readiness, load: gateway.connections, address })
+}
+
+/// Binds the public address, or behind NAT the process's own. The wildcard would collide with a local stub resolver.
+fn bind(me: &ProcessSpec, settings: &Settings, port: u16) -> io::Result<Sockets> {
+    match Sockets::bind(SocketAddr::new(settings.public_ip(me), port)) {
+        Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
+            Sockets::bind(SocketAddr::new(settings.listen(me).ip(), port))
+        }
+        bound => bound,
+    }
+}
+
+fn bind_alarm(id: ProcessId, port: u16, error: &io::Error) -> Alarm {
+    let next_step = if error.kind() == ErrorKind::PermissionDenied {
+        "Give the process CAP_NET_BIND_SERVICE, as the packaged unit does"
+    } else {
+        "Stop the program that uses the port, or correct the process's `listen` address"
+    };
+    Alarm::new("dns_bind", format!("{id} cannot serve DNS on port {port}: {error}"), next_step)
+}
