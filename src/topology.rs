@@ -11,6 +11,7 @@ mod parse;
 mod settings;
 mod source;
 
+pub(crate) use acme::Acme;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;
 pub use source::TopologyError;

@@ -10,9 +10,9 @@ use crate::cli::escape::escape;
 use crate::cli::output::{Output, Paint, rfc3339, seconds_text};
 use crate::cli::table::table_within;
 use crate::cli::wrap::columns;
-use crate::client::{ClusterStatus, HostStatus, Life, ProcessStatus};
+use crate::client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
 use crate::id::{Digest, ProcessId, VersionVector};
-use crate::time::Hlc;
+use crate::time::{Hlc, Wall};
 
 /// Characters of a digest that people compare.
 const DIGEST_CHARS: usize = 8;
@@ -26,6 +26,41 @@ pub(crate) fn status_json(status: &ClusterStatus) -> Value {
         "alarms": status.alarms,
         "hosts": hosts,
     })
+}
+
+/// [`status_json`] with the gateways, and with each process's own alarms and gauges.
+pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Value {
+    let mut value = status_json(status);
+    value["gateways"] = health.gateways.iter().map(gateway_json).collect();
+    for (at, host) in status.hosts.iter().enumerate() {
+        for (index, process) in host.processes.iter().enumerate() {
+            let report = health.processes.iter().filter(|report| report.process == process.id);
+            let gauges = report.clone().flat_map(|report| &report.gauges);
+            let fields = &mut value["hosts"][at]["processes"][index];
+            fields["alarms"] = report.flat_map(|report| &report.alarms).map(alarm_json).collect();
+            fields["gauges"] = gauges.map(|gauge| (gauge.name.clone(), gauge.value)).collect();
+        }
+    }
+    value
+}
+
+fn alarm_json(alarm: &Alarm) -> Value {
+    json!({"code": alarm.code, "problem": alarm.problem, "next_step": alarm.next_step})
+}
+
+fn gateway_json(gateway: &GatewayStatus) -> Value {
+    json!({
+        "host": gateway.host,
+        "process": gateway.process,
+        "ready": gateway.is_ready(),
+        "problem": gateway.problem.as_ref().map(alarm_json),
+        "connections": gateway.connections,
+        "certificate_expires": certificate_expiry(gateway).map(rfc3339),
+    })
+}
+
+fn certificate_expiry(gateway: &GatewayStatus) -> Option<Wall> {
+    gateway.certificate_expires.map(|seconds| Wall(seconds.saturating_mul(1_000_000)))
 }
 
 /// The fields of a status type, in their order.
@@ -74,6 +109,26 @@ Values may be a second old. A narrow terminal shows fewer columns; --json shows 
 /// The status for people. `source` names the cluster, and by which file it is known.
 pub(crate) fn status_text(output: Output, source: &str, status: &ClusterStatus) -> String {
     text_within(columns(), output, source, status)
+}
+
+/// [`status_text`] with a table of the gateways.
+pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, health: &ClusterHealth) -> String {
+    let text = status_text(output, source, status);
+    if health.gateways.is_empty() {
+        return text;
+    }
+    let rows = health.gateways.iter().map(gateway_row).collect();
+    format!("{text}\n\n{}", table_within(rows, columns(), &["connections", "certificate_until"]))
+}
+
+fn gateway_row(gateway: &GatewayStatus) -> Value {
+    json!({
+        "host": gateway.host.to_string(),
+        "gateway": gateway.process.to_string(),
+        "state": gateway.problem.as_ref().map_or("ready".to_owned(), |problem| escape(&problem.code.replace('_', " ")).to_string()),
+        "connections": gateway.is_listening.then_some(gateway.connections),
+        "certificate_until": certificate_expiry(gateway).map(seconds_text),
+    })
 }
 
 fn text_within(columns: Option<usize>, output: Output, source: &str, status: &ClusterStatus) -> String {

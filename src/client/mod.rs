@@ -108,7 +108,5 @@ pub use crate::wire::heartbeat::{Duty, Life};
 pub use crate::wire::report::{HostHealth, HostReport};
 
 // For the gateway and the commands.
-#[allow(unused_imports, reason = "the gateway is its first user")]
 pub(crate) use crate::net::LocalStatus;
-#[allow(unused_imports, reason = "the gateway is its first user")]
 pub(crate) use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

@@ -37,7 +37,6 @@ pub(crate) struct Parts {
     gauges: BTreeMap<&'static str, u64>,
 }
 
-#[allow(dead_code, reason = "the gateway, membership and media are its first users")]
 impl LocalStatus {
     /// The status of this process, which runs at most one node.
     pub(crate) fn get() -> &'static Self {
@@ -58,6 +57,7 @@ impl LocalStatus {
     }
 
     /// Sets a measurement. It appears in every host's status and metrics.
+    #[allow(dead_code, reason = "media is its first user")]
     pub(crate) fn set_gauge(&self, name: &'static str, value: u64) {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
     }
@@ -80,7 +80,6 @@ impl LocalStatus {
     }
 }
 
-#[allow(dead_code, reason = "the runtime is its first user")]
 impl Parts {
     /// The report as of now.
     pub(crate) fn report(&self, process: ProcessId) -> ProcessReport {

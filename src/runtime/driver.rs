@@ -287,7 +287,7 @@ impl Driver {
                 }
             }
             // Who does not wait any more needs no answer.
-            Event::Status(answer) => drop(answer.send(self.node.cluster_status(self.now()))),
+            Event::Status(answer) => drop(answer.send(self.node.cluster_health(self.now(), Rank::Operator))),
             Event::Failed(reason) => self.fail(&reason),
             Event::Abort => self.outcome = Some(Outcome::Aborted),
         }

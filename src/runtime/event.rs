@@ -10,6 +10,7 @@ use crate::core::io::{Input, Rank};
 use crate::id::{ClientId, FeedId, ProcessId, PublicKey, SessionToken, VersionVector};
 use crate::net::{FrameSender, Usage};
 use crate::wire::client::{ClusterStatus, FeedFrame, Request, StreamRequest};
+use crate::wire::health::ClusterHealth;
 use crate::wire::peer::PeerHello;
 
 /// An event for the driver. Each task uses one channel, so its events arrive in order.
@@ -80,7 +81,7 @@ pub(super) enum Event {
         frames: mpsc::Sender<FeedFrame>,
     },
     /// Somebody wants to know how this process sees the cluster.
-    Status(oneshot::Sender<ClusterStatus>),
+    Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
     /// The store has failed.
     Failed(String),
     /// End at once, because of a second signal.

@@ -18,13 +18,15 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 use tower::{Layer, service_fn};
 
 use super::event::Event;
+use crate::core::io::Input;
 use crate::id::ProcessId;
-use crate::net::Places;
+use crate::net::{LocalStatus, Places};
 use crate::wire::client::{ClusterStatus, HostStatus};
+use crate::wire::health::{ClusterHealth, GatewayStatus};
 use crate::wire::heartbeat::Life;
 use crate::wire::report::HostHealth;
 use crate::{convert, limits};
@@ -42,8 +44,49 @@ struct Watched {
     events: mpsc::Sender<Event>,
 }
 
+/// Reports this process's state to its node, and serves the metrics if there is a listener for them.
+pub(super) async fn run(metrics: Option<TcpListener>, me: ProcessId, events: mpsc::Sender<Event>) {
+    let metrics = async {
+        if let Some(listener) = metrics
+            && let Err(error) = serve(listener, me, events.clone()).await
+        {
+            tracing::error!(%error, "cannot serve metrics");
+        }
+    };
+    tokio::join!(metrics, report(me, events.clone()));
+}
+
+/// Passes the changes of [`LocalStatus`] to the node, and answers its queries, until the process ends.
+async fn report(me: ProcessId, events: mpsc::Sender<Event>) {
+    let (mut parts, mut queries) = LocalStatus::get().attach();
+    let (watched, mut sent) = (Watched { me, events }, None);
+    loop {
+        let (report, expiry) = {
+            let parts = parts.borrow_and_update();
+            (parts.report(me), parts.expiry())
+        };
+        let is_new = sent.replace(report.clone()).as_ref() != Some(&report);
+        if is_new && watched.events.send(Event::Input(Input::Reported(report))).await.is_err() {
+            return;
+        }
+        // A gateway that confirms an unchanged state wakes nobody, so one that has expired is polled.
+        let next = expiry.unwrap_or_else(Instant::now).max(Instant::now() + limits::REPORT_INTERVAL);
+        tokio::select! {
+            Ok(()) = parts.changed() => {}
+            () = sleep_until(next), if expiry.is_some() => {}
+            Some(query) = queries.recv() => {
+                if let Ok((_, health)) = watched.status().await {
+                    // The caller may have stopped waiting.
+                    let _ = query.send(health);
+                }
+            }
+            else => return,
+        }
+    }
+}
+
 /// Answers until the process ends.
-pub(super) async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Sender<Event>) -> std::io::Result<()> {
+async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Sender<Event>) -> std::io::Result<()> {
     let routes = Router::new()
         .route("/metrics", get(metrics))
         .route("/livez", get(async |State(watched): State<Watched>| answer(watched.status().await.map(|_| ()))))
@@ -67,7 +110,11 @@ fn answer(result: Result<(), String>) -> (StatusCode, String) {
 }
 
 async fn metrics(State(watched): State<Watched>) -> axum::response::Response {
-    match watched.status().await.and_then(|status| encode(&status).map_err(|error| error.to_string())) {
+    match watched
+        .status()
+        .await
+        .and_then(|(status, health)| encode(&status, &health).map_err(|error| error.to_string()))
+    {
         Ok(text) => {
             let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             ([(header::CONTENT_TYPE, kind)], text).into_response()
@@ -78,7 +125,7 @@ async fn metrics(State(watched): State<Watched>) -> axum::response::Response {
 
 impl Watched {
     /// What the process knows now. One that hangs does not answer.
-    async fn status(&self) -> Result<ClusterStatus, String> {
+    async fn status(&self) -> Result<(ClusterStatus, ClusterHealth), String> {
         let (answer, status) = oneshot::channel();
         let ask = async {
             self.events.send(Event::Status(answer)).await.ok()?;
@@ -89,7 +136,11 @@ impl Watched {
     }
 
     async fn readiness(&self) -> Result<(), String> {
-        readiness(&self.status().await?, self.me)
+        let (status, health) = self.status().await?;
+        readiness(&status, self.me)?;
+        let own = health.gateways.into_iter().find(|gateway| gateway.process == self.me);
+        own.and_then(|gateway| gateway.problem)
+            .map_or(Ok(()), |problem| Err(format!("its gateway reports {}", problem.code)))
     }
 }
 
@@ -105,15 +156,44 @@ fn readiness(status: &ClusterStatus, me: ProcessId) -> Result<(), String> {
 
 type Labels = Vec<(&'static str, String)>;
 
-fn encode(status: &ClusterStatus) -> Result<String, std::fmt::Error> {
-    let mut registry = Registry::with_prefix("gaggle");
-    let mut add = |name: &str, help: &str, values: Vec<(Labels, f64)>| {
-        let family = Family::<Labels, Gauge<f64, AtomicU64>>::default();
-        for (labels, value) in values {
-            family.get_or_create(&labels).set(value);
-        }
-        registry.register(name, help, family);
+fn register(registry: &mut Registry, name: &str, help: &str, values: Vec<(Labels, f64)>) {
+    let family = Family::<Labels, Gauge<f64, AtomicU64>>::default();
+    for (labels, value) in values {
+        family.get_or_create(&labels).set(value);
+    }
+    registry.register(name, help, family);
+}
+
+/// Registers the metrics that come from the reports of processes.
+fn register_health(registry: &mut Registry, health: &ClusterHealth) {
+    let mut add = |name, help, value: fn(&GatewayStatus) -> Option<f64>| {
+        let labels = |gateway: &GatewayStatus| {
+            vec![("host", gateway.host.to_string()), ("process", gateway.process.to_string())]
+        };
+        let values = health.gateways.iter().filter_map(|gateway| Some((labels(gateway), value(gateway)?)));
+        register(registry, name, help, values.collect());
     };
+    add("gateway_ready", "Whether the gateway serves apps", |gateway| Some(u8::from(gateway.is_ready()).into()));
+    add("gateway_connections", "Number of open connections to the gateway", |gateway| Some(gateway.connections.into()));
+    add("gateway_certificate_expiry_seconds", "When the gateway's certificate expires, as Unix time", |gateway| {
+        gateway.certificate_expires.map(|time| time as f64)
+    });
+    let gauges = health.processes.iter().flat_map(|report| report.gauges.iter().map(|gauge| (report.process, gauge)));
+    let gauges = gauges.map(|(process, gauge)| {
+        (vec![("process", process.to_string()), ("name", gauge.name.clone())], gauge.value as f64)
+    });
+    register(
+        registry,
+        "process_gauge",
+        "A measurement by the process, in the unit that its name ends with",
+        gauges.collect(),
+    );
+}
+
+fn encode(status: &ClusterStatus, health: &ClusterHealth) -> Result<String, std::fmt::Error> {
+    let mut registry = Registry::with_prefix("gaggle");
+    register_health(&mut registry, health);
+    let mut add = |name: &str, help: &str, values: Vec<(Labels, f64)>| register(&mut registry, name, help, values);
     add("alarms", "Number of alarms that gaggle status lists", vec![(vec![], status.alarms.len() as f64)]);
     let hosts = |value: &dyn Fn(&HostStatus) -> f64| {
         status.hosts.iter().map(|host| (vec![("host", host.name.to_string())], value(host))).collect()
@@ -176,6 +256,7 @@ mod tests {
     use crate::core::node::Node;
     use crate::core::testing::{at, config, id, two_hosts};
     use crate::time::Hlc;
+    use crate::wire::health::ProcessReport;
     use crate::wire::report::{HeardHost, HostHealth, HostReport};
 
     fn names(text: &str) -> BTreeSet<&str> {
@@ -191,7 +272,15 @@ mod tests {
         let (health, differing) = (HostHealth { heard, ..HostHealth::default() }, Vec::new());
         let report = HostReport { host, at: Hlc(1), wire: 1, trimmed_before: Hlc::ZERO, differing, health };
         status.hosts[0].report = Some(report);
-        let text = encode(&status).unwrap();
+        let (process, certificate_expires) = (id("W1"), Some(9));
+        let gateway =
+            GatewayStatus { process, host, problem: None, is_listening: true, connections: 2, certificate_expires };
+        let gauges = vec![crate::wire::health::Gauge { name: "used_bytes".into(), value: 7 }];
+        let processes = vec![ProcessReport { process, gateway: None, alarms: Vec::new(), gauges }];
+        let health = ClusterHealth { gateways: vec![gateway], processes, hosts_up: vec![host] };
+        let text = encode(&status, &health).unwrap();
+        assert!(text.contains("gaggle_gateway_ready{host=\"a\",process=\"W1\"} 1.0"), "{text}");
+        assert!(text.contains("gaggle_process_gauge{process=\"W1\",name=\"used_bytes\"} 7.0"), "{text}");
         assert!(text.contains("gaggle_process_up{host=\"a\",process=\"W1\"} 1.0"), "{text}");
         let page = include_str!("../../docs/reference/metrics.md");
         let board = include_str!("../../docs/reference/grafana.json");
@@ -200,7 +289,7 @@ mod tests {
         assert!(serde_json::from_str::<serde_json::Value>(board).is_ok());
         // What is left of a report that is old.
         status.hosts[0].report.iter_mut().for_each(|report| report.health = HostHealth::default());
-        assert!(!encode(&status).unwrap().contains("gaggle_host_disk_free_bytes{"));
+        assert!(!encode(&status, &health).unwrap().contains("gaggle_host_disk_free_bytes{"));
     }
 
     #[tokio::test]

@@ -235,8 +235,7 @@ async fn run(
     let tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
-    let metrics = metrics.map(|listener| monitoring::serve(listener, options.id, events.clone()));
-    metrics.map(|serve| tracker.spawn(cancel.clone().run_until_cancelled_owned(serve)));
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
     let (ending, mut successor) = oneshot::channel();
     let turn = pids::pid_folder(&process.data, process.spec.host).join("turn");
     let restart = Restart { me: options.id, file, topology: options.topology.clone(), settings, turn, program };

@@ -3,21 +3,29 @@
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum_server::tls_rustls::RustlsConfig;
+use axum_server::Handle;
+use tokio::runtime::Runtime;
 
 use crate::client::v2::Client;
-use crate::client::{ClientError, ClientOptions, Identity, Keyring, ServerAddr, Standby};
+use crate::client::{
+    Alarm, ClientError, ClientOptions, GatewayReport, Identity, Keyring, LocalStatus, ServerAddr, Standby,
+};
 use crate::id::ProcessId;
-use crate::topology::Topology;
-use crate::web::server::listener::{bind, limited};
+use crate::topology::{Settings, Topology};
+use crate::web::acme::{self, AcmeService};
+use crate::web::readiness::{Readiness, no_primary};
+use crate::web::server::listener::{Port, bind, bind_problem, limited};
 use crate::web::server::middleware;
 use crate::web::server::state::Gateway;
-use crate::web::server::tls::Certificate;
+use crate::web::server::tls::{Certificate, CurrentCertificate};
 use crate::web::{api, oauth, ui};
 
+/// The pause between attempts to bind the address and to load the certificate.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between attempts to reach the cluster at startup.
 const CONNECT_PAUSE: Duration = Duration::from_millis(100);
 /// The pause between reads of the processes' public keys: while some are missing, and once all are known.
@@ -38,8 +46,35 @@ pub struct DoorOptions {
 /// Serves the web UI and the API at `addr`, and blocks until the process exits. Returns an error if the address or the
 /// certificate cannot be used.
 pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(serve(options, addr))
+    // The caller may have built the topology without this file.
+    let text = std::fs::read_to_string(&options.file).unwrap_or_default();
+    let settings = Topology::parse_with_settings(&text, "").map(|(_, settings)| settings).unwrap_or_default();
+    let opened = open(options, &settings, addr).map_err(|(error, _)| error)?;
+    runtime()?.block_on(serve(options, &settings, opened))
+}
+
+/// Like [`run`], but reports why the gateway cannot start and retries: another program may have the address, and the
+/// certificate may be still to come.
+pub(crate) fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
+    runtime()?.block_on(async {
+        // Services that run on the gateway's thread even while it cannot serve HTTP start here.
+        let mut logged = None;
+        loop {
+            let problem = match open(options, settings, addr) {
+                Ok(opened) => return serve(options, settings, opened).await,
+                Err((_, problem)) => problem,
+            };
+            if logged.replace(problem.clone()).as_ref() != Some(&problem) {
+                tracing::warn!(%addr, error = %problem, "the gateway cannot start: retrying");
+            }
+            LocalStatus::get().set_gateway(GatewayReport::closed(problem));
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    })
+}
+
+fn runtime() -> std::io::Result<Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
 /// Checks that a restart would not take a running gateway down: fails if `addr` is in use and the certificate cannot be
@@ -62,37 +97,84 @@ impl DoorOptions {
     }
 }
 
-async fn serve(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
+/// A gateway that has its address and, unless ACME provides it, its certificate.
+struct Opened {
+    listener: TcpListener,
+    /// `None` for plain HTTP.
+    certificate: Option<Arc<CurrentCertificate>>,
+}
+
+fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<Opened, (std::io::Error, Alarm)> {
     // Load the certificate before binding, so that early clients are refused instead of left waiting.
-    let files = options.certificate();
-    let tls = files.as_ref().map(Certificate::load).transpose()?.map(RustlsConfig::from_config);
-    let listener = bind(addr)?;
+    let web = &options.topology.web;
+    let certificate = match options.certificate() {
+        Some(files) => {
+            let unusable = |error| {
+                let problem = Alarm::new("no_certificate", &error, files.next_step());
+                (error, problem)
+            };
+            Some(CurrentCertificate::new(web, Some(files.load().map_err(unusable)?), files.next_step()))
+        }
+        None => settings.acme.as_ref().map(|_| acme::no_certificate(web)),
+    };
+    let listener = bind(addr, Port::Exclusive).map_err(|error| {
+        let problem = bind_problem(addr, &error);
+        (error, problem)
+    })?;
+    Ok(Opened { listener, certificate })
+}
+
+async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> std::io::Result<()> {
+    let Opened { listener, certificate } = opened;
     let (client, servers) = connect(options).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
     let all = options.topology.processes().count();
-    let gateway = Arc::new(Gateway::new(client, options.topology.clone(), addr));
-    let tasks = gateway.tasks.clone();
+    let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, addr));
+    let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
+    if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
+        tasks.spawn(files.reload_on_change(current));
+    }
+    if let Some((settings, current)) = settings.acme.as_ref().zip(certificate.clone()) {
+        let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };
+        service.start(&gateway, readiness.routes());
+    }
     let routes = api::routes().merge(oauth::routes()).merge(ui::routes());
-    let service = middleware::wrap(routes, gateway).into_make_service_with_connect_info::<SocketAddr>();
-    let Some((files, config)) = files.zip(tls) else {
-        let server = axum_server::from_tcp(listener)?;
-        return limited(server, &options.topology.web).serve(service).await;
+    let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
+    let service = routes.into_make_service_with_connect_info::<SocketAddr>();
+    let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();
+    let (web, tls) = (&options.topology.web, certificate.clone().map(CurrentCertificate::config));
+    let server = async {
+        match tls {
+            Some(tls) => {
+                limited(axum_server::from_tcp_rustls(listener, tls)?, web).handle(handle.clone()).serve(service).await
+            }
+            None => limited(axum_server::from_tcp(listener)?, web).handle(handle.clone()).serve(service).await,
+        }
     };
-    tasks.spawn(files.reload_on_change(config.clone()));
-    let server = axum_server::from_tcp_rustls(listener, config)?;
-    limited(server, &options.topology.web).serve(service).await
+    tokio::select! {
+        result = server => result,
+        () = readiness.monitor(gateway.client(), certificate, connections) => Ok(()),
+    }
 }
 
 /// Retries until the cluster is reachable, because it may start after its gateways.
 async fn connect(options: &DoorOptions) -> (Client, Vec<ServerAddr>) {
-    loop {
-        match try_connect(options).await {
-            Ok(connected) => return connected,
-            Err(error) => tracing::debug!(%error, "gateway is waiting for the cluster"),
+    let mut connecting = pin!(async {
+        loop {
+            match try_connect(options).await {
+                Ok(connected) => return connected,
+                Err(error) => tracing::debug!(%error, "gateway is waiting for the cluster"),
+            }
+            tokio::time::sleep(CONNECT_PAUSE).await;
         }
-        tokio::time::sleep(CONNECT_PAUSE).await;
+    });
+    loop {
+        LocalStatus::get().set_gateway(GatewayReport::closed(no_primary()));
+        if let Ok(connected) = tokio::time::timeout(RETRY_PAUSE, &mut connecting).await {
+            return connected;
+        }
     }
 }
 

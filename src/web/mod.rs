@@ -13,12 +13,14 @@
 //! |---|---|
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
 //! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
+//! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `api` | the client API: one module per resource, each with its own routes |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
+mod acme;
 mod api;
 #[allow(dead_code, reason = "the gateway starts it once gateways report their readiness")]
 mod dns;
@@ -28,6 +30,7 @@ mod gateway;
 mod ids;
 mod oauth;
 mod params;
+mod readiness;
 mod response;
 mod server;
 mod token;
@@ -35,5 +38,6 @@ mod ui;
 
 #[allow(unused_imports, reason = "`gaggle init` is its first user")]
 pub(crate) use dns::delegation;
+pub(crate) use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;

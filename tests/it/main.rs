@@ -8,6 +8,7 @@
 #![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]
 #![expect(clippy::panic, reason = "test code: what fails here fails the test")]
 
+mod acme;
 mod alarms;
 mod api;
 mod api_visibility;
@@ -19,6 +20,7 @@ mod copies;
 mod crowd;
 mod differences;
 mod drill;
+mod gateway_status;
 mod greeter;
 mod harness;
 mod hosts;

@@ -2,7 +2,6 @@
 
 use std::io::{IsTerminal, StderrLock, Write};
 use std::net::SocketAddr;
-use std::time::Duration;
 use std::{env, io, thread};
 
 use clap::Args;
@@ -19,8 +18,6 @@ use crate::id::ProcessId;
 use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
 use crate::web::{self, DoorOptions};
 
-/// Between two attempts to serve browsers and apps.
-const DOOR_PAUSE: Duration = Duration::from_secs(1);
 /// Open files that a process may need.
 const FILES: u64 = 65_536;
 
@@ -113,22 +110,13 @@ fn door_of(file: &TopologyFile, id: ProcessId) -> Option<(DoorOptions, SocketAdd
 fn open_door(file: &TopologyFile, id: ProcessId) -> Result<(), Failure> {
     let Some((options, addr)) = door_of(file, id) else { return Ok(()) };
     let door = thread::Builder::new().name("web".to_owned());
-    let started = door.spawn(move || keep_door_open(&options, addr));
-    started.map(drop).map_err(|error| Failure::failed(format!("cannot start the gateway: {error}")))
-}
-
-/// Another program may have the address, and the certificate may be still to come. That must not keep the process from its other
-/// duties.
-fn keep_door_open(options: &DoorOptions, addr: SocketAddr) {
-    let mut told = String::new();
-    while let Err(error) = web::run(options, addr) {
-        let error = error.to_string();
-        if error != told {
-            tracing::warn!(%addr, error, "the gateway cannot start: retrying");
-            told = error;
+    let settings = file.settings.clone();
+    let started = door.spawn(move || {
+        if let Err(error) = web::run_forever(&options, &settings, addr) {
+            tracing::error!(%addr, %error, "the gateway has stopped");
         }
-        thread::sleep(DOOR_PAUSE);
-    }
+    });
+    started.map(drop).map_err(|error| Failure::failed(format!("cannot start the gateway: {error}")))
 }
 
 /// Each connection needs an open file, and the usual limit is 1,024.
@@ -146,6 +134,7 @@ fn allow_connections() {
 mod tests {
     use std::fs;
     use std::net::{TcpListener, TcpStream};
+    use std::time::Duration;
 
     use data_encoding::BASE64;
 

@@ -12,8 +12,8 @@ use crate::cli::output::read_or_not;
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::cli::screen::Screen;
 use crate::cli::session::{Credentials, Session};
-use crate::cli::status::{LEGEND, status_json, status_text};
-use crate::client::ClusterStatus;
+use crate::cli::status::{LEGEND, health_json, health_text};
+use crate::client::{ClusterHealth, ClusterStatus};
 
 /// How often `--watch` asks.
 const WATCH_EVERY: Duration = Duration::from_millis(500);
@@ -41,15 +41,19 @@ impl Verb for Status {
     }
 }
 
-async fn ask(session: &Session, file: Option<&TopologyFile>) -> Result<ClusterStatus, Failure> {
-    let mut status = session.client().status().await?;
+async fn ask(session: &Session, file: Option<&TopologyFile>) -> Result<(ClusterStatus, ClusterHealth), Failure> {
+    let (mut status, health) = session.client().health().await?;
     status.alarms.extend(file.map(|file| file.alarms(&status)).unwrap_or_default());
-    Ok(status)
+    Ok((status, health))
 }
 
 async fn show(context: &Context, session: &Session, file: Option<&TopologyFile>) -> Result<(), Failure> {
-    let status = ask(session, file).await?;
-    read_or_not(context.output.print(status_json(&status), &status_text(context.output, session.cluster(), &status)))?;
+    let (status, health) = ask(session, file).await?;
+    read_or_not(
+        context
+            .output
+            .print(health_json(&status, &health), &health_text(context.output, session.cluster(), &status, &health)),
+    )?;
     if status.alarms.is_empty() { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
 }
 
@@ -66,10 +70,13 @@ async fn watch(context: &Context, session: &Session, file: Option<&TopologyFile>
             asked.await
         };
         match (answer, screen) {
-            (Ok(status), None) => {
-                output.print(status_json(&status), &status_text(output, session.cluster(), &status))?;
+            (Ok((status, health)), None) => {
+                output
+                    .print(health_json(&status, &health), &health_text(output, session.cluster(), &status, &health))?;
             }
-            (Ok(status), Some(screen)) => screen.draw(&status_text(output, session.cluster(), &status), &[])?,
+            (Ok((status, health)), Some(screen)) => {
+                screen.draw(&health_text(output, session.cluster(), &status, &health), &[])?
+            }
             (Err(failure), None) => output.failure(&failure),
             (Err(failure), Some(screen)) => screen.draw(&failure.to_text(), &[])?,
         }

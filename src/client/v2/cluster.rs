@@ -14,7 +14,6 @@ use crate::topology::AckLevel;
 use crate::wire::client::{ClusterStatus, RequestBody, Response, Written};
 use crate::wire::health::ClusterHealth;
 
-#[allow(dead_code, reason = "status is its first user")]
 impl handle::Client {
     /// The cluster's status, and what its processes report. The latter is empty if the server is older than version 5.
     pub(crate) async fn health(&self) -> Result<(ClusterStatus, ClusterHealth), ClientError> {
@@ -32,7 +31,6 @@ impl handle::Client {
     }
 }
 
-#[allow(dead_code, reason = "ACME and membership are its first users")]
 impl Client {
     /// Writes a record, and waits for every reachable host.
     pub(crate) async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
@@ -40,8 +38,14 @@ impl Client {
     }
 
     /// Deletes a record, if it exists.
+    #[allow(dead_code, reason = "membership is its first user")]
     pub(crate) async fn delete_record<T: OperatorRecord>(&self, key: UserId) -> Result<(), ClientError> {
         self.write_unless(ErrorCode::NotJoined, Operation::set(T::COLLECTION, RecordKey::Id(key), Value::Off)).await
+    }
+
+    /// The value of one record of a small collection.
+    pub(crate) async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
+        Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
     }
 
     /// All records of a type, by ascending key.

@@ -56,3 +56,7 @@ pub use crate::social::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
 };
 pub use crate::wire::client::Written;
+
+// For the gateway.
+pub(crate) use crate::social::model::acme;
+pub(crate) use crate::social::model::record::key_of;

@@ -16,12 +16,29 @@ use crate::topology::HostSpec;
 
 /// How many test writes are timed. The median is reported.
 const WRITES: usize = 15;
+/// Network and cluster file systems, by the type that `statfs` returns.
+const NETWORK_FILE_SYSTEMS: [(u32, &str); 11] = [
+    (0x6969, "NFS"),
+    (0x517b, "SMB"),
+    (0xff53_4d42, "SMB"),
+    (0xfe53_4d42, "SMB"),
+    (0x00c3_6400, "Ceph"),
+    (0x0102_1997, "9P"),
+    (0x5346_414f, "AFS"),
+    (0x6b41_4653, "AFS"),
+    (0x0bd0_0bd0, "Lustre"),
+    (0x0116_1970, "GFS2"),
+    (0x7461_636f, "OCFS2"),
+];
+/// The type of all FUSE file systems, such as sshfs, GlusterFS and folders that a virtual machine shares.
+const FUSE: u32 = 0x6573_5546;
 
 /// Checks the data folder of a host on this machine, and the disk that holds it.
 pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Vec<Finding> {
     let folder = file.place(host.id).folder();
     let existing = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
     let mut findings = Vec::from(check_disk(&existing.canonicalize().unwrap_or_else(|_| existing.to_owned())));
+    findings.extend(rustix::fs::statfs(existing).ok().and_then(|found| check_file_system(existing, found.f_type)));
     findings.extend(check_rows(file, host.id));
     let (key, certs) = (file.private_key(host.processes[0].id), file.certs());
     // Root may own `certs`, or may have copied the keys there.
@@ -30,6 +47,17 @@ pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Vec<Finding> {
     let reference = if file.is_of_package() { Path::new(SYSTEM_HOME) } else { reference };
     findings.extend(check_owner(reference, &key, &folder));
     findings
+}
+
+/// Warns of a network file system, on which LMDB's locks and memory map are not reliable.
+fn check_file_system(folder: &Path, kind: impl Into<i128>) -> Option<Finding> {
+    // The type is signed on some platforms.
+    let kind = u32::try_from(kind.into() & i128::from(u32::MAX)).ok()?;
+    let known = NETWORK_FILE_SYSTEMS.iter().find(|(magic, _)| *magic == kind);
+    let what = known.map(|(_, name)| format!("a network file system ({name})"));
+    let what = what.or_else(|| (kind == FUSE).then(|| "a FUSE file system, which may be remote".to_owned()))?;
+    let hint = "LMDB can corrupt its store there; stop the host, and move `data` to a local disk";
+    Some(bad("disk", format!("{} is on {what}", folder.display()), hint))
 }
 
 /// Reads every row, because damage goes unnoticed until a row is read.
@@ -130,6 +158,14 @@ mod tests {
                 found.message.contains("have different owners") && found.hint.unwrap().starts_with("run `chown -R")
             );
         }
+    }
+
+    #[test]
+    fn a_network_file_system_is_a_problem() {
+        let message = |kind: i64| check_file_system(Path::new("/d"), kind).map(|finding| finding.message);
+        assert_eq!(message(rustix::fs::NFS_SUPER_MAGIC).unwrap(), "/d is on a network file system (NFS)");
+        assert!(message(0xff53_4d42_u32.cast_signed().into()).unwrap().ends_with("(SMB)"));
+        assert_eq!(message(0xef53), None, "ext4");
     }
 
     #[test]

@@ -43,7 +43,7 @@ pub(crate) struct Issuer {
     pub(crate) der: Vec<u8>,
 }
 
-/// An order that has not produced a certificate yet. It has the certificate's record key, and is deleted on success.
+/// The last attempt to obtain a certificate, which may still be running. It has the certificate's record key.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub(crate) struct Attempt {

@@ -28,7 +28,6 @@ pub(crate) fn operator_id() -> UserId {
 }
 
 /// The key of an [`OperatorRecord`] that is known by a name.
-#[allow(dead_code, reason = "ACME is its first user")]
 pub(crate) fn key_of(name: impl AsRef<[u8]>) -> UserId {
     UserId::of(&PublicKey(blake3::derive_key("gaggle record keys", name.as_ref())))
 }

@@ -11,11 +11,11 @@ use axum::middleware::AddExtension;
 use axum_server::Server;
 use axum_server::accept::Accept;
 use futures_util::future::Either;
-use socket2::SockRef;
+use socket2::{Domain, Socket, Type};
 use tokio::net::TcpStream;
 use tower::Layer;
 
-use crate::client::{Place, Places};
+use crate::client::{Alarm, Place, Places};
 use crate::topology::Web;
 use crate::{convert, limits};
 
@@ -29,14 +29,51 @@ const IDLE_MAX: Duration = Duration::from_secs(360);
 const UNREAD_MAX: Duration = Duration::from_secs(60);
 /// The most bytes of headers in a request.
 const HEADERS_MAX: usize = 32 << 10;
+/// The connections that may wait to be accepted.
+const BACKLOG: i32 = 1_024;
+
+/// Whether other gateways on this machine bind the same address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Port {
+    Exclusive,
+    Shared,
+}
 
 /// Binds a non-blocking listener.
-pub(crate) fn bind(addr: SocketAddr) -> io::Result<TcpListener> {
-    let listener = TcpListener::bind(addr)?;
-    listener.set_nonblocking(true)?;
+pub(crate) fn bind(addr: SocketAddr, port: Port) -> io::Result<TcpListener> {
+    let socket = Socket::new(Domain::for_address(addr), Type::STREAM.nonblocking(), None)?;
+    socket.set_reuse_address(true)?;
+    socket.set_reuse_port(port == Port::Shared)?;
+    socket.bind(&addr.into())?;
+    socket.listen(BACKLOG)?;
     // Accepted connections inherit the timeout.
-    SockRef::from(&listener).set_tcp_user_timeout(Some(UNREAD_MAX))?;
-    Ok(listener)
+    socket.set_tcp_user_timeout(Some(UNREAD_MAX))?;
+    // Delay the ACK of a request until its response. If this machine dies in between, the client retransmits and the next
+    // holder of a floating address resets it; after an ACK it would wait for its own timeout.
+    socket.set_tcp_quickack(false)?;
+    Ok(socket.into())
+}
+
+/// Explains why [`bind`] failed.
+pub(crate) fn bind_problem(addr: SocketAddr, error: &io::Error) -> Alarm {
+    let (kind, ip, port) = (error.kind(), addr.ip(), addr.port());
+    if kind == io::ErrorKind::PermissionDenied {
+        let next = format!(
+            "run it with CAP_NET_BIND_SERVICE, as the package does, or `sysctl net.ipv4.ip_unprivileged_port_start={port}`"
+        );
+        Alarm::new("port_not_permitted", format_args!("it lacks the privilege to bind port {port}"), next)
+    } else if kind == io::ErrorKind::AddrNotAvailable {
+        let next = "compare `ip address` with `http` in the topology file; behind NAT, use 0.0.0.0";
+        Alarm::new("address_not_local", format_args!("{ip} is not an address of its machine"), next)
+    } else if kind == io::ErrorKind::AddrInUse {
+        Alarm::new("address_in_use", format_args!("another program uses {addr}"), "find it with `ss -ltnp`")
+    } else {
+        Alarm::new(
+            "cannot_listen",
+            format_args!("it cannot listen on {addr} ({error})"),
+            "check `http` in the topology file",
+        )
+    }
 }
 
 /// Applies the limits on connections, idle time and header size.
@@ -102,6 +139,17 @@ mod tests {
         let mut answer = Vec::new();
         timeout(IDLE_MAX * 2, client.read_to_end(&mut answer)).await.expect("the end of the connection").unwrap();
         assert!(answer.starts_with(b"HTTP/1.1 404"), "it is answered before");
+    }
+
+    #[test]
+    fn each_bind_error_has_its_own_advice() {
+        let first = bind("127.0.0.1:0".parse().unwrap(), Port::Shared).unwrap();
+        let addr = first.local_addr().unwrap();
+        assert!(bind(addr, Port::Shared).is_ok());
+        assert_eq!(bind_problem(addr, &bind(addr, Port::Exclusive).unwrap_err()).code, "address_in_use");
+        let kinds = [io::ErrorKind::PermissionDenied, io::ErrorKind::AddrNotAvailable, io::ErrorKind::Other];
+        let codes = kinds.map(|kind| bind_problem(addr, &kind.into()).code);
+        assert_eq!(codes, ["port_not_permitted", "address_not_local", "cannot_listen"]);
     }
 
     #[tokio::test]

@@ -93,6 +93,11 @@ impl RateLimits {
         }
     }
 
+    /// The number of open WebSockets.
+    pub(crate) fn open_sockets(&self) -> usize {
+        limits::DOOR_FEEDS_MAX - self.sockets.free()
+    }
+
     fn now(&self) -> crate::time::Instant {
         crate::time::Instant::default() + self.start.elapsed()
     }

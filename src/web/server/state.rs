@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 use crate::client::v2::{Client, Profile};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
 use crate::id::PublicKey;
-use crate::topology::Topology;
+use crate::topology::{Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::account_cache::AccountCache;
 use crate::web::server::passwords::PasswordHasher;
@@ -48,8 +48,8 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    pub(crate) fn new(client: Client, topology: Topology, addr: SocketAddr) -> Self {
-        let scheme = if topology.web.tls.is_some() { "https" } else { "http" };
+    pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, addr: SocketAddr) -> Self {
+        let scheme = if settings.is_https(&topology) { "https" } else { "http" };
         let mut names = vec![format!("{scheme}://{addr}").into()];
         if addr.ip().is_loopback() {
             names.push(format!("{scheme}://localhost:{}", addr.port()).into());

@@ -1,26 +1,162 @@
-//! The gateway's TLS certificate: loading it, reloading it when its file changes, and warning before it expires.
+//! The gateway's TLS certificate: the one that it presents, whether clients will accept it, and its files.
 
 use std::error::Error;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum_server::tls_rustls::RustlsConfig;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
 use webpki::{EndEntityCert, KeyUsage};
 
+use crate::client::Alarm;
 use crate::topology::Web;
 
 /// The pause between checks for a changed file.
-const RENEW_PAUSE: Duration = Duration::from_secs(10);
+const RENEW_PAUSE: Duration = Duration::from_secs(2);
 /// Seconds per day.
 const DAY: u64 = 24 * 3_600;
 /// A certificate counts as overdue for renewal this many days before it expires.
 const LAST_DAYS: u64 = 10;
+/// A new certificate counts as valid this many seconds early, because this machine's clock may be behind the CA's.
+const CLOCK_SKEW: u64 = 300;
+
+/// The time in seconds since 1970.
+pub(crate) fn unix_now() -> u64 {
+    UnixTime::now().as_secs()
+}
+
+/// A time in seconds since 1970, for a message.
+pub(crate) fn shown_time(seconds: u64) -> String {
+    let time = i64::try_from(seconds).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
+    time.map_or_else(|| seconds.to_string(), |time| time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string())
+}
+
+/// The period in which a certificate is valid, in seconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Validity {
+    pub(crate) from: u64,
+    pub(crate) until: u64,
+}
+
+impl Validity {
+    /// The length of the period.
+    pub(crate) fn lifetime(self) -> u64 {
+        self.until.saturating_sub(self.from)
+    }
+}
+
+/// A certificate chain with its matching private key.
+#[derive(Debug, Clone)]
+pub(crate) struct KeyedChain {
+    key: Arc<CertifiedKey>,
+    /// `None` if the dates cannot be parsed.
+    pub(crate) validity: Option<Validity>,
+}
+
+impl KeyedChain {
+    /// Fails if the key does not belong to the first certificate.
+    pub(crate) fn new(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Result<Self, rustls::Error> {
+        let validity = chain.first().and_then(validity);
+        let key = CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider())?;
+        Ok(Self { key: Arc::new(key), validity })
+    }
+
+    /// Whether this is the first certificate of the chain.
+    pub(crate) fn starts_with(&self, der: &[u8]) -> bool {
+        self.key.cert.first().is_some_and(|first| first.as_ref() == der)
+    }
+
+    /// Why clients that connect to `name` at the time `now` reject it, as the code and the text of an alarm.
+    pub(crate) fn defect(&self, name: Option<&str>, now: u64) -> Option<(&'static str, String)> {
+        if let Some(name) = name.filter(|name| !self.is_for(name)) {
+            return Some(("certificate_name", format!("its certificate is not for {name}")));
+        }
+        let Validity { from, until } = self.validity?;
+        if now > until {
+            return Some(("certificate_expired", format!("its certificate expired at {}", shown_time(until))));
+        }
+        (now + CLOCK_SKEW < from)
+            .then(|| ("certificate_not_yet_valid", format!("its certificate is not valid before {}", shown_time(from))))
+    }
+
+    fn is_for(&self, name: &str) -> bool {
+        let cert = self.key.cert.first().and_then(|first| EndEntityCert::try_from(first).ok());
+        let name = ServerName::try_from(name.trim_matches(['[', ']'])).ok();
+        cert.zip(name).is_some_and(|(cert, name)| cert.verify_is_valid_for_subject_name(&name).is_ok())
+    }
+}
+
+/// The certificate that a gateway presents. While there is none, handshakes fail.
+#[derive(Debug)]
+pub(crate) struct CurrentCertificate {
+    /// The name that clients verify; `None` if it is unknown, as behind a proxy.
+    name: Option<String>,
+    // A plain mutex, because handshakes read it synchronously.
+    state: Mutex<CertificateState>,
+}
+
+#[derive(Debug)]
+struct CertificateState {
+    chain: Option<KeyedChain>,
+    /// What an operator should do if the chain is missing or defective.
+    next_step: String,
+}
+
+impl CurrentCertificate {
+    pub(crate) fn new(web: &Web, chain: Option<KeyedChain>, next_step: String) -> Arc<Self> {
+        let name = web.host().filter(|_| !web.behind_proxy).map(str::to_owned);
+        Arc::new(Self { name, state: Mutex::new(CertificateState { chain, next_step }) })
+    }
+
+    fn state(&self) -> MutexGuard<'_, CertificateState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn get(&self) -> Option<KeyedChain> {
+        self.state().chain.clone()
+    }
+
+    /// Presents this chain in all later handshakes.
+    pub(crate) fn set(&self, chain: KeyedChain) {
+        self.state().chain = Some(chain);
+    }
+
+    /// Replaces the advice that [`Self::problem`] gives.
+    pub(crate) fn set_next_step(&self, next_step: String) {
+        self.state().next_step = next_step;
+    }
+
+    /// Why clients cannot connect at the time `now`.
+    pub(crate) fn problem(&self, now: u64) -> Option<Alarm> {
+        let state = self.state();
+        let (code, problem) = match &state.chain {
+            Some(chain) => chain.defect(self.name.as_deref(), now)?,
+            None => ("no_certificate", "it has no certificate yet".to_owned()),
+        };
+        Some(Alarm::new(code, problem, &state.next_step))
+    }
+
+    /// A TLS configuration that always presents the current chain.
+    pub(crate) fn config(self: Arc<Self>) -> RustlsConfig {
+        let mut config = ServerConfig::builder().with_no_client_auth().with_cert_resolver(self);
+        // With HTTP/2, browsers keep retrying on a dead connection for 20 seconds.
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        RustlsConfig::from_config(Arc::new(config))
+    }
+}
+
+impl ResolvesServerCert for CurrentCertificate {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        self.get().map(|chain| chain.key)
+    }
+}
 
 /// The paths of a TLS certificate and its private key.
 #[derive(Debug, Clone)]
@@ -35,23 +171,23 @@ impl Certificate {
         web.tls.as_ref().map(|(cert, key)| Self { cert: base.join(cert), key: base.join(key) })
     }
 
-    pub(crate) fn load(&self) -> io::Result<Arc<ServerConfig>> {
-        let load = || -> Result<ServerConfig, Box<dyn Error>> {
+    pub(crate) fn load(&self) -> io::Result<KeyedChain> {
+        let load = || -> Result<KeyedChain, Box<dyn Error>> {
             let chain = CertificateDer::pem_file_iter(&self.cert)?.collect::<Result<_, _>>()?;
-            let key = PrivateKeyDer::from_pem_file(&self.key)?;
-            Ok(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key)?)
+            Ok(KeyedChain::new(chain, PrivateKeyDer::from_pem_file(&self.key)?)?)
         };
         let (cert, key) = (self.cert.display(), self.key.display());
-        let unusable =
-            |error| io::Error::other(format!("cannot use the certificate {cert} with the key {key}: {error}"));
-        let mut config = load().map_err(unusable)?;
-        // With HTTP/2, browsers keep retrying on a dead connection for 20 seconds.
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Arc::new(config))
+        load()
+            .map_err(|error| io::Error::other(format!("cannot use the certificate {cert} with the key {key}: {error}")))
+    }
+
+    /// What to do if the files are unusable.
+    pub(crate) fn next_step(&self) -> String {
+        format!("install a valid certificate as {}, and its key, readable by the gateway", self.cert.display())
     }
 
     /// Reloads the certificate whenever its file changes.
-    pub(crate) async fn reload_on_change(self, config: RustlsConfig) {
+    pub(crate) async fn reload_on_change(self, current: Arc<CurrentCertificate>) {
         let changed = || std::fs::metadata(&self.cert).and_then(|file| file.modified()).ok();
         let mut last = changed();
         loop {
@@ -60,7 +196,7 @@ impl Certificate {
             if now != last {
                 match self.load() {
                     Ok(new) => {
-                        config.reload_from_config(new);
+                        current.set(new);
                         last = now;
                     }
                     // The matching key may not have been written yet.
@@ -82,13 +218,13 @@ impl Certificate {
         if let Some(file) = files.iter().flat_map(|file| file.ancestors()).find(|path| is_closed(path)) {
             return Some(format!("the processes cannot read {}", file.display()));
         }
-        if let Err(error) = self.load() {
-            return Some(error.to_string());
-        }
-        let (from, until) = validity(&CertificateDer::from_pem_file(&self.cert).ok()?)?;
+        let validity = match self.load() {
+            Ok(chain) => chain.validity?,
+            Err(error) => return Some(error.to_string()),
+        };
         // Short-lived certificates are valid for only six days.
-        let last = (LAST_DAYS * DAY).min(until.saturating_sub(from) / 8);
-        let state = match until.checked_sub(now) {
+        let last = (LAST_DAYS * DAY).min(validity.lifetime() / 8);
+        let state = match validity.until.checked_sub(now) {
             None => "has expired".to_owned(),
             Some(left) if left >= last => return None,
             Some(left) if left < DAY => "expires within a day".to_owned(),
@@ -99,7 +235,7 @@ impl Certificate {
 }
 
 /// The start and end of a certificate's validity. webpki exposes them only in its errors.
-fn validity(cert: &CertificateDer<'_>) -> Option<(u64, u64)> {
+fn validity(cert: &CertificateDer<'_>) -> Option<Validity> {
     let cert = EndEntityCert::try_from(cert).ok()?;
     let error_at = |seconds| {
         let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
@@ -107,7 +243,7 @@ fn validity(cert: &CertificateDer<'_>) -> Option<(u64, u64)> {
     };
     let webpki::Error::CertNotValidYet { not_before, .. } = error_at(0)? else { return None };
     let webpki::Error::CertExpired { not_after, .. } = error_at(u64::MAX)? else { return None };
-    Some((not_before.as_secs(), not_after.as_secs()))
+    Some(Validity { from: not_before.as_secs(), until: not_after.as_secs() })
 }
 
 #[cfg(test)]
@@ -118,6 +254,27 @@ mod tests {
     use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
     use super::*;
+
+    #[test]
+    fn a_certificate_must_be_current_and_for_the_name_in_the_url() {
+        let (key, mut params) = (KeyPair::generate().unwrap(), CertificateParams::new(["a.example".into()]).unwrap());
+        (params.not_before, params.not_after) = (date_time_ymd(1970, 1, 2), date_time_ymd(1970, 1, 4));
+        let chain = vec![params.self_signed(&key).unwrap().der().clone()];
+        let chain = KeyedChain::new(chain, PrivateKeyDer::Pkcs8(key.serialize_der().into())).unwrap();
+        let code = |web: &Web, chain: Option<&KeyedChain>, now| {
+            let problem = CurrentCertificate::new(web, chain.cloned(), "renew".into()).problem(now);
+            problem.map(|problem| problem.code).unwrap_or_default()
+        };
+        let at = |url: &str| Web { url: Some(url.into()), ..Web::default() };
+        let (own, other) = (at("https://a.example:8443"), at("https://b.example"));
+        assert_eq!(code(&own, None, 2 * DAY), "no_certificate");
+        assert_eq!(
+            [0, DAY - 1, 3 * DAY, 3 * DAY + 1].map(|now| code(&own, Some(&chain), now)),
+            ["certificate_not_yet_valid", "", "", "certificate_expired"]
+        );
+        assert_eq!(code(&other, Some(&chain), 2 * DAY), "certificate_name");
+        assert_eq!(code(&Web { behind_proxy: true, ..other }, Some(&chain), 2 * DAY), "");
+    }
 
     #[test]
     fn problems_are_reported_before_browsers_see_them() {

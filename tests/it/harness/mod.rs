@@ -4,11 +4,14 @@ pub(crate) mod app;
 pub(crate) mod cli;
 pub(crate) mod cluster;
 pub(crate) mod history;
+pub(crate) mod https;
 pub(crate) mod keeper;
 pub(crate) mod load;
+pub(crate) mod pebble;
 pub(crate) mod person;
 pub(crate) mod ports;
 pub(crate) mod postgres;
+pub(crate) mod site;
 pub(crate) mod status;
 pub(crate) mod store;
 

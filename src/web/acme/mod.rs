@@ -1,0 +1,70 @@
+//! Automatic certificates by ACME (RFC 8555).
+//!
+//! The account, the certificate and the last attempt are secret records of the cluster. Every gateway presents the stored
+//! certificate, answers challenges and may renew, so no host is special and a new one needs no copy.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`renewal`] | follows the records, and orders when it is this gateway's turn |
+//! | [`challenge`] | the plain HTTP port |
+//! | [`order`] | talks to the ACME server |
+//! | [`schedule`] | decides when and who; pure |
+//!
+//! `tests/it/acme.rs` runs it against Pebble.
+
+mod challenge;
+mod order;
+mod renewal;
+mod schedule;
+
+use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
+use std::sync::Arc;
+
+use axum::Router;
+
+use crate::id::ProcessId;
+use crate::topology::{Acme, Web};
+use crate::web::server::state::Gateway;
+use crate::web::server::tls::{CurrentCertificate, unix_now};
+use renewal::Renewal;
+use schedule::Schedule;
+
+/// What a gateway needs for automatic certificates.
+pub(super) struct AcmeService<'a> {
+    pub(super) settings: &'a Acme,
+    /// The folder that paths in the settings are relative to.
+    pub(super) base: &'a Path,
+    pub(super) me: ProcessId,
+    /// The address on which the plain port is bound.
+    pub(super) ip: IpAddr,
+    pub(super) current: Arc<CurrentCertificate>,
+}
+
+/// The certificate of a gateway that has not read the records yet.
+pub(super) fn no_certificate(web: &Web) -> Arc<CurrentCertificate> {
+    CurrentCertificate::new(web, None, renewal::WAIT.to_owned())
+}
+
+impl AcmeService<'_> {
+    /// Starts the renewal and the plain port, which also serves `other_routes`.
+    pub(super) fn start(self, gateway: &Gateway, other_routes: Router) {
+        let Self { settings, base, me, ip, current } = self;
+        let topology = &gateway.topology;
+        // The topology's parser guarantees both.
+        let Some((url, name)) = topology.web.url.clone().zip(topology.web.host()) else { return };
+        let routes = challenge::routes(gateway.client(), renewal::account_key(settings), url).merge(other_routes);
+        gateway.tasks.spawn(challenge::serve(routes, SocketAddr::new(ip, settings.http), topology.clone(), me));
+        let gateways =
+            topology.processes().filter(|process| process.http.is_some()).map(|process| process.id).collect();
+        let renewal = Renewal {
+            client: gateway.client(),
+            settings: settings.clone(),
+            base: base.to_owned(),
+            name: name.to_ascii_lowercase(),
+            schedule: Schedule { me, gateways, started: unix_now() },
+            current,
+        };
+        gateway.tasks.spawn(renewal.run());
+    }
+}

@@ -1,0 +1,255 @@
+//! The conversation with the ACME server: registering an account and ordering one certificate.
+
+use std::error::Error as StdError;
+use std::fmt::Display;
+use std::iter::successors;
+use std::path::Path;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::http::{Request, header};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioExecutor;
+use instant_acme::{
+    Account, AccountBuilder, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient,
+    Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
+};
+use rcgen::{CertificateParams, DistinguishedName, KeyPair};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+
+use super::schedule::FailureKind;
+use crate::client::v2::acme;
+use crate::topology::Acme;
+use crate::web::server::tls::unix_now;
+
+/// How long one request may take.
+const REQUEST_MAX: Duration = Duration::from_secs(20);
+/// How the state of an order is polled.
+const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_secs(60));
+/// The characters of an error that are kept.
+const ERROR_CHARS_MAX: usize = 300;
+
+/// Why an attempt produced no certificate.
+#[derive(Debug)]
+pub(super) struct Failure {
+    pub(super) kind: FailureKind,
+    pub(super) message: String,
+    /// Whether the server has forgotten or deactivated the account, so that a new one is needed.
+    pub(super) is_account_lost: bool,
+}
+
+impl Failure {
+    pub(super) fn new(kind: FailureKind, message: impl Display) -> Self {
+        Self { kind, message: message.to_string().chars().take(ERROR_CHARS_MAX).collect(), is_account_lost: false }
+    }
+}
+
+/// A new certificate.
+pub(super) struct Issued {
+    /// The certificate, then its issuers.
+    pub(super) chain: Vec<CertificateDer<'static>>,
+    /// The private key, as PKCS #8.
+    pub(super) key: Vec<u8>,
+}
+
+/// An HTTPS client that remembers when the server has asked it to retry.
+#[derive(Clone)]
+struct Https {
+    client: Client<HttpsConnector<HttpConnector>, BodyWrapper<Bytes>>,
+    /// The time in the `Retry-After` header of the last error, or 0.
+    retry_at: Arc<AtomicU64>,
+}
+
+impl HttpClient for Https {
+    fn request(
+        &self,
+        request: Request<BodyWrapper<Bytes>>,
+    ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
+        let (response, retry_at) = (HttpClient::request(&self.client, request), Arc::clone(&self.retry_at));
+        Box::pin(async move {
+            let response = tokio::time::timeout(REQUEST_MAX, response).await;
+            let response = response.map_err(|_| Error::Other("the ACME server does not respond".into()))??;
+            let header =
+                response.parts.headers.get(header::RETRY_AFTER).filter(|_| !response.parts.status.is_success());
+            let time = header.and_then(|value| retry_time(value.to_str().ok()?, unix_now()));
+            retry_at.store(time.unwrap_or(0), Ordering::Relaxed);
+            Ok(response)
+        })
+    }
+}
+
+/// The time that a `Retry-After` header names, as a delay or as a date.
+fn retry_time(value: &str, now: u64) -> Option<u64> {
+    let date = || u64::try_from(jiff::fmt::rfc2822::parse(value).ok()?.timestamp().as_second()).ok();
+    value.parse().ok().map(|delay| now.saturating_add(delay)).or_else(date)
+}
+
+/// An ACME server.
+pub(super) struct Authority<'a> {
+    settings: &'a Acme,
+    https: Https,
+}
+
+impl<'a> Authority<'a> {
+    /// Loads the roots to trust: the file `ca`, which is relative to `base`, or else this machine's.
+    pub(super) fn new(settings: &'a Acme, base: &Path) -> Result<Self, Failure> {
+        let unusable = |what: &dyn Display, error: &dyn Display| {
+            Failure::new(FailureKind::NoOrder, format_args!("cannot load {what}: {error}"))
+        };
+        let connector = match settings.ca.as_ref().map(|ca| base.join(ca)) {
+            Some(file) => HttpsConnectorBuilder::new()
+                .with_tls_config(trusting(&file).map_err(|error| unusable(&file.display(), &error))?),
+            None => HttpsConnectorBuilder::new()
+                .with_provider_and_platform_verifier(rustls::crypto::ring::default_provider())
+                .map_err(|error| unusable(&"the system's root certificates", &error))?,
+        };
+        let client = Client::builder(TokioExecutor::new()).build(connector.https_only().enable_http1().build());
+        Ok(Self { settings, https: Https { client, retry_at: Arc::default() } })
+    }
+
+    fn builder(&self) -> AccountBuilder {
+        Account::builder_with_http(Box::new(self.https.clone()))
+    }
+
+    fn contact(&self) -> Option<String> {
+        self.settings.contact.as_ref().map(|address| format!("mailto:{address}"))
+    }
+
+    /// Creates an account, and agrees to the server's terms of service.
+    pub(super) async fn register(&self) -> Result<acme::Account, Failure> {
+        let contact = self.contact();
+        let contact = Vec::from_iter(contact.as_deref());
+        let new = NewAccount { contact: &contact, terms_of_service_agreed: true, only_return_existing: false };
+        let created = self.builder().create(&new, self.settings.directory.clone(), None).await;
+        let (account, credentials) = created.map_err(|error| self.failure(&error, FailureKind::NoOrder))?;
+        Ok(acme::Account {
+            url: account.id().to_owned(),
+            key: credentials.private_key().secret_pkcs8_der().to_vec(),
+            thumbprint: account.key_thumbprint().to_owned(),
+        })
+    }
+
+    /// Orders a certificate for a name. The server may send its challenge to any gateway.
+    pub(super) async fn order(&self, account: &acme::Account, name: &str) -> Result<Issued, Failure> {
+        let mut order = self.place(account, name).await.map_err(|error| {
+            let is_account_lost = is_problem(&error, "accountDoesNotExist") || is_problem(&error, "unauthorized");
+            Failure { is_account_lost, ..self.failure(&error, FailureKind::NoOrder) }
+        })?;
+        complete(&mut order, name).await.map_err(|error| self.failure(&error, FailureKind::Rejected))
+    }
+
+    async fn place(&self, account: &acme::Account, name: &str) -> Result<Order, Error> {
+        let (url, directory) = (account.url.clone(), self.settings.directory.clone());
+        let account = self.builder().from_parts(url, account.key.as_slice().into(), directory).await?;
+        // The address may have changed since the account was created.
+        if let Some(contact) = self.contact()
+            && let Err(error) = account.update_contacts(&[contact.as_str()]).await
+        {
+            tracing::warn!(%error, "cannot update the contact of the ACME account");
+        }
+        account.new_order(&NewOrder::new(&[Identifier::Dns(name.to_owned())])).await
+    }
+
+    /// Classifies an error. `otherwise` is the kind if the server has not rejected anything.
+    fn failure(&self, error: &Error, otherwise: FailureKind) -> Failure {
+        let retry_at = Some(self.https.retry_at.load(Ordering::Relaxed)).filter(|at| *at > 0);
+        let Error::Api(problem) = error else {
+            let causes = successors(Some(error as &dyn StdError), |error| (*error).source());
+            let kind = if retry_at.is_some() { FailureKind::RateLimited(retry_at) } else { otherwise };
+            return Failure::new(kind, causes.map(ToString::to_string).collect::<Vec<_>>().join(": "));
+        };
+        let is_limited = retry_at.is_some() || is_problem(error, "rateLimited");
+        let kind = if is_limited { FailureKind::RateLimited(retry_at) } else { FailureKind::Rejected };
+        Failure::new(kind, problem.detail.clone().unwrap_or_else(|| problem.to_string()))
+    }
+}
+
+/// Whether the server has reported this error type of RFC 8555.
+fn is_problem(error: &Error, name: &str) -> bool {
+    let Error::Api(problem) = error else { return false };
+    problem.r#type.as_deref().and_then(|kind| kind.strip_prefix("urn:ietf:params:acme:error:")) == Some(name)
+}
+
+fn trusting(file: &Path) -> Result<ClientConfig, Box<dyn StdError>> {
+    let mut roots = RootCertStore::empty();
+    for root in CertificateDer::pem_file_iter(file)? {
+        roots.add(root?)?;
+    }
+    if roots.is_empty() {
+        return Err("it holds no certificate".into());
+    }
+    Ok(ClientConfig::builder().with_root_certificates(roots).with_no_client_auth())
+}
+
+/// Has the challenge validated, then requests the certificate for a new key.
+async fn complete(order: &mut Order, name: &str) -> Result<Issued, Error> {
+    let mut authorizations = order.authorizations();
+    while let Some(authorization) = authorizations.next().await {
+        let mut authorization = authorization?;
+        if authorization.status == AuthorizationStatus::Pending {
+            authorization.challenge(ChallengeType::Http01).ok_or(Error::Unsupported("HTTP-01"))?.set_ready().await?;
+        }
+    }
+    match order.poll_ready(&POLLING).await {
+        Ok(OrderStatus::Ready) => {}
+        // Only the challenge says why validation failed.
+        Ok(_) => return Err(challenge_error(order).await.unwrap_or(Error::Other("the order is invalid".into()))),
+        Err(error) => return Err(challenge_error(order).await.unwrap_or(error)),
+    }
+    let (key, request) = signing_request(name).map_err(|error| Error::Other(error.into()))?;
+    order.finalize_csr(&request).await?;
+    let pem = order.poll_certificate(&POLLING).await?;
+    let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>();
+    Ok(Issued { chain: chain.map_err(|error| Error::Other(error.into()))?, key })
+}
+
+async fn challenge_error(order: &mut Order) -> Option<Error> {
+    let mut authorizations = order.authorizations();
+    let mut authorization = authorizations.next().await?.ok()?;
+    authorization.refresh().await.ok()?.challenges.iter().find_map(|challenge| challenge.error.clone()).map(Error::Api)
+}
+
+/// A new private key, and a certificate signing request for it.
+fn signing_request(name: &str) -> Result<(Vec<u8>, Vec<u8>), rcgen::Error> {
+    let (key, mut params) = (KeyPair::generate()?, CertificateParams::new([name.to_owned()])?);
+    params.distinguished_name = DistinguishedName::new();
+    Ok((key.serialize_der(), params.serialize_request(&key)?.der().to_vec()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_is_a_delay_or_a_date() {
+        let times = ["120", "Fri, 02 Jan 1970 00:00:01 GMT", "soon"].map(|value| retry_time(value, 1_000));
+        assert_eq!(times, [Some(1_120), Some(86_401), None]);
+    }
+
+    #[tokio::test]
+    async fn only_the_servers_own_errors_count_against_its_limits() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = CertificateParams::default().self_signed(&KeyPair::generate().unwrap()).unwrap();
+        std::fs::write(folder.path().join("ca.pem"), root.pem()).unwrap();
+        let directory = "https://127.0.0.1:1/dir".to_owned();
+        let settings = Acme { directory, ca: Some("ca.pem".into()), contact: None, http: 80 };
+        let authority = Authority::new(&settings, folder.path()).unwrap();
+        let problem = |name: &str| {
+            let json = serde_json::json!({"type": format!("urn:ietf:params:acme:error:{name}"), "detail": "why"});
+            Error::Api(serde_json::from_value(json).unwrap())
+        };
+        let kind = |error| authority.failure(&error, FailureKind::NoOrder).kind;
+        assert_eq!(kind(Error::Other("no route".into())), FailureKind::NoOrder);
+        assert_eq!(kind(problem("rejectedIdentifier")), FailureKind::Rejected);
+        assert_eq!(kind(problem("rateLimited")), FailureKind::RateLimited(None));
+        authority.https.retry_at.store(500, Ordering::Relaxed);
+        assert_eq!(kind(problem("rateLimited")), FailureKind::RateLimited(Some(500)));
+    }
+}

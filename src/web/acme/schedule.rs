@@ -1,0 +1,177 @@
+//! When to order a certificate, and which gateway goes first. Pure: times are arguments, in seconds since 1970.
+//!
+//! All gateways compute the same due time from the replicated records, and take turns after it. The one whose turn comes
+//! writes an [`Attempt`], which holds the others back. So a dead gateway delays a renewal by one turn, and the backoff
+//! holds for the whole cluster and across restarts.
+
+use crate::client::ProcessId;
+use crate::client::v2::acme::Attempt;
+use crate::web::server::tls::Validity;
+
+/// How long one attempt may take.
+pub(super) const ATTEMPT_MAX: u64 = 90;
+/// The length of a turn. It covers the replication of an attempt, and the usual difference between clocks.
+const TURN: u64 = 10;
+const TURN_MIN: u64 = 2;
+/// The first and longest pause after a failed order. Let's Encrypt allows five failures at once, then one in 12 minutes.
+const ORDER_PAUSE: u64 = 60;
+const ORDER_PAUSE_MAX: u64 = 3_600;
+/// The first and longest pause after an attempt that did not reach the CA.
+const OUTAGE_PAUSE: u64 = 5;
+const OUTAGE_PAUSE_MAX: u64 = 600;
+/// The pause after a success, even if a wrong clock makes the certificate look old. Let's Encrypt issues five a week.
+const SUCCESS_PAUSE: u64 = 2 * 24 * 3_600;
+/// The longest pause. An attempt that asks for far more was written under a wrong clock.
+const PAUSE_MAX: u64 = 7 * 24 * 3_600;
+
+/// How an attempt failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FailureKind {
+    /// No order was placed, so the attempt does not count against the CA's limits.
+    NoOrder,
+    /// The CA rejected the request or the challenge, or the order did not finish.
+    Rejected,
+    /// The CA asked for a pause, perhaps until this time.
+    RateLimited(Option<u64>),
+}
+
+/// One gateway's place in the cluster.
+#[derive(Debug, Clone)]
+pub(super) struct Schedule {
+    pub(super) me: ProcessId,
+    /// All gateways, in the order of the topology.
+    pub(super) gateways: Vec<ProcessId>,
+    /// When this gateway started. Turns count from here if the order is overdue, as after a restart of the whole cluster.
+    pub(super) started: u64,
+}
+
+/// When a certificate is due for renewal: with a third of its lifetime left.
+pub(super) fn renewal_time(validity: Validity) -> u64 {
+    validity.until - validity.lifetime() / 3
+}
+
+impl Schedule {
+    /// When this gateway orders, unless the records change before.
+    pub(super) fn turn(&self, now: u64, certificate: Option<Validity>, last: Option<&Attempt>) -> u64 {
+        let retry_at = last.map(|last| last.retry_at).filter(|at| *at <= now + 2 * PAUSE_MAX);
+        let due = certificate.map(renewal_time).max(retry_at).unwrap_or(0).max(self.started);
+        // All turns of a large cluster must fit into the last third of a short lifetime.
+        let length = certificate.map_or(TURN, |validity| (validity.lifetime() / 48).clamp(TURN_MIN, TURN));
+        due + length * self.rank(last)
+    }
+
+    /// The number of gateways that go first. After a failure that gateway goes last, because the fault may be its own.
+    fn rank(&self, last: Option<&Attempt>) -> u64 {
+        let failed = last.filter(|last| last.orders + last.outages > 0).map(|last| last.by);
+        let first = self.gateways.iter().position(|gateway| Some(*gateway) == failed).map_or(0, |index| index + 1);
+        let turns = self.gateways.iter().cycle().skip(first).take(self.gateways.len());
+        turns.take_while(|gateway| **gateway != self.me).count() as u64
+    }
+
+    /// The record to write before an attempt. It counts as a failed order, in case this gateway dies meanwhile.
+    pub(super) fn begin(&self, now: u64, last: Option<&Attempt>) -> Attempt {
+        let (orders, outages) = last.map_or((0, 0), |last| (last.orders, last.outages));
+        let retry_at = now + ATTEMPT_MAX + doubled(ORDER_PAUSE, orders, ORDER_PAUSE_MAX);
+        Attempt { by: self.me, retry_at, orders: orders + 1, outages, error: last.and_then(|last| last.error.clone()) }
+    }
+}
+
+/// The record that replaces `begun` after a failure.
+pub(super) fn failed(now: u64, begun: &Attempt, kind: FailureKind, error: String) -> Attempt {
+    let earlier = begun.orders.saturating_sub(1);
+    let pause = doubled(ORDER_PAUSE, earlier, ORDER_PAUSE_MAX);
+    let (orders, outages, pause) = match kind {
+        FailureKind::NoOrder => (earlier, begun.outages + 1, doubled(OUTAGE_PAUSE, begun.outages, OUTAGE_PAUSE_MAX)),
+        FailureKind::Rejected => (begun.orders, 0, pause),
+        FailureKind::RateLimited(until) => {
+            (begun.orders, 0, until.map_or(ORDER_PAUSE_MAX, |until| until.saturating_sub(now)).clamp(pause, PAUSE_MAX))
+        }
+    };
+    Attempt { by: begun.by, retry_at: now + pause, orders, outages, error: Some(error) }
+}
+
+/// The record that replaces `begun` after a success.
+pub(super) fn succeeded(now: u64, begun: &Attempt, validity: Validity) -> Attempt {
+    let retry_at = now + SUCCESS_PAUSE.min(validity.lifetime() / 3);
+    Attempt { by: begun.by, retry_at, orders: 0, outages: 0, error: None }
+}
+
+fn doubled(first: u64, times: u32, max: u64) -> u64 {
+    (first << times.min(16)).min(max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: u64 = 24 * 3_600;
+    const START: u64 = 1_000 * DAY;
+    const CERTIFICATE: Validity = Validity { from: START, until: START + 90 * DAY };
+
+    fn gateways() -> [Schedule; 3] {
+        let ids = ["A", "B", "C"].map(|id| id.parse().unwrap());
+        ids.map(|me| Schedule { me, gateways: ids.to_vec(), started: START })
+    }
+
+    fn turns(now: u64, certificate: Option<Validity>, last: Option<&Attempt>) -> [u64; 3] {
+        gateways().map(|gateway| gateway.turn(now, certificate, last) - START)
+    }
+
+    /// The times of the attempts in a period, if every one fails at once in this way.
+    fn failures(kind: FailureKind, period: u64) -> Vec<u64> {
+        let (mut now, mut last, mut times) = (START, None, Vec::new());
+        while now < START + period {
+            times.push(now - START);
+            let turn = |gateway: &Schedule, last: &Option<Attempt>| gateway.turn(now, None, last.as_ref());
+            let next = gateways().into_iter().min_by_key(|gateway| turn(gateway, &last)).unwrap();
+            last = Some(failed(now, &next.begin(now, last.as_ref()), kind, "no".into()));
+            now = gateways().iter().map(|gateway| turn(gateway, &last)).min().unwrap();
+        }
+        times
+    }
+
+    #[test]
+    fn gateways_take_turns_from_the_start_and_from_two_thirds_of_the_lifetime() {
+        assert_eq!(turns(START, None, None), [0, 10, 20]);
+        let done = succeeded(START, &gateways()[1].begin(START, None), CERTIFICATE);
+        assert_eq!(turns(START, Some(CERTIFICATE), Some(&done)), [0, 10, 20].map(|turn| 60 * DAY + turn));
+        assert_eq!(turns(START, Some(Validity { from: START, until: START + 30 }), None), [20, 22, 24]);
+    }
+
+    #[test]
+    fn a_gateway_that_dies_during_an_order_holds_the_others_back_only_for_a_while() {
+        let begun = gateways()[0].begin(START, None);
+        assert_eq!(turns(START, None, Some(&begun)), [170, 150, 160]);
+    }
+
+    #[test]
+    fn a_gateway_that_cannot_reach_the_ca_goes_last() {
+        let last = failed(START, &gateways()[1].begin(START, None), FailureKind::NoOrder, "no route".into());
+        assert_eq!(turns(START, None, Some(&last)), [15, 25, 5]);
+        assert_eq!(last.orders, 0);
+        assert_eq!(failures(FailureKind::NoOrder, 1_900), [0, 5, 15, 35, 75, 155, 315, 635, 1_235, 1_835]);
+    }
+
+    #[test]
+    fn failed_orders_stay_within_the_limit_of_lets_encrypt() {
+        let times = failures(FailureKind::Rejected, 30 * DAY);
+        assert_eq!(times[..8], [0, 1, 3, 7, 15, 31, 63, 123].map(|minutes| minutes * 60));
+        // A bucket of five, with one more every 12 minutes.
+        assert!(times.iter().zip(1..).all(|(time, count)| count <= 5 + time / 720));
+    }
+
+    #[test]
+    fn a_rate_limit_is_waited_out() {
+        let begun = gateways()[0].begin(START, None);
+        let pause = |until| failed(START, &begun, FailureKind::RateLimited(until), "limit".into()).retry_at - START;
+        assert_eq!([Some(START + DAY), None, Some(0), Some(u64::MAX)].map(pause), [DAY, 3_600, 60, 7 * DAY]);
+    }
+
+    #[test]
+    fn a_wrong_clock_neither_exhausts_the_quota_nor_blocks_the_renewal() {
+        let ahead = START + 400 * DAY;
+        let done = succeeded(ahead, &gateways()[0].begin(ahead, None), CERTIFICATE);
+        assert_eq!(turns(ahead, Some(CERTIFICATE), Some(&done))[0], 402 * DAY);
+        assert_eq!(turns(START + DAY, Some(CERTIFICATE), Some(&done))[0], 60 * DAY, "once the clock is right");
+    }
+}

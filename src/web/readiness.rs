@@ -1,0 +1,85 @@
+//! Whether this gateway really serves. It reports that to its node for `gaggle status`, and at `/readyz`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::{Query, State};
+use axum::http::{StatusCode, header};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::client::v2::Client;
+use crate::client::{Alarm, GatewayReport, LocalStatus};
+use crate::web::server::tls::{CurrentCertificate, unix_now};
+
+/// The pause between checks while the gateway is ready, and while it is not.
+const PAUSE: Duration = Duration::from_millis(500);
+const PAUSE_UNREADY: Duration = Duration::from_millis(100);
+/// A gateway stays ready for this long without a primary, because requests wait through a failover.
+const FAILOVER_GRACE: Duration = Duration::from_secs(1);
+
+/// The result of the last check of a listening gateway.
+#[derive(Debug, Clone)]
+pub(super) struct Readiness(watch::Sender<Option<Alarm>>);
+
+/// The problem of a gateway without a connection to a primary.
+pub(super) fn no_primary() -> Alarm {
+    Alarm::new("no_primary", "it cannot reach a primary", "if this lasts, run `gaggle doctor` on its machine")
+}
+
+impl Readiness {
+    pub(super) fn new() -> Self {
+        Self(watch::Sender::new(Some(no_primary())))
+    }
+
+    /// Checks the gateway again and again. `certificate` is `None` for plain HTTP.
+    pub(super) async fn monitor(
+        self,
+        client: Client,
+        certificate: Option<Arc<CurrentCertificate>>,
+        connections: impl Fn() -> usize,
+    ) {
+        let mut had_primary = None;
+        loop {
+            if client.served_by().is_some() {
+                had_primary = Some(Instant::now());
+            }
+            let is_cut_off = had_primary.is_none_or(|at| at.elapsed() > FAILOVER_GRACE);
+            let problem = is_cut_off.then(no_primary).or_else(|| certificate.as_ref()?.problem(unix_now()));
+            let validity = certificate.as_ref().and_then(|certificate| certificate.get()?.validity);
+            let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
+            // First, so that whoever sees `ready` in the status gets the same at `/readyz`.
+            self.0.send_replace(problem.clone());
+            LocalStatus::get().set_gateway(GatewayReport {
+                problem,
+                is_listening: true,
+                connections: u32::try_from(connections()).unwrap_or(u32::MAX),
+                certificate_expires: validity.map(|validity| validity.until),
+            });
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// The route for health checks. It takes any host name and has no rate limit.
+    pub(super) fn routes(&self) -> Router {
+        Router::new().route("/readyz", get(readyz)).with_state(self.clone())
+    }
+}
+
+/// `GET /readyz`: 200, or 503 with the problem's code. With `?peers`, another host must be reachable too.
+async fn readyz(
+    State(readiness): State<Readiness>,
+    Query(query): Query<BTreeMap<String, String>>,
+) -> impl IntoResponse {
+    let mut code = readiness.0.borrow().as_ref().map(|problem| problem.code.clone());
+    if code.is_none() && query.contains_key("peers") {
+        let has_peers = LocalStatus::get().cluster().await.is_some_and(|health| health.hosts_up.len() > 1);
+        code = (!has_peers).then(|| "no_peers".to_owned());
+    }
+    let status = if code.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    (status, [(header::CACHE_CONTROL, "no-store")], format!("{}\n", code.as_deref().unwrap_or("ok")))
+}
