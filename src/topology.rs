@@ -12,6 +12,7 @@ mod settings;
 mod source;
 
 pub(crate) use acme::Acme;
+pub(crate) use address::is_dns_name;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;
 pub use source::TopologyError;

@@ -11,9 +11,15 @@ use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, IdentityError, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
+use crate::ops::hosts::write_file;
 pub(crate) use crate::ops::topology_file::TopologyFile;
-use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_TOPOLOGY, shown};
+use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY, SYSTEM_TOPOLOGY, may_use_package, shown};
 use crate::topology::ProcessSpec;
+
+/// The file that `gaggle init` writes without the package, relative to the user's data folder.
+const MANAGED_TOPOLOGY: &str = "cluster/topology.toml";
+/// Where `gaggle up` puts the built-in reference cluster, relative to the same folder. Its keys and data go below `reference`.
+const REFERENCE_TOPOLOGY: &str = "reference/topology/lenss.toml";
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -56,8 +62,9 @@ impl TopologyFile {
         if !self.is_of_package() || !geteuid().is_root() {
             return Ok(());
         }
+        let unit = if self.settings.this_host.is_some() { "gaggle" } else { "gaggle.target" };
         Err(Failure::usage("the packaged services run as the user gaggle, which cannot use files created by root").hint(
-            "start them with `systemctl start gaggle.target`, and run other commands with `runuser -u gaggle -- gaggle ...`",
+            format!("start them with `systemctl start {unit}`, and run other commands with `runuser -u gaggle -- gaggle ...`"),
         ))
     }
 
@@ -147,10 +154,15 @@ fn remembered_file(profile: &Profile) -> Option<PathBuf> {
 }
 
 impl Context {
-    /// The file that was named, or else the one in this folder. For people, [`Self::target_of_profile`] says how far that counts.
+    /// The file that was named, the one that `gaggle init` wrote, or the one in this folder. For people,
+    /// [`Self::target_of_profile`] says how far that counts.
     fn topology_path(&self) -> Result<Option<PathBuf>, Failure> {
         if let Some(named) = &self.options.topology {
             return Ok(Some(named.clone()));
+        }
+        let managed = [self.profiles.home().join(MANAGED_TOPOLOGY), SYSTEM_MANAGED_TOPOLOGY.into()];
+        if let Some(path) = managed.into_iter().find(|path| path.exists()) {
+            return Ok(Some(path));
         }
         let here = Path::new(DEFAULT_TOPOLOGY);
         if !here.exists() {
@@ -166,16 +178,49 @@ impl Context {
 
     /// The topology file, for verbs that need the file itself.
     pub(crate) fn topology(&self) -> Result<TopologyFile, Failure> {
+        let Some(path) = self.any_topology_path()? else {
+            return Err(Failure::usage(format!("no topology file found at {DEFAULT_TOPOLOGY} or {SYSTEM_TOPOLOGY}"))
+                .hint("try a cluster with `gaggle up`, create one with `gaggle init`, or pass --topology FILE"));
+        };
+        Ok(TopologyFile::read(&path)?)
+    }
+
+    /// The topology file. Without any configuration, it writes the built-in reference cluster's to the user's data folder.
+    pub(crate) fn topology_or_reference(&self) -> Result<TopologyFile, Failure> {
+        if self.any_topology_path()?.is_none() {
+            write_file(&self.reference_path(), include_bytes!("../../topology/lenss.toml"))?;
+        }
+        self.topology()
+    }
+
+    /// The topology file of the built-in reference cluster.
+    pub(crate) fn reference_path(&self) -> PathBuf {
+        self.profiles.home().join(REFERENCE_TOPOLOGY)
+    }
+
+    fn any_topology_path(&self) -> Result<Option<PathBuf>, Failure> {
         if let Some(path) = self.topology_path()? {
-            return Ok(TopologyFile::read(&path)?);
+            return Ok(Some(path));
         }
         let of_profile = self.profile_that_helps()?.as_ref().and_then(remembered_file);
-        let of_system = PathBuf::from(SYSTEM_TOPOLOGY);
-        if let Some(path) = of_profile.into_iter().chain([of_system]).find(|path| path.exists()) {
-            return Ok(TopologyFile::read(&path)?);
+        Ok(of_profile.into_iter().chain([SYSTEM_TOPOLOGY.into(), self.reference_path()]).find(|path| path.exists()))
+    }
+
+    /// Where `gaggle init` writes the topology file.
+    pub(crate) fn path_for_init(&self) -> Result<PathBuf, Failure> {
+        match &self.options.topology {
+            Some(named) => Ok(named.clone()),
+            None if !may_use_package() => Ok(self.profiles.home().join(MANAGED_TOPOLOGY)),
+            None if !Path::new(SYSTEM_TOPOLOGY).exists() => Ok(SYSTEM_MANAGED_TOPOLOGY.into()),
+            None => Err(Failure::usage(format!("this machine is already configured by {SYSTEM_TOPOLOGY}"))
+                .hint("to start over, stop Gaggle and move that file and the contents of /var/lib/gaggle aside")),
         }
-        Err(Failure::usage(format!("no topology file found at {DEFAULT_TOPOLOGY} or {SYSTEM_TOPOLOGY}"))
-            .hint(format!("pass --topology FILE, set GAGGLE_TOPOLOGY, or create {SYSTEM_TOPOLOGY}")))
+    }
+
+    /// The command that starts this machine's host, without `--topology` if this command had none.
+    pub(crate) fn start_command(&self, file: &TopologyFile) -> String {
+        let is_default = self.options.topology.is_none() && !file.is_of_package();
+        if is_default { "gaggle up".to_owned() } else { file.start_command(&file.hosts_here()) }
     }
 
     /// The cluster that a verb without a profile talks to.

@@ -123,6 +123,11 @@ impl Profiles {
         Self { root }
     }
 
+    /// The user's data folder, which holds the profiles and may hold a cluster.
+    pub(crate) fn home(&self) -> &Path {
+        &self.root
+    }
+
     fn folder(&self, name: &UserName) -> PathBuf {
         self.root.join("profiles").join(name.folded())
     }

@@ -109,4 +109,5 @@ pub use crate::wire::report::{HostHealth, HostReport};
 
 // For the gateway and the commands.
 pub(crate) use crate::net::LocalStatus;
+pub(crate) use crate::social::hosts;
 pub(crate) use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

@@ -125,7 +125,12 @@ impl Identity {
     /// A new key, in no file.
     pub fn generate() -> Result<Self, IdentityError> {
         let secret: [u8; 32] = random_bytes().map_err(|error| IdentityError::Crypto(error.to_string()))?;
-        Self::from_pkcs8([&PKCS8_PREFIX[..], &secret].concat().into()).map_err(IdentityError::Crypto)
+        Self::from_secret(&secret)
+    }
+
+    /// The key with these secret bytes.
+    pub(crate) fn from_secret(secret: &[u8; 32]) -> Result<Self, IdentityError> {
+        Self::from_pkcs8([&PKCS8_PREFIX[..], &secret[..]].concat().into()).map_err(IdentityError::Crypto)
     }
 
     fn from_pkcs8(der: PrivatePkcs8KeyDer<'static>) -> Result<Self, String> {

@@ -11,6 +11,7 @@ pub(crate) mod drill;
 pub(crate) mod error;
 pub(crate) mod export;
 mod file_alarms;
+pub(crate) mod hosts;
 pub(crate) mod import;
 #[allow(dead_code, reason = "`gaggle init` is its first user")]
 pub(crate) mod keepalived;

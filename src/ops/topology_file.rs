@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 use crate::client::{Identity, Keyring, PublicKey};
@@ -15,6 +16,8 @@ use crate::topology::{HostSpec, ProcessSpec, Settings, Topology};
 pub(crate) const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
 /// The file that the Debian package uses.
 pub(crate) const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
+/// The file that `gaggle init` writes if the package is installed.
+pub(crate) const SYSTEM_MANAGED_TOPOLOGY: &str = "/var/lib/gaggle/topology.toml";
 /// A systemd unit that exists only if the package is installed.
 const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
 /// The package's folder for keys and data. Its owner is the user that runs the processes.
@@ -98,11 +101,16 @@ impl TopologyFile {
     /// Whether this is the file that the package's systemd units use.
     pub(crate) fn is_of_package(&self) -> bool {
         let is_same = |system| self.path.canonicalize().is_ok_and(|own| own == system);
-        Path::new(SYSTEM_TOPOLOGY).canonicalize().is_ok_and(is_same) && Path::new(SYSTEM_TARGET).exists()
+        let is_system = |path: &&str| Path::new(path).canonicalize().is_ok_and(is_same);
+        [SYSTEM_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY].iter().any(is_system) && is_package_installed()
     }
 
     /// The shell command that starts these hosts on this machine.
     pub(crate) fn start_command(&self, hosts: &[HostId]) -> String {
+        let is_managed = self.settings.this_host.is_some();
+        if is_managed && self.is_of_package() {
+            return "systemctl enable --now gaggle".to_owned();
+        }
         if !hosts.is_empty() && self.is_of_package() {
             let processes = self.topology.processes().filter(|process| hosts.contains(&process.host));
             let units: String = processes.map(|process| format!(" gaggle@{}", process.id)).collect();
@@ -113,6 +121,7 @@ impl TopologyFile {
             path => format!(" --topology {path}"),
         };
         let hosts = match hosts {
+            _ if is_managed => String::new(),
             [] => " --host NAME, on the machine of that host".to_owned(),
             all if all.len() == self.topology.hosts.len() => String::new(),
             some => some.iter().map(|host| format!(" --host {host}")).collect(),
@@ -141,6 +150,18 @@ impl TopologyFile {
         };
         self.topology.processes().filter_map(load).collect()
     }
+}
+
+/// Whether the Debian package is installed.
+fn is_package_installed() -> bool {
+    Path::new(SYSTEM_TARGET).exists()
+}
+
+/// Whether this user may set up the package's services: root, or the user that runs them.
+pub(crate) fn may_use_package() -> bool {
+    let me = rustix::process::geteuid();
+    is_package_installed()
+        && (me.is_root() || Path::new(SYSTEM_HOME).metadata().is_ok_and(|home| home.uid() == me.as_raw()))
 }
 
 /// Formats a path for messages: relative to the working directory and without `..`, if it is inside that directory.

@@ -45,4 +45,4 @@ pub use restart::{LocalNode, OPEN_DOOR};
 pub use crate::store::BackupHead;
 pub use crate::store::disk_bytes;
 
-pub(crate) use crate::net::parse_topology;
+pub(crate) use crate::net::{lookup, parse_topology};

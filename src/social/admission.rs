@@ -17,12 +17,13 @@ use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Context, Source};
+use crate::social::hosts::enrolment;
 use crate::social::model::account::Register;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::PostId;
 use crate::social::model::query::Scope;
-use crate::social::model::record::{Record, RecordKey};
+use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
 use crate::social::{graph, moderation, records};
@@ -132,8 +133,12 @@ pub(crate) fn needs_upgrade() -> Refusal {
     Refusal::new(ErrorCode::NeedsUpgrade, message)
 }
 
-/// The account that a request acts for. A key that presents a code acts for the account that it is being added to.
+/// The account that a request acts for. A key that presents a code acts for the account that it is being added to, and a
+/// machine with a token for the operators.
 fn caller(cx: Context<'_>, op: &Operation) -> Result<UserId, Refusal> {
+    if matches!(op, Operation::Record(record) if enrolment::is_enrolment(cx, record)) {
+        return Ok(operator_id());
+    }
     let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return Ok(cx.user) };
     let Some(user) = record.changes_devices().then(|| names::resolve_name(cx.rows, name)).flatten() else {
         return Ok(cx.user);
@@ -157,6 +162,9 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
     match op {
         Operation::Register(login) => register::admit(cx, login).map(Payload::Register),
         Operation::Post(post) => publish::admit(cx, post).map(Payload::Post),
+        Operation::Record(record) if enrolment::is_enrolment(cx, record) => {
+            enrolment::admit(cx, record).map(Payload::Record)
+        }
         Operation::Record(record) => records::admit(cx, record).map(Payload::Record),
         Operation::Revision(revision) => revise::check(cx, revision).map(|()| Payload::Revision(revision.clone())),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),

@@ -18,6 +18,7 @@ pub(crate) mod context;
 mod conversations;
 mod export;
 mod graph;
+pub(crate) mod hosts;
 pub(crate) mod model;
 mod moderation;
 mod notifications;

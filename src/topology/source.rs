@@ -11,6 +11,13 @@ pub struct TopologyError {
     reason: String,
 }
 
+impl TopologyError {
+    /// What is wrong, without the place.
+    pub(crate) fn reason(&self) -> &str {
+        &self.reason
+    }
+}
+
 /// The text of a topology file and its name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Source<'a> {

@@ -32,6 +32,7 @@ mod private_posts;
 mod refusals;
 mod released;
 mod retention;
+mod setup;
 mod snapshots;
 mod systemd;
 mod talk;

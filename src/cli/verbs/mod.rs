@@ -20,7 +20,9 @@ mod drill;
 mod edit;
 mod export;
 mod followers;
+mod host;
 mod import;
+mod init;
 mod invite;
 mod join;
 mod leave;
@@ -159,6 +161,10 @@ const GROUPS: &[Group] = &[
     Group {
         title: "Cluster",
         rows: &[
+            Row {
+                summary: "Set machines up, add and remove them",
+                entries: &[entry::<init::Init>("init"), entry::<host::Host>("host")],
+            },
             Row {
                 summary: "Start and stop processes",
                 entries: &[

@@ -51,6 +51,7 @@ impl Verb for Node {
         start_log(self.log.filter()?);
         allow_connections();
         open_door(&file, self.id)?;
+        crate::ops::hosts::agent::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
     }
 }

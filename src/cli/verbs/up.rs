@@ -1,6 +1,7 @@
 //! `up`: starts the processes of some hosts as children, and shows them.
 
 mod page_link;
+mod removal;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
@@ -21,13 +22,14 @@ use crate::cli::screen::Screen;
 use crate::cli::session::{Credentials, Session};
 use crate::cli::status::status_text;
 use crate::cli::tasks::{interrupted, spawn};
-use crate::client::ClusterStatus;
+use crate::client::{ClusterHealth, ClusterStatus};
 use crate::id::{HostId, ProcessId};
 use crate::ops::clock::now;
 use crate::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
 use crate::runtime::{Occupied, check_no_host_is_renamed};
 use crate::topology::{Role, Topology};
 use page_link::page_link;
+use removal::{check_member, removed};
 
 /// How often the cluster is asked until it is ready.
 const ASK_UNTIL_READY: Duration = Duration::from_millis(25);
@@ -48,7 +50,9 @@ const LINES_SHOWN: usize = 10;
 
 /// Run the cluster's processes until interrupted
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  gaggle up --topology topology/lenss.toml --host lenss3")]
+#[command(
+    after_help = "After `gaggle init`, it runs this machine's host. Without any configuration, it runs the built-in reference cluster.\n\nExamples:\n  gaggle up\n  gaggle up --topology topology/lenss.toml --host lenss3"
+)]
 pub(crate) struct Up {
     /// Start only this host; can be repeated
     #[arg(long = "host", value_name = "NAME")]
@@ -87,6 +91,12 @@ struct View {
     answered: Instant,
     /// Which posts the processes remove.
     removals: Vec<String>,
+    /// Where the data is, if the user has not chosen that.
+    data_note: Option<String>,
+    /// Why a gateway of these hosts does not serve, a line for each.
+    gateway_problems: Vec<String>,
+    /// The last of those that were logged.
+    reported_problems: Vec<String>,
 }
 
 /// Runs until it is interrupted, or cannot go on.
@@ -94,9 +104,11 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     let started = now();
     // Listen before the first child starts, so that no signal is missed.
     let stop = interrupted();
-    let file = context.topology()?;
+    let file = context.topology_or_reference()?;
+    check_member(&file)?;
     named.iter().try_for_each(|host| file.check_host(*host))?;
-    let all = || file.topology.hosts.iter().map(|host| host.id).collect();
+    let is_own = |host: &HostId| file.settings.this_host.is_none_or(|own| own == *host);
+    let all = || file.topology.hosts.iter().map(|host| host.id).filter(is_own).collect();
     let hosts: Vec<HostId> = if named.is_empty() { all() } else { named.to_vec() };
     file.check_user()?;
     check_free(&file, &hosts).await?;
@@ -104,12 +116,16 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     if Screen::of(context.output).is_none() && !context.output.is_json() {
         context.output.notice("starting", &format!("starting {}", file.cluster()));
     }
+    data_note(context, &file).iter().for_each(|note| context.output.notice("data", note));
     file.retention_warnings().iter().for_each(|removal| context.output.notice("retention", removal));
     let (topology_path, topology) = (file.path.clone(), file.topology.clone());
     let options = UpOptions { topology_path, topology, hosts: hosts.clone(), log: Some(log) };
     let (supervisor, events) =
         Supervisor::start(options).map_err(|error| Failure::failed(format!("cannot start the processes: {error}")))?;
-    let result = watch(context, &file, &hosts, started, events, stop).await;
+    let result = tokio::select! {
+        result = watch(context, &file, &hosts, started, events, stop) => result,
+        failure = removed(&file) => Err(failure),
+    };
     supervisor.stop().await;
     if Screen::of(context.output).is_some() {
         context.output.line("\nstopped")?;
@@ -117,6 +133,12 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
         context.output.notice("log", "stopped");
     }
     result
+}
+
+/// Says where the built-in reference cluster keeps its data, because the user has chosen no folder.
+fn data_note(context: &Context, file: &TopologyFile) -> Option<String> {
+    let folder = file.path.ancestors().nth(2).filter(|_| file.path == context.reference_path())?;
+    Some(format!("the reference cluster keeps its data and keys in {}", folder.display()))
 }
 
 /// Looks whether the processes can be started, before the first one is.
@@ -172,21 +194,7 @@ async fn watch(
 ) -> Result<(), Failure> {
     let (sender, mut statuses) = mpsc::channel(1);
     let asking = spawn(ask(context.clone(), file.clone(), hosts.to_vec(), sender));
-    let mut view = View {
-        context: context.clone(),
-        cluster: file.cluster(),
-        started,
-        screen: Screen::of(context.output),
-        lines: Vec::new(),
-        ready: None,
-        link: None,
-        removals: file.retention_warnings(),
-        children: BTreeSet::new(),
-        failed: BTreeSet::new(),
-        missing: BTreeMap::new(),
-        status: None,
-        answered: started,
-    };
+    let mut view = View::new(context, file, started);
     let link = page_link(context, file, hosts).fuse();
     tokio::pin!(stop, link);
     let result = loop {
@@ -214,7 +222,8 @@ async fn watch(
                 None => break Err(Failure::failed("all processes exited").hint("see the log above")),
             },
             Some(status) = statuses.recv() => {
-                if let Some(mut status) = status {
+                if let Some((mut status, health)) = status {
+                    view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
                     let (alarms, in_force) = file.recheck(&status);
                     status.alarms.extend(alarms);
                     view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
@@ -246,7 +255,12 @@ fn cannot_start(id: ProcessId, status: Option<i32>, message: &str) -> Failure {
 }
 
 /// Asks for the status again and again, whatever process answers. Tells also if none does.
-async fn ask(context: Context, file: TopologyFile, hosts: Vec<HostId>, statuses: mpsc::Sender<Option<ClusterStatus>>) {
+async fn ask(
+    context: Context,
+    file: TopologyFile,
+    hosts: Vec<HostId>,
+    statuses: mpsc::Sender<Option<(ClusterStatus, ClusterHealth)>>,
+) {
     let (started, mut session) = (now(), None::<Session>);
     let mut pause = ASK_UNTIL_READY;
     loop {
@@ -254,12 +268,15 @@ async fn ask(context: Context, file: TopologyFile, hosts: Vec<HostId>, statuses:
             session = open(&context, &file, &hosts).await;
         }
         let status = match &session {
-            Some(open) => tokio::time::timeout(ANSWER_WAIT, open.client().status()).await.ok().and_then(Result::ok),
+            Some(open) => tokio::time::timeout(ANSWER_WAIT, open.client().health()).await.ok().and_then(Result::ok),
             None => None,
         };
         match &status {
             // A host that cannot start is never ready.
-            Some(status) if is_ready(&file.topology, &hosts, status) || now() > started + START_USUAL => {
+            Some((status, health))
+                if (is_ready(&file.topology, &hosts, status) && health.unready(&hosts).next().is_none())
+                    || now() > started + START_USUAL =>
+            {
                 pause = ASK_WHEN_READY;
             }
             Some(_) => {}
@@ -284,6 +301,27 @@ async fn open(context: &Context, file: &TopologyFile, hosts: &[HostId]) -> Optio
 }
 
 impl View {
+    fn new(context: &Context, file: &TopologyFile, started: Instant) -> Self {
+        Self {
+            context: context.clone(),
+            cluster: file.cluster(),
+            started,
+            screen: Screen::of(context.output),
+            lines: Vec::new(),
+            ready: None,
+            link: None,
+            removals: file.retention_warnings(),
+            data_note: data_note(context, file),
+            gateway_problems: Vec::new(),
+            reported_problems: Vec::new(),
+            children: BTreeSet::new(),
+            failed: BTreeSet::new(),
+            missing: BTreeMap::new(),
+            status: None,
+            answered: started,
+        }
+    }
+
     fn event(&mut self, event: &ChildEvent) -> Result<(), Failure> {
         let line = match event {
             ChildEvent::Ready { id } => {
@@ -332,13 +370,32 @@ impl View {
         self.tell(&line)
     }
 
+    /// Notes which gateways do not serve. Once the start takes unusually long, it reports each reason that delays `ready`.
+    fn gateways(&mut self, health: &ClusterHealth, hosts: &[HostId]) -> Result<(), Failure> {
+        let started = health.unready(hosts).filter(|gateway| !self.failed.contains(&gateway.process));
+        let problems = started.filter_map(|gateway| {
+            Some(format!("waiting for the gateway {}: {}", gateway.process, gateway.problem.as_ref()?))
+        });
+        self.gateway_problems = problems.collect();
+        if self.ready.is_some() || now() < self.started + START_USUAL || self.gateway_problems == self.reported_problems
+        {
+            return Ok(());
+        }
+        self.reported_problems = self.gateway_problems.clone();
+        self.gateway_problems.clone().iter().try_for_each(|line| self.tell(line))
+    }
+
     /// Prints `ready` once, when everything is.
     fn look(&mut self, topology: &Topology, hosts: &[HostId]) -> Result<(), Failure> {
         let mut wanted = topology.processes().filter(|process| hosts.contains(&process.host));
         let all = wanted.all(|process| self.children.contains(&process.id) || self.failed.contains(&process.id));
         let hosts = self.hosts_left(topology, hosts);
         let duties = self.status.as_ref().is_some_and(|status| is_ready(topology, &hosts, status));
-        if self.ready.is_none() && all && duties { self.ready(self.started.elapsed()) } else { Ok(()) }
+        if self.ready.is_none() && all && duties && self.gateway_problems.is_empty() {
+            self.ready(self.started.elapsed())
+        } else {
+            Ok(())
+        }
     }
 
     fn ready(&mut self, after: Duration) -> Result<(), Failure> {
@@ -370,7 +427,7 @@ impl View {
         if let Some(link) = &self.link {
             text.push_str(&format!("open {link}\n"));
         }
-        text.extend(self.removals.iter().map(|removal| format!("{removal}\n")));
+        text.extend(self.data_note.iter().chain(&self.removals).map(|removal| format!("{removal}\n")));
         for line in self.missing.values() {
             text.push_str(&format!("{}\n", self.context.output.paint(Paint::Bad, &escape(line))));
         }

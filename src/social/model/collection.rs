@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::acme;
+use super::host;
 use super::post::{AUDIENCES_SINCE, Visibility};
 use super::tagged::{self, positional};
 use crate::limits;
@@ -202,6 +203,14 @@ collections! {
     AcmeIssuer: Id, typed::<acme::Issuer>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
     /// The last attempt to obtain a certificate.
     AcmeAttempt: Id, typed::<acme::Attempt>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// The enrolment of a machine as a host.
+    HostMember: Id, typed::<host::Member>(), Operators, Cluster, ("enrol", "enrolled"), limits::VERSION_5;
+    /// The permission to enrol one machine, by the id of its token.
+    HostGrant: Id, typed::<host::Grant>(), Operators, Cluster, ("issue", "issued"), limits::VERSION_5;
+    /// The removal of a member, or revocation of a token.
+    HostRemoval: Id, typed::<host::Removal>(), Operators, Cluster, ("remove", "removed"), limits::VERSION_5;
+    /// A piece of the configuration for new machines.
+    HostConfiguration: Id, typed::<host::ConfigurationPart>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -229,6 +238,22 @@ impl OperatorRecord for acme::Issuer {
 
 impl OperatorRecord for acme::Attempt {
     const COLLECTION: Collection = Collection::AcmeAttempt;
+}
+
+impl OperatorRecord for host::Member {
+    const COLLECTION: Collection = Collection::HostMember;
+}
+
+impl OperatorRecord for host::Grant {
+    const COLLECTION: Collection = Collection::HostGrant;
+}
+
+impl OperatorRecord for host::Removal {
+    const COLLECTION: Collection = Collection::HostRemoval;
+}
+
+impl OperatorRecord for host::ConfigurationPart {
+    const COLLECTION: Collection = Collection::HostConfiguration;
 }
 
 impl Collection {

@@ -7,6 +7,7 @@ pub(crate) mod account;
 pub(crate) mod acme;
 pub(crate) mod collection;
 pub(crate) mod export;
+pub(crate) mod host;
 pub(crate) mod operation;
 pub(crate) mod payload;
 pub(crate) mod post;

@@ -35,7 +35,6 @@ pub(crate) fn read(
 }
 
 /// All records of a type, by ascending key.
-#[allow(dead_code, reason = "membership is its first user")]
 pub(crate) fn list<T: OperatorRecord>(view: View<'_>) -> Vec<Stored<T>> {
     keys(view, T::COLLECTION, None).filter_map(|key| Stored::decode(item(view, T::COLLECTION, key)?)).collect()
 }

@@ -1,8 +1,10 @@
 //! The messages and entries that wire version 5 adds. New samples go to the end of a list.
 
 use super::{Sample, host, process, sample, status, unhex, user};
+use crate::id::PublicKey;
 use crate::social::model::acme;
 use crate::social::model::collection::Collection;
+use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, Removal};
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Query;
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
@@ -29,6 +31,19 @@ fn cluster_records() -> Vec<Sample> {
         record(&acme::Certificate { der: vec![1, 2], key: vec![3], issuers: vec![user()] }),
         record(&issuer),
         record(&acme::Attempt { by: process(), retry_at: 500, orders: 1, outages: 2, error: Some("e".into()) }),
+    ]
+}
+
+fn membership() -> Vec<Sample> {
+    let (ip, addr) = ("192.0.2.1".parse().ok(), "[::]:443".parse().ok());
+    let machine =
+        Machine { address: "a.example".into(), port: 6101, listen: ip, public: ip, http: addr, metrics: addr };
+    let keys = [0, 1, 2, 3].map(|byte| PublicKey([byte; 32]));
+    vec![
+        record(&Member { issued: 400, keys, founder: user(), token: Some(user()), name: host(), machine }),
+        record(&Grant { founder: user(), name: host(), issued: 400, expires: 500, configuration: user() }),
+        record(&Removal { id: user() }),
+        record(&ConfigurationPart { configuration: user(), index: 1, bytes: vec![1, 2] }),
     ]
 }
 
@@ -67,6 +82,7 @@ fn every_version_5_message_is_read_from_its_bytes() {
         // One list for each feature.
         cluster_records(),
         health(),
+        membership(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);

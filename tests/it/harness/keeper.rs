@@ -41,12 +41,23 @@ impl Up {
         Self::keep(&words, topology, log)
     }
 
+    /// Starts `gaggle up` with no topology file, in this home folder.
+    pub(crate) fn unconfigured(home: &Path, log: PathBuf) -> Self {
+        let mut command = Command::new("sh");
+        command.args(["-c", SCRIPT, "sh", super::cli::GAGGLE, "up", "--json"]).current_dir(home);
+        Self::spawn(command, home, log)
+    }
+
     fn keep(words: &[&str], topology: &Path, log: PathBuf) -> Self {
         let mut command = Command::new("sh");
         command.args(["-c", SCRIPT, "sh"]).args(words).arg("--topology").arg(topology);
+        Self::spawn(command, &topology.with_file_name("nobody"), log)
+    }
+
+    fn spawn(mut command: Command, home: &Path, log: PathBuf) -> Self {
         let errors = File::options().create(true).append(true).open(&log).unwrap();
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors);
-        command.env_remove("GAGGLE_TOPOLOGY").env("GAGGLE_HOME", topology.with_file_name("nobody"));
+        command.env_remove("GAGGLE_TOPOLOGY").env("GAGGLE_HOME", home);
         let mut keeper = command.spawn().unwrap();
         let mut out = BufReader::new(keeper.stdout.take().unwrap());
         let mut pid = String::new();

@@ -1,0 +1,135 @@
+//! `host`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+
+use crate::cli::context::Context;
+use crate::cli::failure::Failure;
+use crate::cli::output::{Output, rfc3339};
+use crate::cli::runner::{Verb, as_operator};
+use crate::cli::table::table_within;
+use crate::client::hosts::Member;
+use crate::id::HostId;
+use crate::ops::hosts::admin::{Hosts, check_managed, short_id};
+use crate::time::{DAY, Wall};
+
+/// The longest life of a token.
+const LIFETIME_DAYS_MAX: u32 = 7;
+
+/// Add, list and remove the hosts of a cluster that `gaggle init` created
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  gaggle host add\n  gaggle host list")]
+pub(crate) struct Host {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Print the command for a new machine, with a single-use token
+    #[command(after_help = "Examples:\n  gaggle host add --count 2\n  gaggle host add --replace b")]
+    Add(Add),
+    /// List the hosts and the open tokens
+    #[command(after_help = "Example:\n  gaggle host list")]
+    List,
+    /// Remove a host permanently, and revoke its keys and tokens
+    #[command(after_help = "Example:\n  gaggle host remove c")]
+    Remove {
+        /// The host's name, or a machine's id from `gaggle host list`
+        host: HostId,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Add {
+    /// The new host's name; by default the next free letter
+    #[arg(conflicts_with_all = ["replace", "count"])]
+    host: Option<HostId>,
+    /// Remove this host first, and give its name to the new machine
+    #[arg(long, value_name = "NAME", conflicts_with = "count")]
+    replace: Option<HostId>,
+    /// How many machines to add
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..16))]
+    count: u8,
+    /// How long a token is valid, at most 7d
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = lifetime)]
+    expires: Duration,
+}
+
+/// Parses `90s`, `15m`, `1h` or `2d`.
+fn lifetime(text: &str) -> Result<Duration, &'static str> {
+    let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', DAY.as_secs())];
+    let seconds = |(suffix, unit): (char, u64)| text.strip_suffix(suffix)?.parse::<u64>().ok()?.checked_mul(unit);
+    let lifetime = units.into_iter().find_map(seconds).map(Duration::from_secs);
+    lifetime
+        .filter(|lifetime| !lifetime.is_zero() && *lifetime <= DAY * LIFETIME_DAYS_MAX)
+        .ok_or("must be a time from 1s to 7d, such as 15m or 1h")
+}
+
+impl Verb for Host {
+    fn run(self, context: &Context) -> Result<(), Failure> {
+        let (file, output) = (context.topology()?, context.output);
+        check_managed(&file)?;
+        as_operator(context, async |session| {
+            let mut hosts = Hosts::read(session.client(), &file, context.options.timeout).await?;
+            match &self.action {
+                Action::Add(add) => add.run(&mut hosts, output).await,
+                Action::List => list(&hosts, output),
+                Action::Remove { host } => {
+                    let copies = remove(&mut hosts, *host, output).await?;
+                    output.print(json!({"removed": host.to_string(), "copies": copies}), &format!("removed {host}"))
+                }
+            }
+        })
+    }
+}
+
+impl Add {
+    async fn run(&self, hosts: &mut Hosts<'_>, output: Output) -> Result<(), Failure> {
+        if let Some(old) = self.replace {
+            remove(hosts, old, output).await?;
+            output.notice("removed", &format!("removed the old {old}"));
+        }
+        for _ in 0..self.count {
+            let token = hosts.add(self.host.or(self.replace), self.expires).await?;
+            let (name, expires, token) = (token.grant.name, rfc3339(Wall(token.grant.expires)), token.text());
+            let command = format!("gaggle init --token {token} --address ADDRESS");
+            let text = format!("on the machine for {name}, with its own address, before {expires}:\n  {command}");
+            output.print(
+                json!({"host": name.to_string(), "token": token, "command": command, "expires": expires}),
+                &text,
+            )?;
+        }
+        Ok(())
+    }
+}
+
+/// Removes a host, and returns the number of hosts that know it.
+async fn remove(hosts: &mut Hosts<'_>, host: HostId, output: Output) -> Result<u32, Failure> {
+    let copies = hosts.remove(host).await?;
+    if crate::convert::to_usize(copies) < hosts.membership().members.len() {
+        output.notice("few-copies", &format!("unreachable hosts trust {host} until they reconnect"));
+    }
+    Ok(copies)
+}
+
+fn list(hosts: &Hosts<'_>, output: Output) -> Result<(), Failure> {
+    let row = |member: &Member, state: &str| {
+        let (address, port) = (&member.machine.address, member.machine.port);
+        json!({"host": member.name.to_string(), "state": state, "address": address, "port": port, "id": short_id(member), "expires": null})
+    };
+    let membership = hosts.membership();
+    let mut rows: Vec<Value> = membership.members.iter().map(|member| row(member, "member")).collect();
+    rows.extend(membership.conflicts.iter().map(|conflict| row(&conflict.excluded, "conflict")));
+    rows.extend(hosts.open_grants().into_iter().map(|grant| {
+        let expires = rfc3339(Wall(grant.expires));
+        json!({"host": grant.name.to_string(), "state": "invited", "address": null, "port": null, "id": null, "expires": expires})
+    }));
+    if output.is_json() {
+        rows.into_iter().try_for_each(|row| output.print(row, ""))
+    } else {
+        output.line(&table_within(rows, None, &[]))
+    }
+}

@@ -1,0 +1,265 @@
+//! `init`.
+
+use std::net::{IpAddr, SocketAddr};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use rustix::process::{Gid, Uid, getegid, geteuid};
+use rustix::thread::{set_thread_res_gid, set_thread_res_uid};
+use serde_json::json;
+
+use crate::cli::context::{Context, TopologyFile};
+use crate::cli::failure::Failure;
+use crate::cli::runner::{Verb, interruptible, on_one_thread};
+use crate::cli::verbs::device::new_code;
+use crate::client::hosts::Machine;
+use crate::id::HostId;
+use crate::ops::hosts::init::NewMachine;
+use crate::ops::hosts::{Https, NewCluster, Token, write_file};
+use crate::ops::keepalived;
+use crate::ops::topology_file::{SYSTEM_TOPOLOGY, shown};
+use crate::topology::Web;
+use crate::web::delegation;
+
+/// The first UDP port of a new cluster's hosts.
+const PORT: u16 = 6101;
+/// The standard port of DNS.
+const DNS_PORT: u16 = 53;
+
+/// Set this machine up as the first host of a new cluster, or add it to one
+#[derive(Debug, Args)]
+#[command(
+    after_help = "An https URL gets a certificate from Let's Encrypt, whose terms you thereby accept.\n\nExamples:\n  gaggle init ourclub --url https://social.example --address 192.0.2.1\n  gaggle init --token TOKEN --address 192.0.2.2"
+)]
+pub(crate) struct Init {
+    /// The new cluster's permanent name
+    #[arg(required_unless_present = "token", conflicts_with = "token", requires = "url")]
+    cluster: Option<String>,
+    /// Join the cluster that printed this token in `gaggle host add`
+    #[arg(long)]
+    token: Option<String>,
+    #[command(flatten)]
+    addresses: AddressOptions,
+    #[command(flatten)]
+    name: NameOptions,
+    #[command(flatten)]
+    https: HttpsOptions,
+}
+
+#[derive(Debug, Args)]
+struct AddressOptions {
+    /// The IP address or DNS name at which other machines reach this one
+    #[arg(long)]
+    address: String,
+    /// The first of four UDP ports [default: 6101, or the cluster's]
+    #[arg(long)]
+    port: Option<u16>,
+    /// The address to bind, behind NAT or in a container
+    #[arg(long, value_name = "IP")]
+    listen: Option<IpAddr>,
+    /// The address that the cluster's DNS gives to apps
+    #[arg(long, value_name = "IP")]
+    public_address: Option<IpAddr>,
+    /// Where the gateway listens [default: the URL's port]
+    #[arg(long, value_name = "IP:PORT")]
+    http: Option<SocketAddr>,
+    /// Where metrics are served [default: loopback, at the first port]
+    #[arg(long, value_name = "IP:PORT")]
+    metrics: Option<SocketAddr>,
+}
+
+#[derive(Debug, Args)]
+#[group(conflicts_with = "token")]
+struct NameOptions {
+    /// The public URL, such as `https://social.example`
+    #[arg(long)]
+    url: Option<String>,
+    /// This host's name [default: a]
+    #[arg(long, value_name = "NAME")]
+    host: Option<HostId>,
+    /// Write keepalived's configuration for this address
+    #[arg(long, value_name = "IP")]
+    floating_address: Option<IpAddr>,
+    /// Answer DNS queries for the URL's name
+    #[arg(long)]
+    dns: bool,
+    /// The port for --dns [default: 53]
+    #[arg(long, value_name = "PORT", requires = "dns")]
+    dns_port: Option<u16>,
+}
+
+#[derive(Debug, Args)]
+#[group(conflicts_with = "token")]
+struct HttpsOptions {
+    /// The directory of another ACME server
+    #[arg(long, value_name = "URL")]
+    acme_directory: Option<String>,
+    /// The roots to trust for that server
+    #[arg(long, value_name = "FILE")]
+    acme_ca: Option<PathBuf>,
+    /// The ACME account's e-mail address
+    #[arg(long, value_name = "EMAIL")]
+    acme_contact: Option<String>,
+    /// The port for ACME challenges [default: 80]
+    #[arg(long, value_name = "PORT")]
+    acme_http_port: Option<u16>,
+    /// Use this certificate chain instead of ACME
+    #[arg(long, value_name = "FILE", requires = "key")]
+    cert: Option<PathBuf>,
+    /// Its private key
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    key: Option<PathBuf>,
+    /// A reverse proxy terminates TLS; gateways listen on 127.0.0.1:6080
+    #[arg(long, conflicts_with = "cert")]
+    behind_proxy: bool,
+}
+
+impl Verb for Init {
+    fn run(self, context: &Context) -> Result<(), Failure> {
+        let invalid = |error: &str| Failure::usage(error).hint("copy the whole command that `gaggle host add` printed");
+        let token: Option<Token> = self.token.as_deref().map(str::parse).transpose().map_err(invalid)?;
+        let machine = self.addresses.machine(token.as_ref().map_or(PORT, Token::port));
+        let new = NewMachine { path: context.path_for_init()?, machine };
+        new.check()?;
+        if let Some(token) = token {
+            return on_one_thread(interruptible(async {
+                let owner = FolderOwner::assume(&new.path)?;
+                let file = new.join(&token, context.options.timeout).await?;
+                drop(owner);
+                report(context, &file, token.grant.name, None)
+            }));
+        }
+        let NameOptions { url, host, floating_address, dns, dns_port } = self.name;
+        let url = url.unwrap_or_default().trim_end_matches('/').to_ascii_lowercase();
+        let cluster = NewCluster {
+            name: self.cluster.unwrap_or_default(),
+            https: self.https.choose(&url)?,
+            url,
+            floating_address,
+            dns_port: dns.then(|| dns_port.unwrap_or(DNS_PORT)),
+        };
+        let host = host.map_or_else(|| "a".parse::<HostId>(), Ok).map_err(|error| Failure::usage(error.to_string()))?;
+        let (plan, invite) = (new.plan(&cluster, host)?, new_code(4)?);
+        let owner = FolderOwner::assume(&new.path)?;
+        let file = new.found(&plan, &invite)?;
+        drop(owner);
+        report(context, &file, host, Some(&invite))
+    }
+}
+
+impl AddressOptions {
+    fn machine(self, default_port: u16) -> Machine {
+        let Self { address, port, listen, public_address, http, metrics } = self;
+        let address = address.trim_start_matches('[').trim_end_matches(']').to_ascii_lowercase();
+        Machine { address, port: port.unwrap_or(default_port), listen, public: public_address, http, metrics }
+    }
+}
+
+impl HttpsOptions {
+    fn choose(self, url: &str) -> Result<Https, Failure> {
+        let Self { acme_directory: directory, acme_ca: ca, acme_contact: contact, acme_http_port: port, .. } = self;
+        let has_acme_flags = directory.is_some() || ca.is_some() || contact.is_some() || port.is_some();
+        let web = Web { url: Some(url.to_owned()), ..Web::default() };
+        let host = web.host().unwrap_or_default().trim_start_matches('[').trim_end_matches(']');
+        let ip = host.parse::<IpAddr>().ok();
+        let (is_plain, is_local) =
+            (url.starts_with("http://"), host == "localhost" || ip.is_some_and(|ip| ip.is_loopback()));
+        let https = match self.cert.zip(self.key) {
+            Some(_) if is_plain => return Err(Failure::usage("--cert needs an https URL")),
+            Some((cert, key)) => Https::Files { cert, key },
+            None if self.behind_proxy => Https::Proxy,
+            None if is_plain && is_local => Https::None,
+            None if is_plain => {
+                return Err(Failure::usage("passwords would cross the network unencrypted").hint("use an https URL"));
+            }
+            None if ip.is_some() || is_local => {
+                return Err(Failure::usage("automatic certificates need a public DNS name in --url")
+                    .hint("otherwise pass --cert and --key, or --behind-proxy"));
+            }
+            None => return Ok(Https::Acme { directory, ca, contact, port }),
+        };
+        if has_acme_flags {
+            return Err(Failure::usage("the --acme flags need an https URL, and neither --cert nor --behind-proxy"));
+        }
+        Ok(https)
+    }
+}
+
+/// While it exists, root acts as the owner of the topology's folder, so that the user that runs the processes owns the files.
+struct FolderOwner(Option<Gid>);
+
+impl FolderOwner {
+    fn assume(topology: &Path) -> Result<Self, Failure> {
+        let folder = topology.parent().and_then(|folder| folder.metadata().ok());
+        let Some(folder) = folder.filter(|folder| geteuid().is_root() && folder.uid() != 0) else {
+            return Ok(Self(None));
+        };
+        let guard = Self(Some(getegid()));
+        set_thread_res_gid(None, Gid::from_raw(folder.gid()), None)
+            .and_then(|()| set_thread_res_uid(None, Uid::from_raw(folder.uid()), None))
+            .map_err(|error| Failure::failed(format!("cannot act as the owner of {}: {error}", topology.display())))?;
+        Ok(guard)
+    }
+}
+
+impl Drop for FolderOwner {
+    fn drop(&mut self) {
+        if let Some(group) = self.0 {
+            // If this fails, the next write as root fails and reports it.
+            let _ = set_thread_res_uid(None, Uid::ROOT, None).and_then(|()| set_thread_res_gid(None, group, None));
+        }
+    }
+}
+
+/// Writes keepalived's configuration. It runs commands as root, so with the package it goes where only root can write.
+fn write_keepalived(file: &TopologyFile, host: HostId) -> Result<PathBuf, Failure> {
+    let beside = if file.is_of_package() && geteuid().is_root() { Path::new(SYSTEM_TOPOLOGY) } else { &file.path };
+    let path = beside.with_file_name("keepalived.conf");
+    let text = keepalived::configuration(&file.topology, &file.settings, host)
+        .map_err(|error| Failure::failed(error.to_string()))?;
+    write_file(&path, text.as_bytes())?;
+    Ok(path)
+}
+
+/// Prints what was set up and what to do next. Only the first machine has an invite.
+fn report(context: &Context, file: &TopologyFile, host: HostId, invite: Option<&str>) -> Result<(), Failure> {
+    let (topology, settings) = (&file.topology, &file.settings);
+    let (url, start) = (topology.web.url.clone().unwrap_or_default(), context.start_command(file));
+    let mut lines = vec![format!("this machine is the host {host} of {} ({})", topology.cluster, shown(&file.path))];
+    let keepalived = settings.floating_address.and_then(|_| {
+        let not_written = |failure: &Failure| {
+            let message = format!("this machine will not hold the floating address: {}", failure.message);
+            context.output.notice("keepalived", &message);
+        };
+        write_keepalived(file, host).inspect_err(not_written).ok()
+    });
+    lines.extend(keepalived.iter().flat_map(|path| keepalived::next_steps(topology, settings, path)));
+    let records = delegation(topology, settings);
+    if !records.is_empty() {
+        lines.push("add these records to the parent DNS zone:".to_owned());
+        lines.extend(records.iter().map(|record| format!("  {record}")));
+    } else if settings.floating_address.is_none() && settings.is_https(topology) {
+        lines.push(format!("add a DNS record that points {} to this machine", topology.web.host().unwrap_or_default()));
+    }
+    lines.extend(topology.web.tls.iter().map(|(cert, key)| {
+        format!("the user that runs Gaggle must be able to read {} and {}", cert.display(), key.display())
+    }));
+    lines.push(format!("start it:\n  {start}"));
+    let link = invite.map(|invite| format!("{url}/signup?invite={invite}"));
+    lines.extend(
+        link.iter()
+            .map(|link| format!("then register the first user:\n  {link}\nand add machines:\n  gaggle host add")),
+    );
+    let value = json!({
+        "cluster": topology.cluster,
+        "host": host.to_string(),
+        "topology": file.path.to_string_lossy(),
+        "start": start,
+        "keepalived": keepalived.as_ref().map(|path| path.to_string_lossy()),
+        "dns": records,
+        "invite": invite,
+        "url": link.unwrap_or(url),
+    });
+    context.output.print(value, &lines.join("\n"))
+}

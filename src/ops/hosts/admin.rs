@@ -1,0 +1,142 @@
+//! Adds, lists and removes hosts, on a machine of the running cluster.
+
+use std::time::Duration;
+
+use super::configuration::Configuration;
+use super::files::Files;
+use super::records;
+use super::token::Token;
+use crate::client::hosts::{Grant, Member, Membership, Removal, Roster};
+use crate::client::v2::Client;
+use crate::client::{ClientError, ErrorCode};
+use crate::id::{HostId, UserId};
+use crate::limits::HOSTS_MAX;
+use crate::ops::clock::now;
+use crate::ops::error::Error;
+use crate::ops::topology_file::TopologyFile;
+use crate::time::Wall;
+
+/// The pause between attempts to write, until a cluster that has just started has agreed on its version.
+const VERSION_PAUSE: Duration = Duration::from_millis(200);
+/// The characters of a member's id that are shown, and that identify it.
+const SHORT_ID_CHARS: usize = 8;
+
+/// The cluster's membership as an operator sees it.
+#[derive(Debug)]
+pub(crate) struct Hosts<'a> {
+    client: &'a Client,
+    file: &'a TopologyFile,
+    roster: Roster,
+    /// This machine.
+    own: Member,
+    /// The tokens that are not revoked, by id.
+    grants: Vec<(UserId, Grant)>,
+}
+
+/// The beginning of a member's id, which tells machines with the same name apart.
+pub(crate) fn short_id(member: &Member) -> String {
+    member.id().to_string().chars().take(SHORT_ID_CHARS).collect()
+}
+
+/// Rejects a topology file that `gaggle init` did not write.
+pub(crate) fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
+    file.settings.this_host.ok_or_else(|| {
+        Error::invalid(format!("{} was not created by `gaggle init`", file.shown()))
+            .hint("edit its [[host]] tables and copy it to every machine")
+    })
+}
+
+impl<'a> Hosts<'a> {
+    /// Reads the membership, and makes sure that the cluster has this machine's records.
+    pub(crate) async fn read(client: &'a Client, file: &'a TopologyFile, timeout: Duration) -> Result<Self, Error> {
+        let (mut roster, deadline) = (Files::of(file).roster(), now() + timeout);
+        let cluster = records::fetch(client).await?;
+        roster.merge(&cluster);
+        loop {
+            match records::publish(client, &roster, &cluster).await {
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade && now() < deadline => {
+                    tokio::time::sleep(VERSION_PAUSE).await;
+                }
+                published => break published?,
+            }
+        }
+        let own = file.identities().iter().find_map(|(_, key)| roster.owner_of(&key.public_key()).cloned());
+        let own = own.filter(|own| !roster.is_removed(own)).ok_or_else(|| {
+            Error::failed("this machine is not a member of the cluster").hint("run the command on another host")
+        })?;
+        let grants = client.records::<Grant>().await?.into_iter().map(|stored| (stored.key, stored.value));
+        let grants =
+            grants.filter(|(id, grant)| grant.founder == own.founder && !roster.removed.contains(id)).collect();
+        Ok(Self { client, file, roster, own, grants })
+    }
+
+    /// The members, and the enrolments that conflict with them.
+    pub(crate) fn membership(&self) -> Membership {
+        self.roster.membership(self.own.founder)
+    }
+
+    /// The tokens that can still be used.
+    pub(crate) fn open_grants(&self) -> Vec<&Grant> {
+        let now = self.client.time_in(Duration::ZERO);
+        let is_used = |id: UserId| self.roster.enrolled.values().any(|member| member.token == Some(id));
+        let open = self.grants.iter().filter(|(id, grant)| !is_used(*id) && Wall(grant.expires) >= now);
+        open.map(|(_, grant)| grant).collect()
+    }
+
+    /// Issues a token for a host with this name, or with the first letter that no host has had.
+    pub(crate) async fn add(&mut self, name: Option<HostId>, lifetime: Duration) -> Result<Token, Error> {
+        let members = self.membership().members.into_iter().map(|member| member.name);
+        let taken: Vec<HostId> = members.chain(self.open_grants().into_iter().map(|grant| grant.name)).collect();
+        if taken.len() >= HOSTS_MAX {
+            return Err(Error::invalid(format!("a cluster has at most {HOSTS_MAX} hosts, including open tokens"))
+                .hint("see `gaggle host list`"));
+        }
+        let was_used = |name: &HostId| self.roster.enrolled.values().any(|member| member.name == *name);
+        let mut letters = ('a'..='z').filter_map(|letter| letter.to_string().parse().ok());
+        let name = name.or_else(|| letters.find(|name| !taken.contains(name) && !was_used(name)));
+        let name = name.ok_or_else(|| Error::invalid("every letter has named a host").hint("pass a name"))?;
+        Member::process_ids(name).map_err(Error::invalid)?;
+        if taken.contains(&name) {
+            return Err(Error::invalid(format!("{name} is already a host, or has an open token"))
+                .hint(format!("to give the name to another machine: gaggle host add --replace {name}")));
+        }
+        let grant = Grant {
+            founder: self.own.founder,
+            name,
+            issued: self.client.time_in(Duration::ZERO).0,
+            configuration: Configuration::of(self.file)?.store(self.client).await?,
+            expires: self.client.time_in(lifetime).0,
+        };
+        let token = Token::new(grant.clone(), &self.own)?;
+        self.client.put_record(token.id()?, &grant).await?;
+        self.grants.push((token.id()?, grant));
+        Ok(token)
+    }
+
+    /// Removes the host with this name and revokes its tokens, or removes only the machine with this short id. Returns the
+    /// number of hosts that hold the removal.
+    pub(crate) async fn remove(&mut self, name: HostId) -> Result<u32, Error> {
+        let is_named = |member: &&Member| member.name == name || short_id(member) == name.to_string();
+        if is_named(&&self.own) {
+            return Err(Error::invalid(format!("{name} is this machine")).hint("run the command on another host"));
+        }
+        let current = self.roster.enrolled.values().filter(|member| !self.roster.is_removed(member));
+        let members: Vec<&Member> =
+            current.filter(|member| member.founder == self.own.founder).filter(is_named).collect();
+        let mut ids: Vec<UserId> =
+            self.grants.iter().filter(|(_, grant)| grant.name == name).map(|(id, _)| *id).collect();
+        ids.extend(members.iter().filter(|member| member.name == name).filter_map(|member| member.token));
+        ids.extend(members.iter().map(|member| member.id()));
+        ids.dedup();
+        if ids.is_empty() {
+            return Err(Error::invalid(format!("the cluster has no host {name}")).hint("see `gaggle host list`"));
+        }
+        let mut copies = u32::MAX;
+        for id in ids {
+            copies = copies.min(self.client.put_record(id, &Removal { id }).await?.copies);
+            self.roster.removed.insert(id);
+            self.grants.retain(|(token, _)| *token != id);
+        }
+        Ok(copies)
+    }
+}

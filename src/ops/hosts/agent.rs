@@ -1,0 +1,131 @@
+//! Keeps an enrolled machine's files in step with the cluster's membership. It runs beside the machine's connector.
+
+use std::time::Duration;
+
+use super::admin::short_id;
+use super::files::Files;
+use super::records;
+use crate::client::hosts::{Conflict, Roster};
+use crate::client::v2::{Client, Operation};
+use crate::client::{Alarm, ClientError, ClientOptions, Identity, LocalStatus};
+use crate::id::{HostId, ProcessId, PublicKey};
+use crate::ops::error::Error;
+use crate::ops::topology_file::TopologyFile;
+use crate::time::DAY;
+use crate::topology::Role;
+
+/// The pause between two reads of the cluster's roster.
+const POLL: Duration = Duration::from_millis(500);
+/// How long one request may take.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The days for which the first user's invite is valid, from the cluster's first start.
+const FIRST_INVITE_DAYS: u32 = 7;
+
+/// Starts the agent on a thread of its own, if this process is the connector of an enrolled machine.
+pub(crate) fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
+    let Some(process) = file.topology.process(id) else { return Ok(()) };
+    if file.settings.this_host != Some(process.host) || process.role != Role::Connector {
+        return Ok(());
+    }
+    // The process itself reports a key that cannot be used.
+    let Ok(identity) = Identity::load(&file.private_key(id)) else { return Ok(()) };
+    let files = Files::of(file);
+    let agent = Agent { roster: files.roster(), files, host: process.host, identity, applied: None };
+    let failed = |error| Error::failed(format!("cannot start the membership agent: {error}"));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
+    let thread = std::thread::Builder::new().name("membership".to_owned());
+    thread.spawn(move || runtime.block_on(agent.run())).map(drop).map_err(failed)
+}
+
+struct Agent {
+    files: Files,
+    host: HostId,
+    identity: Identity,
+    /// Everything that this machine has ever learnt. A lagging or emptied store therefore never shrinks the topology.
+    roster: Roster,
+    /// The roster and the topology file's text when the files were last found or made current.
+    applied: Option<(Roster, String)>,
+}
+
+impl Agent {
+    async fn run(mut self) {
+        let mut client = None;
+        loop {
+            if client.is_none() {
+                client = self.connect().await.inspect_err(|error| tracing::debug!(%error, "cannot read members")).ok();
+            }
+            let cluster = match &client {
+                Some(client) => records::fetch(client).await.ok(),
+                None => None,
+            };
+            cluster.iter().for_each(|cluster| self.roster.merge(cluster));
+            if let Err(error) = self.apply(self.identity.public_key()) {
+                self.applied = None;
+                let next_step = error.hint.clone().unwrap_or_default();
+                let problem = format!("{} does not follow changes of membership: {error}", self.host);
+                LocalStatus::get().set_alarms("membership", vec![Alarm::new("membership_stale", problem, next_step)]);
+            }
+            if let Some((client, cluster)) = client.as_ref().zip(cluster)
+                && let Err(error) = self.publish(client, &cluster).await
+            {
+                tracing::debug!(%error, "cannot publish members");
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
+    async fn connect(&self) -> Result<Client, ClientError> {
+        let options = ClientOptions::from_topology(&self.files.topology)?;
+        Client::connect(options.identity(self.identity.clone()).near(self.host).timeout(TIMEOUT)).await
+    }
+
+    /// Rewrites the files that differ from the roster. Keys come first, so that broken settings never delay a revocation.
+    fn apply(&mut self, key: PublicKey) -> Result<(), Error> {
+        let Some(own) = self.roster.owner_of(&key) else { return Ok(()) };
+        let text = self.files.text();
+        let is_current =
+            |(roster, applied): &(Roster, String)| *roster == self.roster && text.as_ref().ok() == Some(applied);
+        if self.applied.as_ref().is_some_and(is_current) {
+            return Ok(());
+        }
+        let membership = self.files.save_keys(&self.roster, own)?;
+        let text = text?;
+        self.files.save_topology(self.files.settings(&text)?, &membership.members)?;
+        LocalStatus::get().set_alarms("membership", membership.conflicts.iter().map(alarm).collect());
+        self.applied = Some((self.roster.clone(), text));
+        Ok(())
+    }
+
+    /// Writes the records that only this machine has, and the invite that `init` printed.
+    async fn publish(&self, client: &Client, cluster: &Roster) -> Result<(), Error> {
+        let path = self.files.first_invite();
+        if let Ok(code) = std::fs::read_to_string(&path) {
+            let invite = Operation::invite(&code, client.time_in(DAY * FIRST_INVITE_DAYS)).map_err(Error::failed)?;
+            client.write(invite).await?;
+            std::fs::remove_file(&path).map_err(Error::failed)?;
+        }
+        Ok(records::publish(client, &self.roster, cluster).await?)
+    }
+}
+
+fn alarm(Conflict { excluded, twin, reason }: &Conflict) -> Alarm {
+    let (name, address, id) = (excluded.name, &excluded.machine.address, short_id(excluded));
+    match twin {
+        Some(member) => Alarm::new(
+            "token_used_twice",
+            format!(
+                "the token for {name} was used twice, by {} (now a member) and by {address}",
+                member.machine.address
+            ),
+            format!(
+                "if both are yours, run `gaggle host remove {id}`; otherwise run `gaggle host add --replace {name}` and treat \
+                 it as a leaked key"
+            ),
+        ),
+        None => Alarm::new(
+            "host_conflict",
+            format!("the machine at {address} enrolled as {name} but is not a member, because {reason}"),
+            format!("run `gaggle host remove {id}`, then add it again"),
+        ),
+    }
+}

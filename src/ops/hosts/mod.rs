@@ -1,0 +1,17 @@
+//! Sets machines up as hosts, and keeps their files in step with the cluster's membership.
+//!
+//! `social::hosts` decides who is a member. This module moves its records between the cluster and each machine's files. The
+//! processes notice changed files and restart one at a time, as they do when an operator edits them. The tests are in
+//! `tests/it/setup.rs`.
+
+pub(crate) mod admin;
+pub(crate) mod agent;
+mod configuration;
+mod files;
+pub(crate) mod init;
+mod records;
+mod token;
+
+pub(crate) use configuration::{Https, NewCluster};
+pub(crate) use files::write_file;
+pub(crate) use token::Token;
