@@ -1,0 +1,28 @@
+# One host on this machine, with automatic certificates. Substitute your names and the machine's address:
+#
+#   docker compose run --rm gaggle init ourclub --url https://social.example --address 192.0.2.1 --listen 0.0.0.0
+#   docker compose up --detach
+#   docker compose exec gaggle gaggle host add
+#
+# On each further machine, run the `init` that the last command prints, with --listen 0.0.0.0, and then `up`.
+name: gaggle
+
+services:
+  gaggle:
+    image: localhost/gaggle
+    build:
+      context: ..
+      dockerfile: packaging/Containerfile
+    restart: unless-stopped
+    # Lets the unprivileged user listen on the ports 80 and 443, inside the container only.
+    sysctls:
+      net.ipv4.ip_unprivileged_port_start: 0
+    ports:
+      - "80:80"
+      - "443:443"
+      - "6101-6104:6101-6104/udp"
+    volumes:
+      - host:/var/lib/gaggle
+
+volumes:
+  host:
