@@ -13,7 +13,6 @@ pub(crate) mod export;
 mod file_alarms;
 pub(crate) mod hosts;
 pub(crate) mod import;
-#[allow(dead_code, reason = "`gaggle init` is its first user")]
 pub(crate) mod keepalived;
 pub(crate) mod latency;
 pub(crate) mod mirror;

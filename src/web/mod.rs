@@ -36,7 +36,6 @@ mod server;
 mod token;
 mod ui;
 
-#[allow(unused_imports, reason = "`gaggle init` is its first user")]
 pub(crate) use dns::delegation;
 pub(crate) use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
