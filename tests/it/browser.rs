@@ -23,6 +23,7 @@ mod phone;
 mod privacy;
 mod readers;
 mod second_thoughts;
+mod silence;
 
 const PASSWORD: &str = "correct horse";
 

@@ -24,6 +24,8 @@ const LATER = new Set([429, 500, 502, 503, 504]);
 const SILENCE_MIN = 5_000;
 const SILENCE_MAX = 20_000;
 export const silenceAt = (attempt) => Math.min(SILENCE_MAX, SILENCE_MIN * 2 ** attempt);
+/** The first attempt of a read, or of a post with an idempotency key, ends sooner: repeating those costs little. */
+const SILENCE_FIRST = 2_000;
 
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
@@ -67,7 +69,9 @@ async function attempt(count, method, path, body, headers, until) {
   // A name is taken once. So that waits for its answer, on a connection that lives.
   const isOnce = path === "/signup";
   if (isOnce) await leaveDead();
-  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
+  const isCheap = method === "GET" || "Idempotency-Key" in headers;
+  const silence = isCheap ? (count === 0 ? SILENCE_FIRST : silenceAt(count - 1)) : silenceAt(count);
+  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silence, until);
   const response = await fetch(path, {
     method,
     headers: body ? { "Content-Type": "application/json", ...headers } : headers,

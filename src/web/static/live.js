@@ -10,8 +10,8 @@ import { Signal } from "./signal.js";
 /** After such a pause, lists and posts are read anew: it is quicker than telling all that happened. */
 const ABSENCE_MAX = 10 * 60_000;
 /** A browser does not see that the other end of a silent connection is gone, so it asks there. */
-const CHECK_EVERY = 5_000;
-const CHECK_MAX = 4_000;
+const CHECK_EVERY = 3_000;
+const CHECK_MAX = 3_000;
 
 /** Streams by their names: where each goes on, and who listens. */
 const streams = new Map();
@@ -117,4 +117,6 @@ function giveUp(silent) {
 
 setInterval(check, CHECK_EVERY);
 addEventListener("online", check);
+// A request has failed, so the socket's gateway may be gone too.
+isReached.watch((reached) => reached || check());
 document.addEventListener("visibilitychange", () => document.hidden || check());
