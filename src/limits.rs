@@ -172,6 +172,10 @@ pub const ANSWERS_WAITING_BYTES_MAX: usize = 64 << 20;
 pub const PERSON_BYTES_SENT_MAX: u64 = 256 << 10;
 /// Frames queued for one peer. If one more is due, the connection is closed and opened anew.
 pub const PEER_FRAMES_WAITING_MAX: usize = 1_024;
+
+/// The connections to the floating address that a gateway reports, so that the next holder can reset them. The whole list
+/// is sent at each change. Further connections wait for their clients' timeouts.
+pub(crate) const FLOATING_CLIENTS_MAX: usize = 2_000;
 /// Inputs queued for the driver. The sender of one more waits.
 pub const INPUTS_WAITING_MAX: usize = 4_096;
 /// Of these, requests from one client connection, so that a busy client delays others by no more than this. Its next

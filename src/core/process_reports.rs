@@ -33,7 +33,7 @@ pub(crate) struct ProcessReports {
 /// Whether two reports agree in all that is urgent.
 fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
     let state = |report: &ProcessReport| report.gateway.clone().map(|gateway| (gateway.problem, gateway.is_listening));
-    state(one) == state(other) && one.alarms == other.alarms
+    state(one) == state(other) && one.alarms == other.alarms && one.floating_clients == other.floating_clients
 }
 
 impl ProcessReports {
@@ -52,6 +52,7 @@ impl ProcessReports {
     pub(crate) fn insert(&mut self, now: Instant, mut report: ProcessReport) -> bool {
         report.alarms.truncate(ITEMS_MAX);
         report.gauges.truncate(ITEMS_MAX);
+        report.floating_clients.truncate(limits::FLOATING_CLIENTS_MAX);
         let is_news = !self.get(now, report.process).is_some_and(|known| is_alike(known, &report));
         self.others.insert(report.process, (now, report));
         is_news

@@ -3,6 +3,7 @@
 //! It is in memory, so it works when nothing else does: a gateway can report that it reaches no primary.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
@@ -35,6 +36,7 @@ pub(crate) struct Parts {
     gateway: Option<(Instant, GatewayReport)>,
     alarms: BTreeMap<&'static str, Vec<Alarm>>,
     gauges: BTreeMap<&'static str, u64>,
+    floating_clients: Vec<SocketAddr>,
 }
 
 impl LocalStatus {
@@ -60,6 +62,12 @@ impl LocalStatus {
     #[allow(dead_code, reason = "media is its first user")]
     pub(crate) fn set_gauge(&self, name: &'static str, value: u64) {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
+    }
+
+    /// Replaces the peers of the gateway's connections to the floating address.
+    pub(crate) fn set_floating_clients(&self, clients: &[SocketAddr]) {
+        self.parts
+            .send_if_modified(|parts| std::mem::replace(&mut parts.floating_clients, clients.to_vec()) != clients);
     }
 
     /// What this process's node knows about all processes; `None` if it is not running or does not respond.
@@ -92,6 +100,7 @@ impl Parts {
             gateway: self.gateway.as_ref().map(current),
             alarms: self.alarms.values().flatten().cloned().collect(),
             gauges: self.gauges.iter().map(|(name, value)| Gauge { name: (*name).to_owned(), value: *value }).collect(),
+            floating_clients: self.floating_clients.clone(),
         }
     }
 

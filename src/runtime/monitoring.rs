@@ -276,7 +276,8 @@ mod tests {
         let gateway =
             GatewayStatus { process, host, problem: None, is_listening: true, connections: 2, certificate_expires };
         let gauges = vec![crate::wire::health::Gauge { name: "used_bytes".into(), value: 7 }];
-        let processes = vec![ProcessReport { process, gateway: None, alarms: Vec::new(), gauges }];
+        let processes =
+            vec![ProcessReport { process, gateway: None, alarms: Vec::new(), gauges, floating_clients: Vec::new() }];
         let health = ClusterHealth { gateways: vec![gateway], processes, hosts_up: vec![host] };
         let text = encode(&status, &health).unwrap();
         assert!(text.contains("gaggle_gateway_ready{host=\"a\",process=\"W1\"} 1.0"), "{text}");

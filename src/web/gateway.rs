@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum_server::Handle;
+use socket2::SockRef;
 use tokio::runtime::Runtime;
+use tokio::task::JoinSet;
 
 use crate::client::v2::Client;
 use crate::client::{
@@ -22,7 +24,7 @@ use crate::web::server::listener::{Port, bind, bind_problem, limited};
 use crate::web::server::middleware;
 use crate::web::server::state::Gateway;
 use crate::web::server::tls::{Certificate, CurrentCertificate};
-use crate::web::{api, oauth, ui};
+use crate::web::{api, dns, floating, oauth, ui};
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -58,6 +60,11 @@ pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
 pub(crate) fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
     runtime()?.block_on(async {
         // Services that run on the gateway's thread even while it cannot serve HTTP start here.
+        let mut services = JoinSet::new();
+        services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
+        if let Some(ip) = settings.floating_address {
+            services.spawn(floating::run(options.id, SocketAddr::new(ip, addr.port())));
+        }
         let mut logged = None;
         loop {
             let problem = match open(options, settings, addr) {
@@ -126,6 +133,8 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
 
 async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> std::io::Result<()> {
     let Opened { listener, certificate } = opened;
+    // `floating` sends from this port. Allowing that only after the bind keeps a second gateway from sharing it.
+    SockRef::from(&listener).set_reuse_port(settings.floating_address.is_some())?;
     let (client, servers) = connect(options).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");

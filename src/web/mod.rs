@@ -22,10 +22,10 @@
 
 mod acme;
 mod api;
-#[allow(dead_code, reason = "the gateway starts it once gateways report their readiness")]
 mod dns;
 mod entities;
 mod error;
+mod floating;
 mod gateway;
 mod ids;
 mod oauth;

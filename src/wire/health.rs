@@ -3,6 +3,7 @@
 //! The fields are tagged, and alarms and gauges are data, so a new one needs no new message.
 
 use std::fmt;
+use std::net::SocketAddr;
 
 use minicbor::{Decode, Encode};
 
@@ -96,6 +97,9 @@ pub struct ProcessReport {
     /// Its measurements.
     #[n(3)]
     pub gauges: Vec<Gauge>,
+    /// The peers of its gateway's connections to the floating address. Only other processes learn them.
+    #[n(4)]
+    pub(crate) floating_clients: Vec<SocketAddr>,
 }
 
 /// The state of one gateway, as any process knows it.

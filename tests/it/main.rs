@@ -19,6 +19,7 @@ mod conversation;
 mod copies;
 mod crowd;
 mod differences;
+mod dns;
 mod drill;
 mod gateway_status;
 mod greeter;

@@ -45,7 +45,9 @@ impl Node {
                 Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
             }
             RequestBody::Health => {
-                let (status, health) = self.cluster_health(now, self.rank_of(client, &request));
+                let (status, mut health) = self.cluster_health(now, self.rank_of(client, &request));
+                // These are users' addresses, which no client may learn.
+                health.processes.iter_mut().for_each(|report| report.floating_clients.clear());
                 Ok(Response::Health(Box::new(status), health))
             }
             RequestBody::Drain { process } => self.drain_process(client, *process, out),

@@ -14,7 +14,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::client::{Alarm, GatewayStatus, LocalStatus};
 use crate::id::ProcessId;
@@ -25,8 +25,6 @@ use zone::{Candidate, Readiness, Zone};
 
 /// The pause between reads of the gateways' readiness.
 const REFRESH_PAUSE: Duration = Duration::from_millis(250);
-/// A node that takes longer to report counts as knowing no gateway.
-const REFRESH_MAX: Duration = Duration::from_secs(1);
 /// The pause between attempts to bind the port.
 const BIND_PAUSE: Duration = Duration::from_secs(1);
 
@@ -39,7 +37,7 @@ pub(crate) fn delegation(topology: &Topology, settings: &Settings) -> Vec<String
 pub(crate) async fn run(topology: Topology, settings: Settings, id: ProcessId) {
     let (Some(dns), Some(me)) = (&settings.dns, topology.process(id)) else { return };
     let Some(zone) = zone_of(&topology, &settings) else {
-        let alarm = Alarm::new("dns_name", "the name in `url` cannot be a DNS zone", "Choose a shorter, ASCII name");
+        let alarm = Alarm::new("dns_name", "the name in `url` cannot be a DNS zone", "choose a shorter, ASCII name");
         return LocalStatus::get().set_alarms("dns", vec![alarm]);
     };
     let sockets = loop {
@@ -53,7 +51,7 @@ pub(crate) async fn run(topology: Topology, settings: Settings, id: ProcessId) {
     let responder = Mutex::new(Responder::new(zone));
     let refresh = async {
         loop {
-            let health = timeout(REFRESH_MAX, LocalStatus::get().cluster()).await.ok().flatten();
+            let health = LocalStatus::get().cluster().await;
             let gateways = health.iter().flat_map(|health| &health.gateways);
             let candidates = gateways.filter_map(|gateway| candidate(gateway, &topology, &settings)).collect();
             lock(&responder).gateways = zone::listed(candidates);
@@ -101,9 +99,9 @@ fn bind(me: &ProcessSpec, settings: &Settings, port: u16) -> io::Result<Sockets>
 
 fn bind_alarm(id: ProcessId, port: u16, error: &io::Error) -> Alarm {
     let next_step = if error.kind() == ErrorKind::PermissionDenied {
-        "Give the process CAP_NET_BIND_SERVICE, as the packaged unit does"
+        "give the process CAP_NET_BIND_SERVICE, as the packaged unit does"
     } else {
-        "Stop the program that uses the port, or correct the process's `listen` address"
+        "stop the program that uses the port, or correct the process's `listen` address"
     };
     Alarm::new("dns_bind", format!("{id} cannot serve DNS on port {port}: {error}"), next_step)
 }

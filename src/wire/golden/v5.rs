@@ -59,6 +59,7 @@ fn health() -> Vec<Sample> {
         }),
         alarms: problem.iter().cloned().collect(),
         gauges: vec![Gauge { name: "bytes".into(), value: 300 }],
+        floating_clients: vec![([192, 0, 2, 1], 50_000).into()],
     };
     let gateway = GatewayStatus {
         process: process(),
