@@ -246,6 +246,28 @@ mod tests {
     }
 
     #[test]
+    fn gateways_and_reports_add_keys_and_a_table() {
+        let status = cluster();
+        let (process, host, alarm) =
+            (status.hosts[1].processes[0].id, status.hosts[1].name, Alarm::new("a_b", "p", "n"));
+        let (problem, certificate_expires) = (Some(alarm.clone()), Some(1_700_000_000));
+        let gateway = GatewayStatus { process, host, problem, is_listening: true, connections: 3, certificate_expires };
+        let mut health = ClusterHealth { gateways: vec![gateway], ..ClusterHealth::default() };
+        let alarm_json = json!({"code": "a_b", "problem": "p", "next_step": "n"});
+        let json = health_json(&status, &health);
+        assert_eq!(
+            json["gateways"],
+            json!([{"host": "b", "process": "B1", "ready": false, "problem": alarm_json, "connections": 3,
+                "certificate_expires": "2023-11-14T22:13:20.000000Z"}])
+        );
+        let process = &json["hosts"][1]["processes"][0];
+        assert_eq!([&process["id"], &process["alarms"], &process["gauges"]], [&json!("B1"), &json!([]), &json!({})]);
+        health.gateways[0].problem = None;
+        let text = health_text(Output::plain(), "c", &status, &health);
+        assert_eq!(text.lines().last().unwrap().split_whitespace().take(3).collect::<Vec<_>>(), ["b", "B1", "ready"]);
+    }
+
+    #[test]
     fn an_alarm_degrades() {
         let mut status = cluster();
         assert_eq!(status_json(&status)["degraded"], false);

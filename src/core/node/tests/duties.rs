@@ -4,6 +4,9 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::core::testing::{config, pair, two_hosts};
+use crate::social::model::collection::Collection;
+use crate::social::model::query::Query;
+use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
 use crate::wire::heartbeat::Heartbeat;
 
 /// Two nodes that exchange more messages than this in one moment are taken for talking without end.
@@ -307,4 +310,55 @@ fn the_claim_of_a_sibling_that_is_not_known_to_live_is_left_alone_until_it_is() 
     node.handle_input(at(20), Input::Sibling { process: id("W2"), life: Life::Up, pid: 2 }, &mut out);
     node.handle_input(at(30), claim(), &mut out);
     assert_eq!(node.duties.leader(Duty::Relay), Some(id("W2")));
+}
+
+#[test]
+fn polling_the_clusters_records_keeps_a_host_quiet() {
+    let mut two = TwoNodes::siblings();
+    two.settle();
+    let (client, addr) = (ClientId(1), Ipv4Addr::LOCALHOST.into());
+    two.handle(0, Input::ClientOpened { client, key: Some(PublicKey([1; 32])), rank: Rank::Operator, addr });
+    let body = RequestBody::Query(Query::ClusterRecords(Collection::AcmeAccount, None));
+    two.handle(
+        0,
+        Input::Client { client, request: Request { number: 1, token: SessionToken::default(), key: None, body } },
+    );
+    two.run(1_000, &[0, 1]);
+    assert!(two.nodes.iter().all(Node::is_quiet));
+}
+
+#[test]
+fn a_report_spreads_at_once_is_repeated_and_ends_with_its_process() {
+    let mut topology = pair();
+    topology.hosts[0].processes[1].http = Some((Ipv4Addr::LOCALHOST, 7_080).into());
+    let mut two = TwoNodes::of(&topology);
+    two.settle();
+    let report = |process, gateway, alarms| {
+        Input::Reported(ProcessReport { process: id(process), gateway, alarms, gauges: vec![] })
+    };
+    let seen = |two: &mut TwoNodes| {
+        let (status, health) = two.nodes[0].cluster_health(at(two.ms), Rank::Operator);
+        let alarms =
+            status.alarms.into_iter().filter(|alarm| alarm.contains("does not serve") || alarm.contains("token"));
+        (health.gateways[0].problem.clone().map(|problem| problem.code), alarms.collect::<Vec<_>>())
+    };
+    let shared = || vec![Alarm::new("token_reused", "a token was used twice", "remove a host")];
+    two.handle(0, report("W1", None, vec![]));
+    assert_eq!(seen(&mut two).0.unwrap(), "unreported");
+
+    two.handle(
+        1,
+        report("W2", Some(GatewayReport::closed(Alarm::new("busy", "the port is taken", "free it"))), vec![]),
+    );
+    assert_eq!(seen(&mut two).1, ["the gateway W2 of a does not serve: the port is taken: free it"]);
+
+    two.handle(0, report("W1", None, shared()));
+    two.handle(1, report("W2", Some(GatewayReport::default()), shared()));
+    two.run(20_000, &[0, 1]);
+    assert_eq!(seen(&mut two), (None, vec!["a token was used twice: remove a host".to_owned()]));
+
+    two.running = vec![0];
+    two.handle(0, report("W1", None, vec![]));
+    two.show_sibling(0, Life::Dead);
+    assert_eq!(seen(&mut two), (Some("down".to_owned()), vec![]), "the dead process has an alarm of its own");
 }
