@@ -71,7 +71,7 @@ async fn a_certificate_is_obtained_shared_and_renewed_while_a_host_is_down() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn status_says_why_an_order_failed_and_users_cannot_reach_the_account() {
     let Some(pebble) = Pebble::start(ip(2), YEAR).await else { return skip(NO_PEBBLE) };
-    let mut site = Site::new(&[("A1", Some(ip(1)))], &pebble.table());
+    let mut site = Site::new(&[("A1", Some(ip(1)))], &format!("[people]\nregistration = \"open\"\n{}", pebble.table()));
     site.start(&["A1"]).await;
     let next_step = |status: &serde_json::Value| status["gateways"][0]["problem"]["next_step"].to_string();
     let status = site.wait("A1", "a failed order", |status| next_step(status).contains("the last order failed")).await;
@@ -130,4 +130,27 @@ async fn accounts_from_both_sides_of_a_partition_become_one() {
     })
     .await;
     assert_eq!(pebble.logged(ISSUED), 2, "neither a restart nor the merge causes an order");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_clusters_records_are_listed_in_pages_without_deleted_ones() {
+    let mut site = Site::new(&[("A1", None)], "behind_proxy = true");
+    site.start(&["A1"]).await;
+    let operator = site.client(site.identity("A1")).await;
+    let set =
+        |key, value| operator.write(Operation::set(Collection::AcmeIssuer, RecordKey::Id(UserId([key; 16])), value));
+    let empty = || Value::Typed(vec![0xa1, 0, 0x40]);
+    eventually("version 5", async || set(0, empty()).await).await;
+    futures_util::future::try_join_all((1..200).map(|key| set(key, empty()).into_future())).await.unwrap();
+    set(7, Value::Off).await.unwrap();
+    let (mut keys, mut after) = (Vec::new(), None);
+    for is_last in [false, true] {
+        let page = operator.query(Query::ClusterRecords(Collection::AcmeIssuer, after), Some).await.unwrap();
+        let QueryResponse::ClusterRecords { found, next, .. } = page else { panic!("{page:?}") };
+        keys.extend(found.iter().map(|(key, ..)| key.0[0]));
+        assert_eq!(next.is_none(), is_last);
+        after = next;
+    }
+    assert_eq!(keys, (0..200).filter(|key| *key != 7).collect::<Vec<u8>>());
+    assert!(records(&operator, Collection::Invite).await.is_err(), "no other collection can be listed");
 }

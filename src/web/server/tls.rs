@@ -83,7 +83,7 @@ impl KeyedChain {
             return Some(("certificate_expired", format!("its certificate expired at {}", shown_time(until))));
         }
         (now + CLOCK_SKEW < from)
-            .then(|| ("certificate_not_yet_valid", format!("its certificate is not valid before {}", shown_time(from))))
+            .then(|| ("certificate_too_new", format!("its certificate is not valid before {}", shown_time(from))))
     }
 
     fn is_for(&self, name: &str) -> bool {
@@ -270,7 +270,7 @@ mod tests {
         assert_eq!(code(&own, None, 2 * DAY), "no_certificate");
         assert_eq!(
             [0, DAY - 1, 3 * DAY, 3 * DAY + 1].map(|now| code(&own, Some(&chain), now)),
-            ["certificate_not_yet_valid", "", "", "certificate_expired"]
+            ["certificate_too_new", "", "", "certificate_expired"]
         );
         assert_eq!(code(&other, Some(&chain), 2 * DAY), "certificate_name");
         assert_eq!(code(&Web { behind_proxy: true, ..other }, Some(&chain), 2 * DAY), "");
