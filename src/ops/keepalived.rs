@@ -130,11 +130,11 @@ global_defs {{
     vrrp_garp_lower_prio_delay 1
 }}
 
-# The gateway runs, so it can answer ACME challenges.
+# The gateway runs, so it can answer ACME challenges. This check is slow to fail, because every move resets connections.
 vrrp_script gaggle_listens {{
     script "{curl} {readiness_url}"
-    interval 1
-    fall 2
+    interval 3
+    fall 3
     weight 20
 }}
 
@@ -150,7 +150,7 @@ vrrp_script gaggle_ready {{
 vrrp_script gaggle_connected {{
     script "{curl} --fail {readiness_url}?peers"
     interval 1
-    fall 2
+    fall 3
     rise 5
     weight 40
 }}
