@@ -108,6 +108,6 @@ pub use crate::wire::heartbeat::{Duty, Life};
 pub use crate::wire::report::{HostHealth, HostReport};
 
 // For the gateway and the commands.
-pub(crate) use crate::net::LocalStatus;
+pub(crate) use crate::net::{Handover, LocalStatus};
 pub(crate) use crate::social::hosts;
 pub(crate) use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

@@ -29,7 +29,7 @@ use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::core::io::Input;
 use crate::id::ProcessId;
-use crate::net::lookup;
+use crate::net::{Handover, lookup};
 use crate::topology::{ProcessSpec, Settings, Topology};
 
 /// Between two looks at the topology file.
@@ -101,7 +101,8 @@ impl Restart {
         ending: oneshot::Sender<Successor>,
     ) {
         let Some(successor) = cancel.run_until_cancelled(self.wait(asked)).await else { return };
-        if ending.send(successor).is_ok() {
+        // The gateway needs this process until it has finished its requests.
+        if cancel.run_until_cancelled(Handover::get().drain()).await.is_some() && ending.send(successor).is_ok() {
             // An error means that the driver has ended already.
             let _ = events.send(Event::Input(Input::Terminate)).await;
         }
@@ -340,7 +341,7 @@ fn release_turn() {
 
 /// Becomes the successor. Returns only if that fails.
 pub(super) fn become_successor(program: &PathBuf, lock: File) -> io::Error {
-    Command::new(program).args(std::env::args_os().skip(1)).stdin(lock).exec()
+    Command::new(program).args(std::env::args_os().skip(1)).stdin(Handover::get().successor_input(lock)).exec()
 }
 
 /// A running process of this machine.

@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 use crate::client::v2::Client;
 use crate::client::{
-    Alarm, ClientError, ClientOptions, GatewayReport, Identity, Keyring, LocalStatus, ServerAddr, Standby,
+    Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
 };
 use crate::id::ProcessId;
 use crate::topology::{Settings, Topology};
@@ -22,6 +22,7 @@ use crate::web::acme::{self, AcmeService};
 use crate::web::readiness::{Readiness, no_primary};
 use crate::web::server::listener::{Port, bind, bind_problem, limited};
 use crate::web::server::middleware;
+use crate::web::server::restart::serve_until_restart;
 use crate::web::server::state::Gateway;
 use crate::web::server::tls::{Certificate, CurrentCertificate};
 use crate::web::{api, dns, floating, oauth, ui};
@@ -112,6 +113,7 @@ struct Opened {
 }
 
 fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<Opened, (std::io::Error, Alarm)> {
+    let inherited = Handover::get().take();
     // Load the certificate before binding, so that early clients are refused instead of left waiting.
     let web = &options.topology.web;
     let certificate = match options.certificate() {
@@ -124,10 +126,11 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
         }
         None => settings.acme.as_ref().map(|_| acme::no_certificate(web)),
     };
-    let listener = bind(addr, Port::Exclusive).map_err(|error| {
+    let listener = inherited.map_or_else(|| bind(addr, Port::Exclusive), Ok).map_err(|error| {
         let problem = bind_problem(addr, &error);
         (error, problem)
     })?;
+    Handover::get().keep(&listener);
     Ok(Opened { listener, certificate })
 }
 
@@ -163,8 +166,8 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
         }
     };
     tokio::select! {
-        result = server => result,
-        () = readiness.monitor(gateway.client(), certificate, connections) => Ok(()),
+        result = serve_until_restart(server, &handle, certificate.as_deref()) => result,
+        () = readiness.monitor(gateway.client(), certificate.clone(), connections) => Ok(()),
     }
 }
 

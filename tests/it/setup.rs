@@ -1,7 +1,7 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
 use std::fs;
-use std::net::UdpSocket;
+use std::net::{TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -104,6 +104,23 @@ async fn keep_posting(client: Client, stop: Arc<AtomicBool>) -> usize {
     count
 }
 
+/// Sends requests on new connections until it is stopped, and never retries. Any error fails the test.
+fn keep_requesting(gateway: &str, stop: &AtomicBool) {
+    while !stop.load(Ordering::Relaxed) {
+        assert_eq!(App::at(vec![gateway.to_owned()], "").ask("GET", "/api/v2/instance", "").0, 200);
+        std::thread::sleep(LOOK);
+    }
+}
+
+/// Stops the load, also if the test fails.
+struct Stop(Arc<AtomicBool>);
+
+impl Drop for Stop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
     let (ports, [a, b, c, new_b]) = (Ports::reserve(), [1, 2, 3, 2].map(Machine::new));
@@ -117,15 +134,18 @@ async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
     ann.write(Operation::register_with("ann".parse().unwrap(), Some(invite.parse().unwrap()))).await.unwrap();
 
     let stop = Arc::new(AtomicBool::new(false));
+    let (gateway, stopped) = (format!("127.0.0.1:{}", ports.get(8)), Arc::clone(&stop));
+    let requests = tokio::task::spawn_blocking(move || keep_requesting(&gateway, &stopped));
     let grow = async {
+        let _stop = Stop(Arc::clone(&stop));
         assert_eq!(b.join(&tokens[0]).await.json()["host"], "b");
         assert_eq!(c.join(&tokens[1]).await.json()["host"], "c");
         let ups = tokio::task::block_in_place(|| (b.up(), c.up()));
         b.wait_healthy(&["a", "b", "c"]).await;
-        stop.store(true, Ordering::Relaxed);
         ups
     };
     let (posts, (up_b, up_c)) = tokio::join!(keep_posting(ann, Arc::clone(&stop)), grow);
+    requests.await.unwrap();
     assert_eq!(b.files("certs", ".pub").len(), 12);
     assert_eq!(b.files("certs/private", ""), ["b-connector.key", "b-master.key", "b-worker1.key", "b-worker2.key"]);
 
@@ -164,8 +184,6 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
     }
     assert_fails(&c.join(&short).await, 5, "has expired");
 
-    let app = App::at(vec![format!("127.0.0.1:{}", ports.get(8))], "");
-    assert_eq!(app.ask("GET", "/api/v2/instance", "").0, 200);
     b.join(&token).await.json();
     assert_fails(&c.join(&token).await, 5, "already used");
     assert_fails(&b.join(&token).await, 2, "already set up");
@@ -179,6 +197,36 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
     other.found(&ports).await;
     let _up = other.up();
     assert_fails(&c.join(&token).await, 5, "is not the one that issued this token");
+}
+
+/// A copy of the first machine stands for the other side of a partition, and its roster for what arrives when that heals.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_that_was_used_on_both_sides_raises_an_alarm_until_the_host_is_replaced() {
+    let (ports, [a, other_side, left, right]) = (Ports::reserve(), [1, 1, 2, 3].map(Machine::new));
+    a.found(&ports).await;
+    let token = {
+        let _up = a.up();
+        a.token("").await
+    };
+    ports.wait_until_free();
+    assert!(Command::new("cp").arg("-a").arg(a.path("")).arg(other_side.path("")).status().await.unwrap().success());
+    for (side, new) in [(&other_side, &left), (&a, &right)] {
+        let up = side.up();
+        new.join(&token).await.json();
+        drop(up);
+        ports.wait_until_free();
+    }
+    fs::copy(left.path("certs/roster"), a.path("certs/roster")).unwrap();
+    let _up = a.up();
+    let deadline = Instant::now() + PATIENCE;
+    while !a.gaggle("status").await.out.contains("the token for b was used twice") {
+        assert!(Instant::now() < deadline, "no alarm");
+        sleep(LOOK * 4).await;
+    }
+    assert_eq!(a.gaggle("host list").await.out.matches(r#""state":"conflict""#).count(), 1);
+    a.token("--replace b").await;
+    a.wait_healthy(&["a"]).await;
+    assert_eq!(a.files("certs", ".pub").len(), 4);
 }
 
 #[tokio::test]
@@ -215,7 +263,8 @@ async fn without_configuration_up_runs_the_reference_cluster_and_commands_find_i
     // Its ports are fixed, and a cluster of this machine's operator would be found first.
     let is_configured =
         ["/etc/gaggle/topology.toml", "/var/lib/gaggle/topology.toml"].iter().any(|path| fs::exists(path).unwrap());
-    if is_configured || (6001..=6010).any(|port| UdpSocket::bind(("127.0.0.1", port)).is_err()) {
+    let is_taken = (6080..=6082).any(|port| TcpListener::bind(("127.0.0.1", port)).is_err());
+    if is_configured || is_taken || (6001..=6010).any(|port| UdpSocket::bind(("127.0.0.1", port)).is_err()) {
         return skip("this machine runs a cluster");
     }
     let machine = Machine::new(1);

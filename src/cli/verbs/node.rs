@@ -14,7 +14,9 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::LogOptions;
 use crate::cli::output::{is_journal, wants_colours};
 use crate::cli::runner::Verb;
+use crate::client::Handover;
 use crate::id::ProcessId;
+use crate::ops::hosts::agent;
 use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
 use crate::web::{self, DoorOptions};
 
@@ -50,8 +52,12 @@ impl Verb for Node {
         }
         start_log(self.log.filter()?);
         allow_connections();
+        let gateway = file.topology.process(self.id).and_then(|process| process.http);
+        Handover::get()
+            .receive(gateway)
+            .map_err(|error| Failure::failed(format!("cannot keep the restart lock: {error}")))?;
         open_door(&file, self.id)?;
-        crate::ops::hosts::agent::start(&file, self.id)?;
+        agent::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
     }
 }

@@ -7,5 +7,6 @@ pub(crate) mod listener;
 pub(crate) mod middleware;
 pub(crate) mod passwords;
 pub(crate) mod rate_limits;
+pub(crate) mod restart;
 pub(crate) mod state;
 pub(crate) mod tls;
