@@ -165,12 +165,14 @@ pub(crate) fn may_use_package() -> bool {
 }
 
 /// Formats a path for messages: relative to the working directory and without `..`, if it is inside that directory.
+/// Services run in the root directory, where paths stay absolute.
 pub(crate) fn shown(path: &Path) -> String {
     let folder = std::env::current_dir().unwrap_or_default();
     let goes_up = path.components().any(|part| part == Component::ParentDir);
     let direct = path.canonicalize().ok().filter(|direct| goes_up && direct.starts_with(&folder));
     let path = direct.as_deref().unwrap_or(path);
-    let below = path.strip_prefix(&folder).ok().filter(|below| !below.as_os_str().is_empty());
+    let below =
+        path.strip_prefix(&folder).ok().filter(|below| !below.as_os_str().is_empty() && folder.parent().is_some());
     below.unwrap_or(path).display().to_string()
 }
 

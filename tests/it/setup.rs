@@ -253,7 +253,10 @@ async fn a_host_may_have_a_dns_name_and_listen_elsewhere() {
     let (ports, machine) = (Ports::reserve(), Machine::new(1));
     let (port, http) = (ports.get(1), ports.get(8));
     let init = format!("init club --url http://localhost:{http} --address localhost --listen 127.0.0.1 --port {port}");
-    machine.gaggle(&init).await.json();
+    let mut command = Command::new(GAGGLE);
+    let path = machine.path("topology.toml");
+    let printed = run(command.args(init.split(' ')).arg("--topology").arg(&path).current_dir("/"), "").await;
+    assert!(printed.out.contains(&format!("gaggle up --topology {}", path.display())), "{printed:?}");
     let _up = machine.up();
     machine.wait_healthy(&["a"]).await;
 }
