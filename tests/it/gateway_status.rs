@@ -36,6 +36,13 @@ async fn another_host_shows_why_a_gateway_does_not_serve() {
     let probe = get_tls(site.gateway("B1"), "other.test", &wrong, "/readyz").unwrap();
     assert_eq!((probe.status, probe.body.as_str()), (503, "certificate_name\n"));
 
+    let doctor = site.gaggle("B1", &["doctor"]).await.out;
+    let about_b1: Vec<&str> = doctor.lines().filter(|line| line.contains("gateway B1")).collect();
+    assert!(
+        matches!(about_b1[..], [line] if line.starts_with("! web") && line.contains("not for gaggle.test")),
+        "{doctor}"
+    );
+
     drop(other_program);
     let right = self_signed(&site.path("b"), NAME);
     site.wait("A1", "health", |status| states(status) == ["ready"; 3] && status["degraded"] == false).await;

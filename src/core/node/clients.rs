@@ -44,14 +44,14 @@ impl Node {
             RequestBody::Status => {
                 Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
             }
-            RequestBody::Health => {
+            RequestBody::Health if self.config.versions.knows(limits::VERSION_5) => {
                 let (status, mut health) = self.cluster_health(now, self.rank_of(client, &request));
                 // These are users' addresses, which no client may learn.
                 health.processes.iter_mut().for_each(|report| report.floating_clients.clear());
                 Ok(Response::Health(Box::new(status), health))
             }
             RequestBody::Drain { process } => self.drain_process(client, *process, out),
-            RequestBody::Unsupported => Err(Refusal::new(
+            RequestBody::Health | RequestBody::Unsupported => Err(Refusal::new(
                 ErrorCode::BadRequest,
                 "this request is invalid, or needs a newer release of Gaggle on the server",
             )),

@@ -9,7 +9,7 @@ mod ports;
 mod storage;
 
 use crate::client::Keyring;
-use crate::id::HostId;
+use crate::id::{HostId, ProcessId};
 use crate::ops::file_alarms::RENEW;
 use crate::ops::topology_file::TopologyFile;
 use crate::topology::HostSpec;
@@ -41,7 +41,19 @@ pub(crate) async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
     }
     let identities = file.identities().into_iter().filter(|(host, _)| is_local(*host));
     findings.extend(cluster::check(file, &stopped, identities.map(|(_, identity)| identity).collect()).await);
+    for gateway in file.topology.processes() {
+        prefer_own_report(&mut findings, gateway.id);
+    }
     findings
+}
+
+/// Replaces the result of connecting to a gateway with its own report, if that says why it does not serve.
+fn prefer_own_report(findings: &mut Vec<Finding>, gateway: ProcessId) {
+    let (reported, probed) = (format!("the gateway {gateway} of "), format!("gateway {gateway} is "));
+    if let Some(report) = findings.iter_mut().find(|finding| finding.message.starts_with(&reported)) {
+        report.check = "web";
+        findings.retain(|finding| !finding.message.starts_with(&probed));
+    }
 }
 
 /// The finding for a machine that has neither keys nor data. `local` are the hosts with this machine's addresses.
