@@ -39,6 +39,12 @@ pub(crate) fn configuration(topology: &Topology, settings: &Settings, host: Host
             "{floating} is the address of a host. Choose an unused floating address"
         )));
     }
+    // The IPv6 wildcard accepts both families.
+    if !gateway.ip().is_unspecified() || (gateway.is_ipv4() && floating.is_ipv6()) {
+        return Err(io::Error::other(format!(
+            "a gateway at {gateway} would not accept connections to {floating}. It must listen on 0.0.0.0, or for IPv6 on [::]"
+        )));
+    }
     let interfaces = interfaces()?;
     let interface = choose(&interfaces, process.addr.ip(), floating).map_err(io::Error::other)?;
     // Port 80 answers before there is a certificate, and costs no TLS handshake.
@@ -47,11 +53,7 @@ pub(crate) fn configuration(topology: &Topology, settings: &Settings, host: Host
         None if settings.is_https(topology) => ("https", gateway.port()),
         None => ("http", gateway.port()),
     };
-    let local = match gateway.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip @ (IpAddr::V4(_) | IpAddr::V6(_)) => ip,
-    };
+    let local = if gateway.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
     Ok(render(floating, interface, &format!("{scheme}://{}/readyz", SocketAddr::new(local, port))))
 }
 

@@ -14,7 +14,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::client::{Alarm, GatewayStatus, LocalStatus};
 use crate::id::ProcessId;
@@ -25,6 +25,9 @@ use zone::{Candidate, Readiness, Zone};
 
 /// The pause between reads of the gateways' readiness.
 const REFRESH_PAUSE: Duration = Duration::from_millis(250);
+/// For this long after its start, a server that knows no gateway lists its own. All gateways restart when hosts change, and
+/// resolvers would cache the failure for longer than the restart takes.
+const START_GRACE: Duration = Duration::from_secs(10);
 /// The pause between attempts to bind the port.
 const BIND_PAUSE: Duration = Duration::from_secs(1);
 
@@ -49,18 +52,24 @@ pub(crate) async fn run(topology: Topology, settings: Settings, id: ProcessId) {
     };
     LocalStatus::get().set_alarms("dns", Vec::new());
     let responder = Mutex::new(Responder::new(zone));
+    lock(&responder).gateways.extend(public_ip(me, &settings));
+    let started = Instant::now();
     let refresh = async {
         loop {
             let health = LocalStatus::get().cluster().await;
             let gateways = health.iter().flat_map(|health| &health.gateways);
             let candidates = gateways.filter_map(|gateway| candidate(gateway, &topology, &settings)).collect();
-            lock(&responder).gateways = zone::listed(candidates);
+            let mut listed = zone::listed(candidates);
+            if listed.is_empty() && started.elapsed() < START_GRACE {
+                listed.extend(public_ip(me, &settings));
+            }
+            lock(&responder).gateways = listed;
             sleep(REFRESH_PAUSE).await;
         }
     };
     tokio::select! {
-        () = sockets.serve(&responder) => {}
         () = refresh => {}
+        () = sockets.serve(&responder) => {}
     }
 }
 

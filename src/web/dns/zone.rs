@@ -69,12 +69,18 @@ impl Zone {
         Some(Self { name, ttl, servers })
     }
 
-    /// The NS and glue records for the parent zone, in zone file syntax.
+    /// The NS and glue records for the parent zone, in zone file syntax, and a comment if they are private.
     pub(super) fn delegation(&self) -> Vec<String> {
         let line = |record: Record| {
             format!("{} {} IN {} {}", record.name.to_ascii(), record.ttl, record.record_type(), record.data)
         };
-        self.name_servers().into_iter().chain(self.glue()).map(line).collect()
+        let is_private = |(_, address): &(Name, IpAddr)| match address {
+            IpAddr::V4(address) => address.is_private(),
+            IpAddr::V6(address) => address.is_unique_local(),
+        };
+        let warning = "; The internet cannot reach a private address. For a public name, use `init --public-address`.";
+        let warning = self.servers.iter().any(is_private).then(|| warning.to_owned());
+        self.name_servers().into_iter().chain(self.glue()).map(line).chain(warning).collect()
     }
 
     /// The response to `request`, where `gateways` is the result of [`listed`].
