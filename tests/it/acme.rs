@@ -154,3 +154,27 @@ async fn the_clusters_records_are_listed_in_pages_without_deleted_ones() {
     assert_eq!(keys, (0..200).filter(|key| *key != 7).collect::<Vec<u8>>());
     assert!(records(&operator, Collection::Invite).await.is_err(), "no other collection can be listed");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removing_a_host_replaces_the_account_and_the_certificate() {
+    // Short enough for short turns, and too long for a regular renewal while the test waits.
+    let Some(pebble) = Pebble::start(ip(1), 140).await else { return skip(NO_PEBBLE) };
+    let mut site = Site::new(&[("A1", Some(ip(1)))], &pebble.table());
+    site.start(&["A1"]).await;
+    let challenge = || get((ip(1), pebble.http_port()).into(), NAME, "/.well-known/acme-challenge/t").unwrap();
+    let (chain, exposed) = (served(&site, &pebble, "A1").await.chain, challenge().body);
+
+    let removal = Value::Typed([&[0xa1, 0, 0x50][..], &[9; 16]].concat());
+    let removal = Operation::set(Collection::HostRemoval, RecordKey::Id(UserId([9; 16])), removal);
+    site.client(site.identity("A1")).await.write(removal).await.unwrap();
+    eventually("the end of the old account", async || (challenge().body != exposed).then_some(()).ok_or("answered"))
+        .await;
+    assert_eq!(served(&site, &pebble, "A1").await.status, 200);
+    eventually("another key", async || {
+        (served(&site, &pebble, "A1").await.chain != chain).then_some(()).ok_or("the same")
+    })
+    .await;
+    let response = challenge();
+    assert!(response.status == 200 && response.body != exposed, "{response:?}");
+    assert_eq!((pebble.logged("accounts in memory"), pebble.logged(ISSUED)), (2, 2));
+}

@@ -37,12 +37,6 @@ impl Client {
         self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
     }
 
-    /// Deletes a record, if it exists.
-    #[allow(dead_code, reason = "membership is its first user")]
-    pub(crate) async fn delete_record<T: OperatorRecord>(&self, key: UserId) -> Result<(), ClientError> {
-        self.write_unless(ErrorCode::NotJoined, Operation::set(T::COLLECTION, RecordKey::Id(key), Value::Off)).await
-    }
-
     /// The value of one record of a small collection.
     pub(crate) async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))

@@ -15,7 +15,8 @@ use axum::routing::get;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::client::v2::{Client, acme};
+use super::exposure;
+use crate::client::v2::Client;
 use crate::client::{Alarm, LocalStatus};
 use crate::id::{ProcessId, UserId};
 use crate::topology::{ProcessSpec, Topology};
@@ -83,8 +84,8 @@ impl Responder {
         // Held during the read, so that concurrent requests share it.
         let mut cached = self.cached.lock().await;
         if cached.0.is_none_or(|at| at.elapsed() >= THUMBPRINT_TTL) {
-            if let Ok(account) = self.client.record::<acme::Account>(self.account).await {
-                cached.1 = account.map(|account| account.thumbprint);
+            if let Ok(account) = exposure::account(&self.client, self.account).await {
+                cached.1 = account.filter(|(_, is_exposed)| !is_exposed).map(|(account, _)| account.thumbprint);
             }
             cached.0 = Some(Instant::now());
         }

@@ -7,12 +7,14 @@
 //! |---|---|
 //! | [`renewal`] | follows the records, and orders when it is this gateway's turn |
 //! | [`challenge`] | the plain HTTP port |
+//! | [`exposure`] | which keys a removed host knows |
 //! | [`order`] | talks to the ACME server |
 //! | [`schedule`] | decides when and who; pure |
 //!
 //! `tests/it/acme.rs` runs it against Pebble.
 
 mod challenge;
+mod exposure;
 mod order;
 mod renewal;
 mod schedule;

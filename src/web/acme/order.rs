@@ -138,16 +138,28 @@ impl<'a> Authority<'a> {
 
     /// Orders a certificate for a name. The server may send its challenge to any gateway.
     pub(super) async fn order(&self, account: &acme::Account, name: &str) -> Result<Issued, Failure> {
-        let mut order = self.place(account, name).await.map_err(|error| {
-            let is_account_lost = is_problem(&error, "accountDoesNotExist") || is_problem(&error, "unauthorized");
-            Failure { is_account_lost, ..self.failure(&error, FailureKind::NoOrder) }
+        let mut order = self.place(account, name).await.map_err(|error| Failure {
+            is_account_lost: is_account_lost(&error),
+            ..self.failure(&error, FailureKind::NoOrder)
         })?;
         complete(&mut order, name).await.map_err(|error| self.failure(&error, FailureKind::Rejected))
     }
 
-    async fn place(&self, account: &acme::Account, name: &str) -> Result<Order, Error> {
+    /// Ends an account, and with it the authorizations that would let its key order without a challenge.
+    pub(super) async fn deactivate(&self, account: &acme::Account) -> Result<(), Failure> {
+        match async { self.open(account).await?.deactivate().await }.await {
+            Err(error) if !is_account_lost(&error) => Err(self.failure(&error, FailureKind::NoOrder)),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
+    async fn open(&self, account: &acme::Account) -> Result<Account, Error> {
         let (url, directory) = (account.url.clone(), self.settings.directory.clone());
-        let account = self.builder().from_parts(url, account.key.as_slice().into(), directory).await?;
+        self.builder().from_parts(url, account.key.as_slice().into(), directory).await
+    }
+
+    async fn place(&self, account: &acme::Account, name: &str) -> Result<Order, Error> {
+        let account = self.open(account).await?;
         // The address may have changed since the account was created.
         if let Some(contact) = self.contact()
             && let Err(error) = account.update_contacts(&[contact.as_str()]).await
@@ -169,6 +181,10 @@ impl<'a> Authority<'a> {
         let kind = if is_limited { FailureKind::RateLimited(retry_at) } else { FailureKind::Rejected };
         Failure::new(kind, problem.detail.clone().unwrap_or_else(|| problem.to_string()))
     }
+}
+
+fn is_account_lost(error: &Error) -> bool {
+    is_problem(error, "accountDoesNotExist") || is_problem(error, "unauthorized")
 }
 
 /// Whether the server has reported this error type of RFC 8555.

@@ -8,9 +8,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::time::{sleep, timeout};
 
 use super::challenge::THUMBPRINT_TTL;
+use super::exposure;
 use super::order::{Authority, Failure, Issued};
 use super::schedule::{self, ATTEMPT_MAX, FailureKind, Schedule};
-use crate::client::v2::acme::{Account, Attempt, Certificate, Issuer};
+use crate::client::v2::acme::{Attempt, Certificate, Issuer};
 use crate::client::v2::{Client, key_of};
 use crate::client::{Alarm, ClientError, LocalStatus};
 use crate::id::UserId;
@@ -19,7 +20,7 @@ use crate::web::server::tls::{CurrentCertificate, KeyedChain, Validity, shown_ti
 
 /// The seconds between reads of the records: while a certificate is due, and at most.
 const PAUSE: u64 = 1;
-const PAUSE_MAX: u64 = 60;
+const PAUSE_MAX: u64 = 20;
 /// How often storing a new certificate is tried, and the pause in between. Another order would use up the CA's quota.
 const STORE_TRIES: u32 = 60;
 const STORE_PAUSE: Duration = Duration::from_secs(5);
@@ -66,9 +67,11 @@ impl Renewal {
         // In this order, because a success writes the certificate first.
         let last = self.client.record::<Attempt>(self.key()).await?;
         let validity = self.install().await?;
+        let exposed = exposure::since(&self.client, account_key(&self.settings), self.key()).await?;
         let now = unix_now();
-        if now < self.schedule.turn(now, validity, last.as_ref()) {
-            let until_due = validity.map_or(0, schedule::renewal_time).saturating_sub(now);
+        if now < self.schedule.turn(now, validity, exposed, last.as_ref()) {
+            let until_due =
+                validity.filter(|_| exposed.is_none()).map_or(0, schedule::renewal_time).saturating_sub(now);
             // After a partition, a failure on one side may be newer than the other side's success.
             self.report(last.as_ref().filter(|_| until_due == 0), validity.filter(|validity| now <= validity.until));
             return Ok(until_due.clamp(PAUSE, PAUSE_MAX));
@@ -156,13 +159,15 @@ impl Renewal {
         let unstored =
             |error| Failure::new(FailureKind::NoOrder, format_args!("cannot store the ACME account: {error}"));
         let (authority, key) = (Authority::new(&self.settings, &self.base)?, account_key(&self.settings));
-        if let Some(account) = self.client.record::<Account>(key).await.map_err(unstored)? {
-            match authority.order(&account, &self.name).await {
+        match exposure::account(&self.client, key).await.map_err(unstored)? {
+            Some((account, true)) => authority.deactivate(&account).await?,
+            Some((account, false)) => match authority.order(&account, &self.name).await {
                 Err(failure) if failure.is_account_lost => {
-                    tracing::warn!("the CA rejects the ACME account: creating another")
+                    tracing::warn!("the CA rejects the ACME account: creating another");
                 }
                 result => return result,
-            }
+            },
+            None => {}
         }
         let account = authority.register().await?;
         self.client.put_record(key, &account).await.map_err(unstored)?;

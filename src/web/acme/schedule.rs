@@ -13,6 +13,8 @@ pub(super) const ATTEMPT_MAX: u64 = 90;
 /// The length of a turn. It covers the replication of an attempt, and the usual difference between clocks.
 const TURN: u64 = 10;
 const TURN_MIN: u64 = 2;
+/// The turns between the removal of a host and the replacement of the keys that it knew. By then it is disconnected.
+const REMOVAL_TURNS: u64 = 6;
 /// The first and longest pause after a failed order. Let's Encrypt allows five failures at once, then one in 12 minutes.
 const ORDER_PAUSE: u64 = 60;
 const ORDER_PAUSE_MAX: u64 = 3_600;
@@ -51,13 +53,22 @@ pub(super) fn renewal_time(validity: Validity) -> u64 {
 }
 
 impl Schedule {
-    /// When this gateway orders, unless the records change before.
-    pub(super) fn turn(&self, now: u64, certificate: Option<Validity>, last: Option<&Attempt>) -> u64 {
-        let retry_at = last.map(|last| last.retry_at).filter(|at| *at <= now + 2 * PAUSE_MAX);
-        let due = certificate.map(renewal_time).max(retry_at).unwrap_or(0).max(self.started);
+    /// When this gateway orders, unless the records change before. `exposed` is when a host that knew the keys was removed.
+    pub(super) fn turn(
+        &self,
+        now: u64,
+        certificate: Option<Validity>,
+        exposed: Option<u64>,
+        last: Option<&Attempt>,
+    ) -> u64 {
         // All turns of a large cluster must fit into the last third of a short lifetime.
         let length = certificate.map_or(TURN, |validity| (validity.lifetime() / 48).clamp(TURN_MIN, TURN));
-        due + length * self.rank(last)
+        let replace_at = exposed.map_or(u64::MAX, |removed| removed + REMOVAL_TURNS * length);
+        let needed_at = certificate.map(|validity| renewal_time(validity).min(replace_at));
+        // Exposed keys do not wait for the pause after a success.
+        let pausing = last.filter(|last| exposed.is_none() || last.orders + last.outages > 0);
+        let retry_at = pausing.map(|last| last.retry_at).filter(|at| *at <= now + 2 * PAUSE_MAX);
+        needed_at.max(retry_at).unwrap_or(0).max(self.started) + length * self.rank(last)
     }
 
     /// The number of gateways that go first. After a failure that gateway goes last, because the fault may be its own.
@@ -114,7 +125,7 @@ mod tests {
     }
 
     fn turns(now: u64, certificate: Option<Validity>, last: Option<&Attempt>) -> [u64; 3] {
-        gateways().map(|gateway| gateway.turn(now, certificate, last) - START)
+        gateways().map(|gateway| gateway.turn(now, certificate, None, last) - START)
     }
 
     /// The times of the attempts in a period, if every one fails at once in this way.
@@ -122,7 +133,7 @@ mod tests {
         let (mut now, mut last, mut times) = (START, None, Vec::new());
         while now < START + period {
             times.push(now - START);
-            let turn = |gateway: &Schedule, last: &Option<Attempt>| gateway.turn(now, None, last.as_ref());
+            let turn = |gateway: &Schedule, last: &Option<Attempt>| gateway.turn(now, None, None, last.as_ref());
             let next = gateways().into_iter().min_by_key(|gateway| turn(gateway, &last)).unwrap();
             last = Some(failed(now, &next.begin(now, last.as_ref()), kind, "no".into()));
             now = gateways().iter().map(|gateway| turn(gateway, &last)).min().unwrap();
@@ -158,6 +169,15 @@ mod tests {
         assert_eq!(times[..8], [0, 1, 3, 7, 15, 31, 63, 123].map(|minutes| minutes * 60));
         // A bucket of five, with one more every 12 minutes.
         assert!(times.iter().zip(1..).all(|(time, count)| count <= 5 + time / 720));
+    }
+
+    #[test]
+    fn exposed_keys_skip_the_pause_after_a_success_but_not_the_backoff() {
+        let first = &gateways()[0];
+        let turn = |last: &Attempt| first.turn(START, Some(CERTIFICATE), Some(START + 100), Some(last)) - START;
+        let begun = first.begin(START, None);
+        assert_eq!(turn(&succeeded(START, &begun, CERTIFICATE)), 160);
+        assert_eq!(turn(&failed(START, &begun, FailureKind::RateLimited(None), "limit".into())), 3_620);
     }
 
     #[test]
