@@ -192,9 +192,7 @@ impl Restart {
     async fn moved(&self) {
         while self.settings.has_names() {
             tokio::time::sleep(RESOLVE_INTERVAL).await;
-            let (settings, topology) = (self.settings.clone(), self.topology.clone());
-            let resolved = tokio::task::spawn_blocking(move || settings.resolved(&topology, lookup)).await;
-            if resolved.is_ok_and(|resolved| resolved != self.topology) {
+            if self.settings.resolved(&self.topology, lookup) != self.topology {
                 return tracing::info!("the DNS name of a process has a new address: restarting");
             }
         }

@@ -187,6 +187,8 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
     b.join(&token).await.json();
     assert_fails(&c.join(&token).await, 5, "already used");
     assert_fails(&b.join(&token).await, 2, "already set up");
+    // The only host with data stays, whatever a machine that has never started asks for.
+    assert_fails(&b.gaggle("host remove a").await, 1, "b is not serving");
     let list = a.gaggle("host list").await.out;
     assert_eq!((list.lines().count(), list.matches(r#""state":"member""#).count()), (2, 2), "{list}");
 

@@ -12,7 +12,7 @@ use crate::cli::runner::{Verb, as_operator};
 use crate::cli::table::table_within;
 use crate::client::hosts::Member;
 use crate::id::HostId;
-use crate::ops::hosts::admin::{Hosts, check_managed, short_id};
+use crate::ops::hosts::admin::{Caution, Hosts, check_managed, short_id};
 use crate::time::{DAY, Wall};
 
 /// The longest life of a token.
@@ -39,6 +39,8 @@ enum Action {
     Remove {
         /// The host's name, or a machine's id from `gaggle host list`
         host: HostId,
+        #[command(flatten)]
+        force: ForceOption,
     },
 }
 
@@ -56,6 +58,15 @@ struct Add {
     /// How long a token is valid, at most 7d
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = lifetime)]
     expires: Duration,
+    #[command(flatten)]
+    force: ForceOption,
+}
+
+#[derive(Debug, Args)]
+struct ForceOption {
+    /// Remove the host although others are down or lack its data
+    #[arg(long)]
+    force: bool,
 }
 
 /// Parses `90s`, `15m`, `1h` or `2d`.
@@ -77,9 +88,9 @@ impl Verb for Host {
             match &self.action {
                 Action::Add(add) => add.run(&mut hosts, output).await,
                 Action::List => list(&hosts, output),
-                Action::Remove { host } => {
-                    let copies = remove(&mut hosts, *host, output).await?;
-                    output.print(json!({"removed": host.to_string(), "copies": copies}), &format!("removed {host}"))
+                Action::Remove { host, force } => {
+                    hosts.remove(*host, force.caution()).await?;
+                    output.print(json!({"removed": host.to_string()}), &format!("removed {host}"))
                 }
             }
         })
@@ -89,7 +100,7 @@ impl Verb for Host {
 impl Add {
     async fn run(&self, hosts: &mut Hosts<'_>, output: Output) -> Result<(), Failure> {
         if let Some(old) = self.replace {
-            remove(hosts, old, output).await?;
+            hosts.remove(old, self.force.caution()).await?;
             output.notice("removed", &format!("removed the old {old}"));
         }
         for _ in 0..self.count {
@@ -106,13 +117,10 @@ impl Add {
     }
 }
 
-/// Removes a host, and returns the number of hosts that know it.
-async fn remove(hosts: &mut Hosts<'_>, host: HostId, output: Output) -> Result<u32, Failure> {
-    let copies = hosts.remove(host).await?;
-    if crate::convert::to_usize(copies) < hosts.membership().members.len() {
-        output.notice("few-copies", &format!("unreachable hosts trust {host} until they reconnect"));
+impl ForceOption {
+    fn caution(&self) -> Caution {
+        if self.force { Caution::Force } else { Caution::Check }
     }
-    Ok(copies)
 }
 
 fn list(hosts: &Hosts<'_>, output: Output) -> Result<(), Failure> {

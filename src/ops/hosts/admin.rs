@@ -8,7 +8,7 @@ use super::records;
 use super::token::Token;
 use crate::client::hosts::{Grant, Member, Membership, Removal, Roster};
 use crate::client::v2::Client;
-use crate::client::{ClientError, ErrorCode};
+use crate::client::{ClientError, ErrorCode, HostStatus};
 use crate::id::{HostId, UserId};
 use crate::limits::HOSTS_MAX;
 use crate::ops::clock::now;
@@ -16,10 +16,19 @@ use crate::ops::error::Error;
 use crate::ops::topology_file::TopologyFile;
 use crate::time::Wall;
 
-/// The pause between attempts to write, until a cluster that has just started has agreed on its version.
-const VERSION_PAUSE: Duration = Duration::from_millis(200);
+/// How long a removal waits for the other hosts to serve and to catch up.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
+/// The pause between attempts, while the cluster catches up or agrees on its version.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The characters of a member's id that are shown, and that identify it.
 const SHORT_ID_CHARS: usize = 8;
+
+/// Whether a removal first checks that the other hosts can do without the host.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Caution {
+    Check,
+    Force,
+}
 
 /// The cluster's membership as an operator sees it.
 #[derive(Debug)]
@@ -55,7 +64,7 @@ impl<'a> Hosts<'a> {
         loop {
             match records::publish(client, &roster, &cluster).await {
                 Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade && now() < deadline => {
-                    tokio::time::sleep(VERSION_PAUSE).await;
+                    tokio::time::sleep(RETRY_PAUSE).await;
                 }
                 published => break published?,
             }
@@ -113,9 +122,8 @@ impl<'a> Hosts<'a> {
         Ok(token)
     }
 
-    /// Removes the host with this name and revokes its tokens, or removes only the machine with this short id. Returns the
-    /// number of hosts that hold the removal.
-    pub(crate) async fn remove(&mut self, name: HostId) -> Result<u32, Error> {
+    /// Removes the host with this name and revokes its tokens, or removes only the machine with this short id.
+    pub(crate) async fn remove(&mut self, name: HostId, caution: Caution) -> Result<(), Error> {
         let is_named = |member: &&Member| member.name == name || short_id(member) == name.to_string();
         if is_named(&&self.own) {
             return Err(Error::invalid(format!("{name} is this machine")).hint("run the command on another host"));
@@ -131,12 +139,43 @@ impl<'a> Hosts<'a> {
         if ids.is_empty() {
             return Err(Error::invalid(format!("the cluster has no host {name}")).hint("see `gaggle host list`"));
         }
-        let mut copies = u32::MAX;
+        let (leaving, staying): (Vec<Member>, Vec<Member>) =
+            self.membership().members.into_iter().partition(|member| members.contains(&member));
+        if let (Some(leaving), Caution::Check) = (leaving.first(), caution) {
+            self.check_dispensable(leaving.name, &staying).await?;
+        }
         for id in ids {
-            copies = copies.min(self.client.put_record(id, &Removal { id }).await?.copies);
+            self.client.put_record(id, &Removal { id }).await?;
             self.roster.removed.insert(id);
             self.grants.retain(|(token, _)| *token != id);
         }
-        Ok(copies)
+        Ok(())
+    }
+
+    /// Waits until every other member serves, and one of them holds what the leaving host holds now. A member that is down might
+    /// know no remaining host when it returns.
+    async fn check_dispensable(&self, leaving: HostId, staying: &[Member]) -> Result<(), Error> {
+        let deadline = now() + CATCH_UP_WAIT;
+        let mut status = self.client.status().await?;
+        let held = status.hosts.iter().find(|host| host.name == leaving && host.up).cloned();
+        loop {
+            let find = |member: &Member| {
+                status.hosts.iter().find(|host| host.name == member.name && host.up && host.serving.is_some())
+            };
+            let has_all = |host: &HostStatus| {
+                held.as_ref().is_none_or(|held| host.vector.covers(&held.vector) && host.entries >= held.entries)
+            };
+            let problem = match staying.iter().find(|member| find(member).is_none()) {
+                Some(down) => format!("{} is not serving, and would miss the removal of {leaving}", down.name),
+                None if staying.iter().filter_map(find).any(has_all) => return Ok(()),
+                None => format!("no other host has all the data of {leaving} yet"),
+            };
+            if now() >= deadline {
+                return Err(Error::failed(problem)
+                    .hint("wait until `gaggle status` shows no lag on the other hosts, or pass --force"));
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+            status = self.client.status().await?;
+        }
     }
 }

@@ -28,10 +28,13 @@ pub(crate) fn settings_of(text: &str) -> Option<&str> {
 
 /// The valid topology file with these settings and members.
 pub(crate) fn render(settings: &str, members: &[Member]) -> Result<String, String> {
-    let parse = |text: &str| Topology::parse(text, "").map_err(|error| reason(&error));
+    let parse = |text: &str| Topology::parse_with_settings(text, "").map_err(|error| reason(&error));
     let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
-    let web = parse(&format!("{settings}{MARKER}{probe}"))?.web;
-    let hosts = members.iter().map(|member| member.section(&web)).collect::<Result<String, _>>()?;
+    let (topology, extra) = parse(&format!("{settings}{MARKER}{probe}"))?;
+    let hosts = members
+        .iter()
+        .map(|member| member.section(&topology.web, extra.floating_address))
+        .collect::<Result<String, _>>()?;
     let text = format!("{settings}{MARKER}{hosts}");
     parse(&text).map(|_| text)
 }
@@ -60,7 +63,7 @@ impl Member {
         Self::process_ids(self.name).unwrap_or_default().into_iter().zip(self.keys)
     }
 
-    fn section(&self, web: &Web) -> Result<String, String> {
+    fn section(&self, web: &Web, floating: Option<IpAddr>) -> Result<String, String> {
         let machine = &self.machine;
         let mut text = format!("\n[[host]]\nname = \"{}\"\n", self.name);
         text.extend(machine.public.map(|ip| format!("public = \"{ip}\"\n")));
@@ -70,7 +73,7 @@ impl Member {
             text.extend(machine.listen.map(|ip| format!("listen = \"{}\"\n", SocketAddr::new(ip, port))));
             if role == Role::Master {
                 let metrics = machine.metrics.unwrap_or(SocketAddr::new(machine.loopback(), port));
-                text.push_str(&format!("http = \"{}\"\nmetrics = \"{metrics}\"\n", machine.gateway(web)));
+                text.push_str(&format!("http = \"{}\"\nmetrics = \"{metrics}\"\n", machine.gateway(web, floating)));
             }
         }
         Ok(text)
@@ -108,7 +111,7 @@ impl Machine {
     }
 
     /// A gateway that terminates TLS binds all addresses, which include a floating one. Any other stays on loopback.
-    fn gateway(&self, web: &Web) -> SocketAddr {
+    fn gateway(&self, web: &Web, floating: Option<IpAddr>) -> SocketAddr {
         let url = web.url.as_deref().unwrap_or_default();
         let port = url.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         let default = if web.behind_proxy || url.is_empty() {
@@ -116,12 +119,14 @@ impl Machine {
         } else if url.starts_with("http:") {
             (self.loopback(), port.unwrap_or(80))
         } else {
-            let ip = match self.listen.or(self.ip()) {
-                Some(ip) if ip.is_loopback() => ip,
-                Some(IpAddr::V6(_)) => Ipv6Addr::UNSPECIFIED.into(),
-                Some(IpAddr::V4(_)) | None => Ipv4Addr::UNSPECIFIED.into(),
-            };
-            (ip, port.unwrap_or(443))
+            let own = self.listen.or(self.ip());
+            let has_v6 = [own, self.public, floating].iter().flatten().any(IpAddr::is_ipv6);
+            let all = if has_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
+            // Any single address would exclude the floating one.
+            if let Some(http) = self.http.filter(|_| floating.is_some()) {
+                return SocketAddr::new(all, http.port());
+            }
+            (own.filter(IpAddr::is_loopback).unwrap_or(all), port.unwrap_or(443))
         };
         self.http.unwrap_or(default.into())
     }

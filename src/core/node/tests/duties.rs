@@ -334,7 +334,13 @@ fn a_report_spreads_at_once_is_repeated_and_ends_with_its_process() {
     let mut two = TwoNodes::of(&topology);
     two.settle();
     let report = |process, gateway, alarms| {
-        Input::Reported(ProcessReport { process: id(process), gateway, alarms, gauges: vec![] })
+        Input::Reported(ProcessReport {
+            process: id(process),
+            gateway,
+            alarms,
+            gauges: vec![],
+            floating_clients: vec![],
+        })
     };
     let seen = |two: &mut TwoNodes| {
         let (status, health) = two.nodes[0].cluster_health(at(two.ms), Rank::Operator);
