@@ -9,6 +9,7 @@ use std::mem::MaybeUninit;
 use std::net::{SocketAddr, TcpListener};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixDatagram;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -18,8 +19,8 @@ use rustix::net::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long requests in progress may take before a restart. Streams are then cut, and their clients resume them.
-const DRAIN_WAIT: Duration = Duration::from_millis(1_500);
+/// How long requests in progress may delay a restart. One may be waiting for a primary that has just restarted too.
+const DRAIN_WAIT: Duration = Duration::from_secs(10);
 
 /// The state that the gateway's thread and the restart share.
 #[derive(Debug, Default)]
@@ -28,6 +29,8 @@ pub(crate) struct Handover {
     inherited: Mutex<Option<TcpListener>>,
     /// A duplicate of the gateway's socket.
     kept: Mutex<Option<TcpListener>>,
+    /// Whether the gateway may have accepted connections.
+    is_serving: AtomicBool,
     restarting: CancellationToken,
     drained: CancellationToken,
 }
@@ -61,6 +64,12 @@ impl Handover {
     /// Closes the kept socket, because the gateway has failed.
     pub(crate) fn release(&self) {
         *locked(&self.kept) = None;
+        self.set_drained();
+    }
+
+    /// Reports that the gateway begins to accept connections.
+    pub(crate) fn set_serving(&self) {
+        self.is_serving.store(true, Ordering::SeqCst);
     }
 
     /// Returns when the gateway must stop accepting connections.
@@ -76,8 +85,7 @@ impl Handover {
     /// Asks the gateway, if there is one, to finish its requests, and waits for that.
     pub(crate) async fn drain(&self) {
         self.restarting.cancel();
-        if locked(&self.kept).is_some() {
-            // A gateway that is still starting never reports it.
+        if self.is_serving.load(Ordering::SeqCst) {
             let _ = tokio::time::timeout(DRAIN_WAIT, self.drained.cancelled()).await;
         }
     }

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use axum_server::Handle;
@@ -13,9 +14,29 @@ use crate::client::Handover;
 /// How long new connections wait for a certificate that the gateway reads from the cluster.
 const CERTIFICATE_WAIT: Duration = Duration::from_secs(2);
 /// How long accepted connections have to send their first request. A graceful shutdown closes those that have not.
-const FIRST_REQUEST_WAIT: Duration = Duration::from_millis(250);
+const FIRST_REQUEST_WAIT: Duration = Duration::from_secs(1);
 /// The pause between two checks of a condition.
 const POLL: Duration = Duration::from_millis(10);
+
+/// The number of [`EndlessResponse`]s.
+static ENDLESS: AtomicUsize = AtomicUsize::new(0);
+
+/// Marks a response that never ends. A restart cuts it instead of waiting, and its client resumes it.
+#[derive(Debug)]
+pub(crate) struct EndlessResponse(());
+
+impl EndlessResponse {
+    pub(crate) fn begin() -> Self {
+        ENDLESS.fetch_add(1, Ordering::Relaxed);
+        Self(())
+    }
+}
+
+impl Drop for EndlessResponse {
+    fn drop(&mut self) {
+        ENDLESS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
 
 /// Runs `server`, which accepts connections, until the process restarts. Returns only if the server fails.
 pub(crate) async fn serve_until_restart(
@@ -24,18 +45,21 @@ pub(crate) async fn serve_until_restart(
     certificate: Option<&CurrentCertificate>,
 ) -> io::Result<()> {
     let handover = Handover::get();
+    handover.set_serving();
     let _ = timeout(CERTIFICATE_WAIT, until(|| certificate.is_none_or(|current| current.get().is_some()))).await;
     tokio::select! {
+        biased;
+        () = handover.restarting() => {}
         result = server => {
             handover.release();
             return result;
         }
-        () = handover.restarting() => {}
     }
     // New connections now wait in the socket's backlog for the successor. Accepted ones have tasks of their own.
-    sleep(FIRST_REQUEST_WAIT).await;
+    let is_idle = || handle.connection_count() <= ENDLESS.load(Ordering::Relaxed);
+    let _ = timeout(FIRST_REQUEST_WAIT, until(is_idle)).await;
     handle.graceful_shutdown(None);
-    until(|| handle.connection_count() == 0).await;
+    until(is_idle).await;
     handover.set_drained();
     std::future::pending().await
 }

@@ -13,6 +13,7 @@ use crate::convert;
 use crate::web::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
 use crate::web::error::ApiResult;
 use crate::web::server::caller::Caller;
+use crate::web::server::restart::EndlessResponse;
 
 /// `GET /api/v1/streaming/*stream`. The path `public/local` selects the stream `public:local`.
 pub(super) async fn events(
@@ -33,6 +34,7 @@ pub(super) async fn events(
     let (sender, mut events) = mpsc::channel(1);
     // This runs in its own task, because the body is not polled while its reader is slow.
     caller.gateway.tasks.clone().spawn(async move {
+        let _endless = EndlessResponse::begin();
         let delivering = async {
             while let Some(Event { kind, payload, cursor }) = next(&caller, &subscription, &mut feed).await {
                 let event = SseEvent::default().event(kind).data(payload);
