@@ -119,7 +119,7 @@ impl Link {
         sleep(self.meter.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
     }
 
-    /// Returns, with the reason, when the other side makes quinn keep memory in a way that no honest client does.
+    /// Returns, with the reason, when the other side makes quinn keep memory for too long, or without a limit.
     pub(crate) async fn wastes_memory(&self) -> &'static str {
         let mut before = (0, 0);
         loop {

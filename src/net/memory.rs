@@ -2,8 +2,9 @@
 //!
 //! Flow control counts payload bytes, but a frame that waits behind a gap keeps its whole datagram, and duplicates need
 //! no credit. quinn does not report what it keeps, so it is estimated from above: every data frame that has arrived and
-//! was not read costs one datagram. Discarded duplicates count too, which can only make an honest client reconnect
-//! while the process is under attack. A closed connection counts until quinn has freed it, which its other side can delay.
+//! was not read costs one datagram. Discarded duplicates and the requests that open feeds count too, so an honest client
+//! may have to reconnect once after hundreds of them. A closed connection counts until quinn has freed it, which its other
+//! side can delay.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -239,7 +239,7 @@ def batched(_, sock):
 
 
 async def behind_gaps(scene, count, sender):
-    """Single bytes behind gaps, in the request stream and in handshake data, from four addresses for ten seconds."""
+    """Single bytes behind gaps, in the request stream and in handshake data, from four addresses."""
     conns = []
     for index in range(count):
         conn = await dial(scene.port, configure(), source=f"127.0.0.{2 + index % 4}")
@@ -247,11 +247,11 @@ async def behind_gaps(scene, count, sender):
         conns.append(conn)
     await asyncio.sleep(0.5)
     senders = [sender(conn, socket.socket(fileno=os.dup(conn._transport.get_extra_info("socket").fileno()))) for conn in conns]
-    limit, sent = time.monotonic() + 10, 0
+    sent = 0
     for step in range(1_800):
         offset = (100 + step // 2 * 2 | 1 << 14).to_bytes(2, "big")
         for conn, send in zip(conns, senders):
-            if conn.end is None and conn._quic._close_event is None and time.monotonic() < limit:
+            if conn.end is None and conn._quic._close_event is None:
                 conn.raw((b"\x06" if step % 2 else b"\x0e\0") + offset + b"\1x", send=send)
                 sent += 1
                 await asyncio.sleep(0)
@@ -270,7 +270,7 @@ async def gaps_in_long_datagrams(scene):
 
 @attack
 async def gaps_in_full_datagrams(scene):
-    return await behind_gaps(scene, 200, coalesced(1_400))
+    return await behind_gaps(scene, 60, coalesced(1_400))
 
 
 @attack
