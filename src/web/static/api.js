@@ -24,7 +24,7 @@ const LATER = new Set([429, 500, 502, 503, 504]);
 const SILENCE_MIN = 5_000;
 const SILENCE_MAX = 20_000;
 export const silenceAt = (attempt) => Math.min(SILENCE_MAX, SILENCE_MIN * 2 ** attempt);
-/** The first attempt of a read, or of a post with an idempotency key, ends sooner: repeating those costs little. */
+/** The first attempt of a read, or of a post with an idempotency key, waits less for the headers: repeating those costs little. */
 const SILENCE_FIRST = 2_000;
 
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -45,9 +45,9 @@ function limitSilence(most, until) {
   const control = new AbortController();
   until?.addEventListener("abort", () => control.abort());
   let timer;
-  const hear = () => {
+  const hear = (wait = most) => {
     clearTimeout(timer);
-    timer = setTimeout(() => control.abort(), most);
+    timer = setTimeout(() => control.abort(), wait);
   };
   hear();
   return { signal: control.signal, hear };
@@ -70,8 +70,8 @@ async function attempt(count, method, path, body, headers, until) {
   const isOnce = path === "/signup";
   if (isOnce) await leaveDead();
   const isCheap = method === "GET" || "Idempotency-Key" in headers;
-  const silence = isCheap ? (count === 0 ? SILENCE_FIRST : silenceAt(count - 1)) : silenceAt(count);
-  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silence, until);
+  const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
+  if (isCheap && count === 0) hear(SILENCE_FIRST);
   const response = await fetch(path, {
     method,
     headers: body ? { "Content-Type": "application/json", ...headers } : headers,

@@ -16,7 +16,7 @@ impl Page {
     }
 }
 
-/// An answer whose parts come every four seconds, by a clock of its own.
+/// A response whose headers come at once and whose parts come every four seconds, by a clock of its own.
 const SLOW_ANSWER: &str = r#"
     const { get } = await import(document.querySelector("[href$='/api.js']").href);
     const timers = [];
@@ -36,7 +36,7 @@ const SLOW_ANSWER: &str = r#"
             else if (parts.length > 0) body.enqueue(new TextEncoder().encode(parts.shift()));
             else body.close();
         };
-        return new Response(new ReadableStream({ pull }));
+        return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
     };
     return [await get("/slow"), asked];"#;
 
