@@ -6,6 +6,7 @@
 pub(crate) mod account;
 pub(crate) mod collection;
 pub(crate) mod export;
+pub(crate) mod files;
 pub(crate) mod operation;
 pub(crate) mod payload;
 pub(crate) mod post;
