@@ -8,12 +8,21 @@ use std::time::Duration;
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 
+/// The wire and cluster version that adds the cluster's own records, process reports and media.
+pub(crate) const VERSION_5: u16 = 5;
+
 // The cluster.
 
 /// Hashtags and mentions of a post by which it is found. Each is a row.
 pub const POST_TOPICS_MAX: usize = 32;
 /// Recipients of a private or direct post. Each is up to two index rows. More is rejected.
 pub const POST_RECIPIENTS_MAX: usize = 32;
+/// Pictures in one post. A video or audio file must be alone. More is rejected.
+pub(crate) const POST_ATTACHMENTS_MAX: usize = 4;
+/// Characters of an attachment's alt text. More is rejected.
+pub(crate) const DESCRIPTION_CHARS_MAX: usize = 1_000;
+/// Bytes of a post's text, warning, recipients and attachments together: what an entry has left for them. More is rejected.
+pub(crate) const POST_BYTES_MAX: usize = ENTRY_BYTES_MAX - 512 - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX;
 /// Bytes of the value of a typed record. More is rejected.
 pub const RECORD_BYTES_MAX: usize = 4 << 10;
 /// Characters of a hashtag. What is longer is text: a key of the store has room for 511 bytes.

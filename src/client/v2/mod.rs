@@ -42,8 +42,10 @@ pub use write::WriteRequest;
 pub use super::error::ClientError;
 pub use crate::replica::keys::Timestamp;
 pub use crate::social::model::account::{Device, FollowState, Profile, Relationship};
+pub use crate::social::model::attachment::Attachment;
 pub use crate::social::model::collection::Collection;
 pub use crate::social::model::export::{ExportCursor, ExportItem};
+pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;
 pub use crate::social::model::payload::Payload;
 pub use crate::social::model::post::{

@@ -173,7 +173,7 @@ impl Line {
                     recipients: recipients.map(ToString::to_string).collect(),
                 }
             }
-            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation } }) => {
+            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation, .. } }) => {
                 Event::Edit { post: post_text(post), text: text.clone(), presentation: presentation.clone() }
             }
             Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
@@ -216,10 +216,17 @@ impl Line {
                 }
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
                 let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
-                Operation::Post(NewPost { text, reply_to, presentation, visibility: Some(visibility), to })
+                Operation::Post(NewPost {
+                    text,
+                    reply_to,
+                    presentation,
+                    visibility: Some(visibility),
+                    to,
+                    attachments: None,
+                })
             }
             Event::Edit { post, text, presentation } => {
-                let change = Change { text: Some(text), presentation };
+                let change = Change { text: Some(text), presentation, attachments: None };
                 Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
             Event::Delete { post } => Operation::delete(parse_post(&post)?),

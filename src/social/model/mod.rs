@@ -4,6 +4,7 @@
 //! fields ([`tagged`]). The frozen types of the version 1 protocol are in `wire::v1` and convert to and from these.
 
 pub(crate) mod account;
+pub(crate) mod attachment;
 pub(crate) mod collection;
 pub(crate) mod export;
 pub(crate) mod files;

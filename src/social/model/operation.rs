@@ -133,7 +133,7 @@ impl Operation {
 
     /// Whether a host that is catching up may take it: a post that is public on request does not depend on what the host lacks.
     pub(crate) fn tolerates_lag(&self) -> bool {
-        matches!(self, Self::Post(NewPost { visibility: Some(visibility), .. }) if !visibility.is_restricted())
+        matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, .. }) if !visibility.is_restricted())
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.

@@ -5,8 +5,10 @@ use std::str::FromStr;
 
 use data_encoding::HEXLOWER;
 use minicbor::{Decode, Encode};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::attachment::{self, Attachment};
+use super::files::MediaFiles;
 use super::tagged::{self, positional};
 use crate::id::{Language, PostText, RequestId, UserId, is_word};
 use crate::limits;
@@ -219,12 +221,18 @@ pub struct NewPost {
     /// The names of recipients besides the accounts that the text mentions. Only restricted posts have recipients.
     #[n(4)]
     pub to: Vec<String>,
+    /// The caller's uploads to attach, as their records hold them.
+    #[n(5)]
+    pub attachments: Option<Vec<Attachment>>,
 }
+
+/// The text of a post that has only attachments, because a [`PostText`] cannot be empty. Readers get an empty text.
+pub(crate) const NO_TEXT: &str = " ";
 
 impl NewPost {
     /// A post with the account's default visibility that replies to nothing.
     pub fn new(text: PostText) -> Self {
-        Self { text, reply_to: None, presentation: None, visibility: None, to: Vec::new() }
+        Self { text, reply_to: None, presentation: None, visibility: None, to: Vec::new(), attachments: None }
     }
 
     /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
@@ -262,6 +270,12 @@ pub struct PostExtension {
     /// Set if the post replies to a restricted one. That still hides the parent's id after retention has forgotten it.
     #[n(1)]
     pub has_restricted_parent: Option<bool>,
+    /// Its pictures, or its video or audio file. Never an empty list.
+    #[n(2)]
+    pub attachments: Option<Vec<Attachment>>,
+    /// The files that edits have dropped, which the edit history still shows. No entry has this field.
+    #[n(3)]
+    pub replaced: Option<Vec<MediaFiles>>,
 }
 
 impl PostExtension {
@@ -272,6 +286,9 @@ impl PostExtension {
 
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
+        if self.attachments.is_some() {
+            return limits::VERSION_5;
+        }
         if self.is_empty() { 0 } else { AUDIENCES_SINCE }
     }
 }
@@ -301,15 +318,38 @@ impl Post {
         if chars(&self.text) + warning.map_or(0, chars) > limits::POST_CHARS_MAX {
             return Err("the text and its warning are too long together");
         }
-        self.extension.audience.as_ref().map_or(Ok(()), |audience| audience.check(author))
+        let audience = self.extension.audience.as_ref();
+        if let Some(attachments) = &self.extension.attachments {
+            let recipients = audience.map_or(0, |audience| audience.recipients.len()) * (size_of::<UserId>() + 1);
+            attachment::check_all(attachments, text_bytes(&self.text, self.presentation.as_deref()) + recipients)?;
+        }
+        audience.map_or(Ok(()), |audience| audience.check(author))
+    }
+
+    /// The files of all versions of the post. It holds them until it is deleted.
+    pub(crate) fn media_files(&self) -> impl Iterator<Item = &MediaFiles> {
+        let current = self.extension.attachments.iter().flatten().map(|attachment| &attachment.files);
+        current.chain(self.extension.replaced.iter().flatten())
     }
 
     /// The post after an edit.
     #[must_use]
-    pub(crate) fn revised(self, change: &Change) -> Self {
+    pub(crate) fn revised(mut self, change: &Change) -> Self {
+        if let Some(attachments) = &change.attachments {
+            let is_dropped = |files: &&MediaFiles| attachments.iter().all(|kept| kept.files != **files);
+            let replaced: Vec<MediaFiles> = self.media_files().filter(is_dropped).cloned().collect();
+            self.extension.replaced = (!replaced.is_empty()).then_some(replaced);
+            self.extension.attachments = (!attachments.is_empty()).then(|| attachments.clone());
+        }
         let text = change.text.clone().unwrap_or(self.text);
         Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
     }
+}
+
+/// The bytes of a text and its content warning.
+fn text_bytes(text: &PostText, presentation: Option<&Presentation>) -> usize {
+    text.as_str().len()
+        + presentation.and_then(|options| options.warning.as_ref()).map_or(0, |text| text.as_str().len())
 }
 
 /// An edit or a delete of a post. The request and the entry hold the same.
@@ -326,7 +366,7 @@ pub struct Revision {
 }
 
 /// What a revision changes. The audience is not among it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]
 pub struct Change {
@@ -336,12 +376,73 @@ pub struct Change {
     /// The new display options; `None` keeps them.
     #[n(1)]
     pub presentation: Option<Box<Presentation>>,
+    /// The new attachments, which may be none; `None` keeps them.
+    #[n(2)]
+    pub attachments: Option<Vec<Attachment>>,
 }
 
 impl Change {
     /// Whether it deletes the post.
     pub fn is_delete(&self) -> bool {
         self.text.is_none()
+    }
+
+    /// The cluster version since which every process understands it.
+    pub(crate) fn since(&self) -> u16 {
+        if self.attachments.is_some() { limits::VERSION_5 } else { 1 }
+    }
+
+    /// Rejects invalid attachments.
+    pub(crate) fn check(&self) -> Result<(), &'static str> {
+        let Some(attachments) = &self.attachments else { return Ok(()) };
+        let text = self.text.as_ref().ok_or("a delete cannot have attachments")?;
+        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()))
+    }
+}
+
+/// The positional encoding of a change. The first two variants have the bytes of the version 1 fields, whose text was an
+/// `Option`.
+#[derive(Serialize, Deserialize)]
+enum StoredChange {
+    Delete(Option<Box<Presentation>>),
+    Edit(PostText, Option<Box<Presentation>>),
+    Tagged(#[serde(with = "tagged::exact")] Change),
+}
+
+/// A change in JSON and other self-describing formats.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Change")]
+struct ReadableChange {
+    text: Option<PostText>,
+    presentation: Option<Box<Presentation>>,
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "tagged::owned")]
+    attachments: Option<Vec<Attachment>>,
+}
+
+impl Serialize for Change {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        if out.is_human_readable() {
+            return ReadableChange::serialize(self, out);
+        }
+        let stored = match self.clone() {
+            Self { text: None, presentation, attachments: None } => StoredChange::Delete(presentation),
+            Self { text: Some(text), presentation, attachments: None } => StoredChange::Edit(text, presentation),
+            change => StoredChange::Tagged(change),
+        };
+        stored.serialize(out)
+    }
+}
+
+impl<'de> Deserialize<'de> for Change {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        if input.is_human_readable() {
+            return ReadableChange::deserialize(input);
+        }
+        Ok(match StoredChange::deserialize(input)? {
+            StoredChange::Delete(presentation) => Self { presentation, ..Self::default() },
+            StoredChange::Edit(text, presentation) => Self { text: Some(text), presentation, attachments: None },
+            StoredChange::Tagged(change) => change,
+        })
     }
 }
 

@@ -4,9 +4,10 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::account::{Device, Profile, Relationship};
+use super::attachment::Attachment;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
-use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
+use super::post::{Audience, ConversationId, NO_TEXT, PostId, Presentation, Visibility};
 use super::record::Value;
 use crate::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::replica::keys::Timestamp;
@@ -29,7 +30,7 @@ pub struct PostView {
     /// Its position in the log of its origin.
     #[n(3)]
     pub seq: Seq,
-    /// The text.
+    /// The text. It is empty if the post has only attachments.
     #[n(4)]
     pub text: String,
     /// Continues the timeline after this post.
@@ -84,6 +85,14 @@ pub struct PostDetails {
     /// The names of the audience's recipients, in the same order.
     #[n(12)]
     pub recipient_names: Vec<String>,
+    /// Its pictures, or its video or audio file.
+    #[n(13)]
+    pub attachments: Option<Vec<Attachment>>,
+}
+
+/// A stored text as readers get it.
+pub(crate) fn shown_text(text: &str, attachments: Option<&[Attachment]>) -> String {
+    if attachments.is_some() && text == NO_TEXT { String::new() } else { text.to_owned() }
 }
 
 impl PostDetails {
@@ -114,6 +123,11 @@ impl PostView {
         self.details.audience.as_ref()?.conversation(self.details.user)
     }
 
+    /// Its pictures, or its video or audio file.
+    pub fn attachments(&self) -> &[Attachment] {
+        self.details.attachments.as_deref().unwrap_or_default()
+    }
+
     /// Its content warning.
     pub fn warning(&self) -> Option<&str> {
         self.details.presentation.as_ref()?.warning.as_ref().map(PostText::as_str)
@@ -127,7 +141,8 @@ impl PostView {
     /// The bytes of its parts whose size a user controls.
     pub(crate) fn content_bytes(&self) -> usize {
         let recipients = self.details.recipient_names.iter().map(|name| name.len() + 2 * size_of::<UserId>());
-        self.text.len() + self.warning().map_or(0, str::len) + recipients.sum::<usize>()
+        let attachments = self.attachments().iter().map(Attachment::content_bytes);
+        self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
     }
 }
 

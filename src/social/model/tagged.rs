@@ -59,6 +59,22 @@ serde_adapter!(
     lenient, decode
 );
 
+/// Like [`exact`], for formats that cannot lend bytes, such as JSON.
+pub(crate) mod owned {
+    use minicbor::{Decode, Encode};
+    use serde::{Deserialize, Deserializer, de};
+
+    pub(crate) use super::exact::serialize;
+
+    pub(crate) fn deserialize<'de, T, D>(input: D) -> Result<T, D::Error>
+    where
+        T: for<'a> Decode<'a, ()> + Encode<()>,
+        D: Deserializer<'de>,
+    {
+        super::decode_exact(&serde_bytes::ByteBuf::deserialize(input)?).map_err(de::Error::custom)
+    }
+}
+
 /// Embeds types whose layout is frozen in tagged values, as their postcard bytes.
 macro_rules! positional {
     ($($type:ty),* $(,)?) => {$(

@@ -3,7 +3,7 @@
 use crate::error::Refusal;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::PostId;
-use crate::social::model::response::{PostView, QueryResponse};
+use crate::social::model::response::{PostView, QueryResponse, shown_text};
 use crate::social::tables::posts;
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Reader, Viewer};
@@ -24,8 +24,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     }
     let versions = versions.into_iter().rev().map(|(post, edited)| {
         let mut version = current.clone();
-        (version.text, version.details.presentation, version.details.edited) =
-            (post.text.into(), post.presentation, edited);
+        let attachments = post.extension.attachments;
+        version.text = shown_text(post.text.as_str(), attachments.as_deref());
+        (version.details.presentation, version.details.attachments, version.details.edited) =
+            (post.presentation, attachments, edited);
         version
     });
     let mut capacity = Capacity::new(limit);

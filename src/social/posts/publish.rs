@@ -38,8 +38,10 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     }
     let has_restricted_parent =
         request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
-    let post = stored(request, visibility, PostExtension { audience, has_restricted_parent });
+    let post =
+        stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
     post.check(cx.user).map_err(bad_request)?;
+    // ATTACHABLE post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
 }
 
@@ -105,6 +107,8 @@ fn audience(
 
 fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
     let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
+    let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
+    let extension = PostExtension { attachments, ..extension };
     Post { text, reply_to, presentation: request.presentation_for(visibility), extension }
 }
 
@@ -112,7 +116,11 @@ fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
     let candidates = |visibility, audience: Option<Audience>| {
-        let extension = |has_restricted_parent| PostExtension { audience: audience.clone(), has_restricted_parent };
+        let extension = |has_restricted_parent| PostExtension {
+            audience: audience.clone(),
+            has_restricted_parent,
+            ..PostExtension::default()
+        };
         [None, Some(true)].map(|mark| stored(request, visibility, extension(mark)))
     };
     let Some(audience) = Post::audience_in(subject) else {

@@ -52,6 +52,7 @@ pub(crate) fn check(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
         ));
     }
     publish::check_exists(cx.rows, post)?;
+    change.check().map_err(bad_request)?;
     let Some(text) = &change.text else { return Ok(()) };
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?;
     // It would count as a retry, and change nothing.
@@ -69,6 +70,8 @@ pub(crate) fn check(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
     let Some(Payload::Post(before)) = row.with_payload(cx.rows, *author).effect() else { return Ok(()) };
     let after = before.clone().revised(change);
     after.check(*author).map_err(bad_request)?;
+    // ATTACHABLE let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
+    // ATTACHABLE added.try_for_each(|files| uploads::check_attachable(cx, files))?;
     check_mentions(cx, &before, &after)
 }
 

@@ -68,12 +68,15 @@ impl payload::Payload for Payload {
             Self::Register(register) => {
                 require(UserId::of(&register.key) == user, "a registration for another account's key")
             }
-            Self::Post(post) => post.check(user),
+            Self::Post(post) => {
+                require(post.extension.replaced.is_none(), "a new post with replaced files").and(post.check(user))
+            }
             Self::Record(record) => record.check(user),
             Self::Trim(trim) => {
                 require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
             }
-            Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post"),
+            Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
+                .and(revision.change.check()),
         }
     }
 
@@ -82,7 +85,8 @@ impl payload::Payload for Payload {
             Self::Register(_) => 0,
             Self::Post(post) => post.extension.since(),
             Self::Record(record) => record.since(),
-            Self::Trim(_) | Self::Revision(_) => 1,
+            Self::Trim(_) => 1,
+            Self::Revision(revision) => revision.change.since(),
         }
     }
 

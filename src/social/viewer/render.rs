@@ -11,7 +11,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, Post, PostId};
 use crate::social::model::record::RecordKey;
-use crate::social::model::response::{PostDetails, PostView};
+use crate::social::model::response::{PostDetails, PostView, shown_text};
 use crate::social::moderation::Hidden;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
@@ -151,6 +151,7 @@ impl<'a> Renderer<'a> {
             reply_to,
             presentation,
             audience: extension.audience,
+            attachments: extension.attachments,
             ..PostDetails::default()
         };
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
@@ -159,7 +160,7 @@ impl<'a> Renderer<'a> {
             author: self.name(author),
             timestamp: item.timestamp,
             seq: item.entries.seq,
-            text: text.to_owned(),
+            text: shown_text(text, details.attachments.as_deref()),
             cursor: VersionVector::new(),
             details,
         })

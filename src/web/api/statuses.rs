@@ -238,7 +238,8 @@ async fn edit(User(caller): User, Path(id): Path<String>, Params(params): Params
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(Some(visibility), before)?.unwrap_or_default());
-    let revision = Revision { post, change: Change { text: Some(params.text(&caller)?), presentation } };
+    let revision =
+        Revision { post, change: Change { text: Some(params.text(&caller)?), presentation, attachments: None } };
     caller.client.write(Operation::Revision(revision)).await?;
     read(caller, Path(id)).await
 }

@@ -59,6 +59,7 @@ fn operations() -> Vec<Operation> {
         presentation: Some(presentation()),
         visibility: Some(Visibility::Private),
         to: vec![NAME.into()],
+        attachments: None,
     };
     vec![
         Operation::register_with(NAME.parse().unwrap(), Some(text())),
@@ -130,6 +131,7 @@ fn post_view() -> PostView {
         presentation: Some(presentation()),
         audience: Some(audience()),
         recipient_names: vec!["cat".into()],
+        attachments: None,
     };
     let (id, author, text) = (post_id().request, NAME.into(), "hé".into());
     PostView { id, author, timestamp: timestamp(), seq: Seq(300), text, cursor: vector(), details }
@@ -141,7 +143,7 @@ fn notification() -> Notification {
 }
 
 fn restricted_post() -> Payload {
-    let extension = PostExtension { audience: Some(audience()), has_restricted_parent: None };
+    let extension = PostExtension { audience: Some(audience()), ..PostExtension::default() };
     Payload::Post(Post { text: text(), reply_to: Some(post_id()), presentation: Some(presentation()), extension })
 }
 

@@ -59,6 +59,8 @@ impl PostView {
         if details.audience.is_some() {
             return None;
         }
+        // A version 1 client knows no attachments, and has never seen an empty text.
+        let text = if text.is_empty() { "[attachment]".to_owned() } else { text };
         let PostDetails {
             user,
             created,

@@ -50,13 +50,13 @@ impl<A> Record<A> {
 
 impl From<v1::Revision> for Revision {
     fn from(v1::Revision { post, text, presentation }: v1::Revision) -> Self {
-        Self { post, change: Change { text, presentation } }
+        Self { post, change: Change { text, presentation, attachments: None } }
     }
 }
 
 impl Revision {
     fn into_v1(self) -> v1::Revision {
-        let Change { text, presentation } = self.change;
+        let Change { text, presentation, attachments: _ } = self.change;
         v1::Revision { post: self.post, text, presentation }
     }
 }
@@ -86,15 +86,14 @@ impl Operation {
             Self::Post(post) => {
                 let visibility = post.visibility.unwrap_or_default();
                 let presentation = post.presentation_for(visibility);
-                let NewPost { text, reply_to, to, presentation: _, visibility: _ } = post;
-                (!visibility.is_restricted() && to.is_empty()).then_some(WriteOp::Post(v1::Post {
-                    text,
-                    reply_to,
-                    presentation,
-                }))
+                let NewPost { text, reply_to, to, attachments, presentation: _, visibility: _ } = post;
+                (!visibility.is_restricted() && to.is_empty() && attachments.is_none())
+                    .then_some(WriteOp::Post(v1::Post { text, reply_to, presentation }))
             }
             Self::Record(record) => record.into_v1().map(WriteOp::Set),
-            Self::Revision(revision) => Some(WriteOp::Revision(revision.into_v1())),
+            Self::Revision(revision) => {
+                revision.change.attachments.is_none().then(|| WriteOp::Revision(revision.into_v1()))
+            }
             Self::RemoveFollower(_) => None,
         }
     }
