@@ -37,6 +37,7 @@ pub mod core;
 pub mod error;
 pub mod id;
 pub mod limits;
+mod media;
 pub mod net;
 mod ops;
 mod replica;

@@ -99,6 +99,15 @@ pub(crate) struct Target {
 }
 
 impl Target {
+    /// The base URLs of the gateways: the cluster's URL, or else one gateway of each host.
+    pub(crate) fn gateways(&self) -> Vec<String> {
+        let Some(file) = &self.file else { return Vec::new() };
+        let mut urls: Vec<String> =
+            file.topology.hosts.iter().filter_map(|host| file.page_url(|id| id == host.id)).collect();
+        urls.dedup();
+        urls
+    }
+
     /// The cluster, and what names its processes.
     pub(crate) fn shown(&self) -> String {
         self.file.as_ref().map_or_else(|| format!("{} (as of the last login)", self.cluster), TopologyFile::cluster)

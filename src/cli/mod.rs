@@ -6,6 +6,7 @@
 //! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (the bridge to the operator tools), and
 //! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
 
+mod attachments;
 mod chat;
 mod cluster;
 mod complete;
@@ -25,6 +26,7 @@ mod short_id;
 mod status;
 mod table;
 mod tasks;
+mod upload;
 mod verbs;
 mod when;
 mod wrap;
@@ -74,6 +76,9 @@ fn help_template() -> String {
 /// Runs the command line; the exit status is the contract's.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
+    if let Some(status) = crate::media::run_if_child(&arguments) {
+        return status;
+    }
     if complete::answer(command_line, &arguments) {
         return ExitCode::SUCCESS;
     }

@@ -5,6 +5,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 
 use serde_json::{Value, json};
 
+use crate::cli::attachments;
 use crate::cli::escape::{escape, escape_lines, json_line};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::short_id::short_id;
@@ -310,6 +311,9 @@ impl Output {
             (Some(warning), Warned::Open) => escape_lines(&format!("{warning}\n{}", post.text)),
             (warning, _) => escape_lines(warning.unwrap_or(&post.text)),
         };
+        if post.warning().is_none() || self.warned == Warned::Open {
+            text = attachments::after_text(text, post);
+        }
         if self.warned == Warned::Open {
             return text;
         }
@@ -421,7 +425,7 @@ pub(crate) fn post_json(post: &PostView) -> Value {
     with_audience_and_warning(value, post)
 }
 
-/// Adds the visibility of a post, its recipients if it is restricted, and its content warning if it has one.
+/// Adds the visibility of a post, its recipients if it is restricted, and its content warning and attachments if it has any.
 pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Value {
     value["visibility"] = json!(post.visibility().name());
     if post.visibility().is_restricted() {
@@ -429,6 +433,9 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     }
     if let Some(warning) = post.warning() {
         value["warning"] = json!(warning);
+    }
+    if !post.attachments().is_empty() {
+        value["attachments"] = attachments::json(post);
     }
     value
 }

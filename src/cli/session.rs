@@ -62,6 +62,8 @@ struct Inner {
     saved: Mutex<SessionToken>,
     /// The cluster, and what names its processes.
     cluster: String,
+    /// The base URLs of its gateways.
+    gateways: Vec<String>,
     /// Whether the person knows that the token cannot be saved.
     warned: AtomicBool,
     /// Whether the person is told at the next write whose profile it is.
@@ -244,6 +246,7 @@ impl Session {
             profile,
             output: context.output,
             cluster: target.shown(),
+            gateways: target.gateways(),
             warned: AtomicBool::new(false),
             tells_source: AtomicBool::new(false),
             has_post_failed: AtomicBool::new(false),
@@ -251,6 +254,11 @@ impl Session {
             pending: Mutex::new(BTreeMap::new()),
             shown: Mutex::new(VecDeque::new()),
         })))
+    }
+
+    /// The base URLs of the cluster's gateways, as far as they are known.
+    pub(crate) fn gateways(&self) -> &[String] {
+        &self.0.gateways
     }
 
     /// The client. For writes, prefer [`write`](Self::write): it saves the token before anybody sees the answer.

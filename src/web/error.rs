@@ -8,9 +8,6 @@ use serde_json::json;
 
 use crate::client::{ClientError, ErrorCode};
 
-/// The name of an unsupported feature that several endpoints reject.
-pub(crate) const MEDIA: &str = "pictures and other file uploads";
-
 /// An error response.
 #[derive(Debug, Clone)]
 pub(crate) struct ApiError {

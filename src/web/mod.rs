@@ -23,6 +23,7 @@ mod entities;
 mod error;
 mod gateway;
 mod ids;
+mod media;
 mod oauth;
 mod params;
 mod response;
@@ -30,5 +31,6 @@ mod server;
 mod token;
 mod ui;
 
+pub(crate) use entities::attachment::original_url;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;

@@ -5,8 +5,11 @@
 
 use std::collections::VecDeque;
 use std::io::{IsTerminal, stdin};
+use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
+use futures_util::future::{join_all, try_join_all};
 use serde_json::json;
 use tokio::task::JoinHandle;
 
@@ -19,24 +22,32 @@ use crate::cli::runner::{PersonVerb, Verb, as_person};
 use crate::cli::session::{Acknowledged, Session};
 use crate::cli::short_id::short_id;
 use crate::cli::tasks::print_aside;
-use crate::client::Presentation;
-use crate::client::v2::{NewPost, Operation, Visibility};
+use crate::cli::upload::Uploader;
+use crate::client::v2::{Attachment, NO_TEXT, NewPost, Operation, Timeline, Visibility};
+use crate::client::{ErrorCode, PostId, Presentation};
 use crate::id::RequestId;
 use crate::topology::AckLevel;
+use crate::{convert, limits};
 
 /// Posts that wait for their answers at once: enough to share syncs, and below what one connection may have waiting.
 pub(super) const WAITING_MAX: usize = 256;
-const _: () = assert!(WAITING_MAX < crate::limits::CLIENT_REQUESTS_MAX);
+const _: () = assert!(WAITING_MAX < limits::CLIENT_REQUESTS_MAX);
 
 /// Publish a post, or one post per line of standard input
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle post 'hello, world'\n  gaggle post --visibility followers 'only for my followers'\n  seq 10 | gaggle post - --id batch-1"
+    after_help = "Examples:\n  gaggle post 'hello, world'\n  gaggle post --visibility followers 'only for my followers'\n  gaggle post --attach geese.jpg --alt 'Two geese on a pond'\n  seq 10 | gaggle post - --id batch-1"
 )]
 pub(crate) struct Post {
     /// The text; '-' posts each non-blank line of standard input. To post a whole file, use "$(cat FILE)"
-    #[arg(default_value = "-", allow_hyphen_values = true)]
+    #[arg(default_value = "-", default_value_if("attach", ArgPredicate::IsPresent, ""), allow_hyphen_values = true)]
     text: String,
+    /// Attach a picture (up to four times), or one video or audio file; the text is then optional
+    #[arg(long, value_name = "FILE")]
+    attach: Vec<PathBuf>,
+    /// Alt text; the first --alt describes the first --attach, and so on
+    #[arg(long, value_name = "TEXT", requires = "attach")]
+    alt: Vec<String>,
     /// Request id; retrying with the same id takes effect only once. Line n of standard input gets ID/n
     #[arg(long, value_name = "ID")]
     id: Option<RequestId>,
@@ -67,10 +78,14 @@ pub(super) struct Warning {
 impl Warning {
     /// A post with this text behind it.
     pub(super) fn before(&self, text: &str) -> Result<NewPost, Failure> {
+        self.around(post_text(text)?)
+    }
+
+    fn around(&self, text: crate::id::PostText) -> Result<NewPost, Failure> {
         let warning =
             self.warning.as_deref().filter(|warning| !warning.trim().is_empty()).map(post_text).transpose()?;
         let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
-        Ok(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(post_text(text)?) })
+        Ok(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) })
     }
 }
 
@@ -100,6 +115,10 @@ async fn post_one(session: &Session, id: RequestId, op: Operation, ack: Option<A
 
 impl Verb for Post {
     fn run(self, context: &Context) -> Result<(), Failure> {
+        if !self.attach.is_empty() {
+            let post = self.check_attachments()?;
+            return as_person(context, async |session| self.post_with_attachments(session, post).await);
+        }
         if self.text == "-" {
             return as_person(context, async |session| self.post_lines(context.output, session).await)
                 .map_err(of_batch);
@@ -140,6 +159,65 @@ struct Sent {
 impl Post {
     fn operation(&self, text: &str) -> Result<Operation, Failure> {
         Ok(Operation::Post(NewPost { visibility: self.audience.visibility, ..self.warning.before(text)? }))
+    }
+
+    /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
+    fn check_attachments(&self) -> Result<NewPost, Failure> {
+        let (files_max, chars_max) = (limits::POST_ATTACHMENTS_MAX, limits::DESCRIPTION_CHARS_MAX);
+        let problem = if self.text == "-" {
+            "--attach cannot be combined with posting the lines of standard input".to_owned()
+        } else if self.attach.len() > files_max {
+            format!("a post can have at most {files_max} attachments")
+        } else if self.alt.len() > self.attach.len() {
+            "there are more --alt than --attach".to_owned()
+        } else if self.alt.iter().any(|alt| alt.chars().count() > chars_max) {
+            format!("an alt text can have at most {chars_max} characters")
+        } else {
+            let is_blank = self.text.trim().is_empty();
+            let text = if is_blank {
+                NO_TEXT.parse().map_err(|error| Failure::usage(format!("{error}")))?
+            } else {
+                post_text(&self.text)?
+            };
+            return Ok(NewPost { visibility: self.audience.visibility, ..self.warning.around(text)? });
+        };
+        Err(Failure::usage(problem))
+    }
+
+    async fn post_with_attachments(&self, session: &Session, post: NewPost) -> Result<(), Failure> {
+        let id = self.id.clone().unwrap_or_else(|| session.new_id());
+        let mut attachments = match self.earlier_attachments(session, &id).await? {
+            Some(earlier) => earlier,
+            None => {
+                let uploader = Uploader::open(session, &self.attach).await?;
+                let uploads = try_join_all(self.attach.iter().map(|path| uploader.attachment(path))).await;
+                uploader.close(uploads).await?
+            }
+        };
+        for (attachment, alt) in attachments.iter_mut().zip(&self.alt) {
+            attachment.description = Some(convert::plain(alt.trim())).filter(|alt| !alt.is_empty());
+        }
+        let uploads: Vec<_> = attachments.iter().map(|attachment| attachment.files.id).collect();
+        let op = Operation::Post(NewPost { attachments: Some(attachments), ..post });
+        let posted = post_one(session, id, op, self.ack).await;
+        if posted.as_ref().err().is_none_or(|failure| matches!(failure.kind, Kind::Refused(_))) {
+            // An upload that cannot be ended now expires within a day.
+            join_all(uploads.into_iter().map(|upload| session.client().end_upload(upload))).await;
+        }
+        posted
+    }
+
+    /// The attachments of the post that has this `--id` already. New uploads would make a retry a different request.
+    async fn earlier_attachments(&self, session: &Session, id: &RequestId) -> Result<Option<Vec<Attachment>>, Failure> {
+        if self.id.is_none() {
+            return Ok(None);
+        }
+        let post = PostId { author: session.who_am_i().await?.user, request: id.clone() };
+        match session.timeline(Timeline::Versions(post), limits::ANSWER_POSTS_MAX, None).await {
+            Ok(page) => Ok(page.posts.into_iter().next().and_then(|first| first.details.attachments)),
+            Err(failure) if failure.kind == Kind::Refused(ErrorCode::UnknownPost) => Ok(None),
+            Err(failure) => Err(failure),
+        }
     }
 
     async fn post_lines(&self, output: Output, session: &Session) -> Result<(), Failure> {

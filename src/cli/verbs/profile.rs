@@ -1,5 +1,8 @@
 //! `profile`: what people show of themselves.
 
+use std::ffi::OsString;
+use std::path::PathBuf;
+
 use clap::Args;
 use serde_json::json;
 
@@ -10,6 +13,7 @@ use crate::cli::options::visibility;
 use crate::cli::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
+use crate::cli::upload::Uploader;
 use crate::cli::when::Reading;
 use crate::client::v2::{Collection, Operation, Profile, Timeline, Value, Visibility};
 use crate::error::ErrorCode;
@@ -30,6 +34,12 @@ pub(crate) struct ShowProfile {
     /// Set your bio (up to 1,000 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     about: Option<String>,
+    /// Set your avatar to this picture ('' removes it)
+    #[arg(long, value_name = "FILE", conflicts_with = "name")]
+    avatar: Option<OsString>,
+    /// Set the header of your profile to this picture ('' removes it)
+    #[arg(long, value_name = "FILE", conflicts_with = "name")]
+    header: Option<OsString>,
     /// Require your approval for new followers
     #[arg(long, conflicts_with_all = ["name", "unlocked"])]
     locked: bool,
@@ -40,7 +50,7 @@ pub(crate) struct ShowProfile {
     #[arg(long, value_name = "WHO", value_parser = visibility(), conflicts_with = "name")]
     default_visibility: Option<Visibility>,
     /// Permanently delete your account and all your posts; pass your user name to confirm
-    #[arg(long, value_name = "YOUR_NAME", conflicts_with_all = ["name", "display_name", "about", "locked", "unlocked", "default_visibility"])]
+    #[arg(long, value_name = "YOUR_NAME", conflicts_with_all = ["name", "display_name", "about", "avatar", "header", "locked", "unlocked", "default_visibility"])]
     delete: Option<String>,
 }
 
@@ -62,6 +72,7 @@ impl PersonVerb for ShowProfile {
             ops.push(Operation::set_own(Collection::Locked, if self.locked { Value::On } else { Value::Off }));
         }
         ops.extend(self.default_visibility.map(Operation::set_default_visibility));
+        set_pictures(session, [("avatar", self.avatar), ("header", self.header)]).await?;
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
             let mut last = None;
@@ -90,6 +101,26 @@ impl PersonVerb for ShowProfile {
         }
         session.show_list(&pinned, Reading::Now)
     }
+}
+
+async fn set_pictures(session: &Session, pictures: [(&str, Option<OsString>); 2]) -> Result<(), Failure> {
+    let pictures: Vec<(&str, PathBuf)> =
+        pictures.into_iter().filter_map(|(name, path)| Some((name, path?.into()))).collect();
+    if pictures.is_empty() {
+        return Ok(());
+    }
+    let files: Vec<PathBuf> =
+        pictures.iter().map(|(_, path)| path.clone()).filter(|path| !path.as_os_str().is_empty()).collect();
+    let uploader = Uploader::open(session, &files).await?;
+    let mut result = Ok(());
+    for (name, path) in &pictures {
+        result = uploader.profile_picture(name, path).await;
+        if result.is_err() {
+            break;
+        }
+        session.output().aside(&format!("{name} saved"));
+    }
+    uploader.close(result).await
 }
 
 async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure> {

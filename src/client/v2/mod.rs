@@ -31,6 +31,7 @@
 mod handle;
 pub(super) mod read;
 mod stream;
+mod uploads;
 pub(super) mod write;
 
 pub use handle::Client;
@@ -43,11 +44,13 @@ pub use super::error::ClientError;
 pub use crate::replica::keys::Timestamp;
 pub use crate::social::model::account::{Device, FollowState, Profile, Relationship};
 pub use crate::social::model::attachment::Attachment;
+pub(crate) use crate::social::model::attachment::Processing;
 pub use crate::social::model::collection::Collection;
 pub use crate::social::model::export::{ExportCursor, ExportItem};
 pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;
 pub use crate::social::model::payload::Payload;
+pub(crate) use crate::social::model::post::NO_TEXT;
 pub use crate::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };

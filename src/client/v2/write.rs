@@ -144,7 +144,7 @@ impl Client {
     }
 
     /// A write for which the error `done` means that nothing is left to do.
-    pub(in crate::client) async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
+    pub(crate) async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
         match self.write(op).await {
             Err(ClientError::Refused(error)) if error.code == done => Ok(()),
             result => result.map(drop),

@@ -10,6 +10,7 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows::{self, Table};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::account::Profile;
+use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::{Collection, PostingDefaults};
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{Post, Visibility};
@@ -54,6 +55,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
                 && (locked && follows.is_pending(other, user)) == pending
         })
     };
+    let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
     Some(Profile {
         user,
         name: names::shown_or_id(view.rows, user),
@@ -68,6 +70,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         locked,
         default_visibility: is_own.then(|| default_visibility(view, user)).flatten(),
         follow_requests: if is_own && locked { count_follows(true) } else { 0 },
+        avatar: picture(Collection::Avatar),
+        header: picture(Collection::Header),
     })
 }
 

@@ -3,6 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::files::MediaFiles;
 use super::post::Visibility;
 use super::tagged::positional;
 use crate::id::{PostText, PublicKey, UserId, UserName};
@@ -83,6 +84,12 @@ pub struct Profile {
     /// The number of pending follow requests. Zero except in the viewer's own profile.
     #[n(12)]
     pub follow_requests: u32,
+    /// The uploaded avatar.
+    #[n(13)]
+    pub avatar: Option<Box<MediaFiles>>,
+    /// The uploaded header picture.
+    #[n(14)]
+    pub header: Option<Box<MediaFiles>>,
 }
 
 /// The state of a follow in one direction.

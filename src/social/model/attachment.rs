@@ -37,6 +37,21 @@ pub struct Attachment {
     /// The point that a cropped view keeps, in hundredths: from -100 (left, bottom) to 100 (right, top).
     #[n(6)]
     pub focus: Option<(i8, i8)>,
+    /// Set in the record of an upload that has no files yet.
+    #[n(7)]
+    pub(crate) processing: Option<Processing>,
+}
+
+/// The state of an upload that is being processed, or whose processing has failed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Processing {
+    /// The time after which it has failed, in microseconds since 1970.
+    #[n(0)]
+    pub(crate) deadline: u64,
+    /// The reason of the failure, for the user.
+    #[n(1)]
+    pub(crate) failure: Option<String>,
 }
 
 impl Attachment {
@@ -50,6 +65,7 @@ impl Attachment {
             blurhash: None,
             description: None,
             focus: None,
+            processing: None,
         }
     }
 
@@ -91,8 +107,8 @@ pub(crate) fn check_all(attachments: &[Attachment], other_bytes: usize) -> Resul
     }
     for (at, attachment) in attachments.iter().enumerate() {
         attachment.check()?;
-        if attachment.files.original.is_none() {
-            return Err("an attachment is still being processed: try again in a moment");
+        if attachment.files.original.is_none() || attachment.processing.is_some() {
+            return Err("an attachment has not finished processing: try again in a moment");
         }
         if attachments.len() > 1 && attachment.kind() != "image" {
             return Err("a video or audio file must be the only attachment of its post");

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::client::v2::{Collection, Query, Related, Timeline};
 use crate::id::Hashtag;
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::posts::{is_reply, timeline_response};
+use crate::web::api::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::web::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
 use crate::web::entities::account::account;
 use crate::web::entities::tag;
@@ -77,15 +77,14 @@ async fn statuses(
 ) -> ApiResult {
     let name = user_ref(&id)?;
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
-    if filter.only_media == Some(true) {
-        return Ok(empty_list());
-    }
     let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
     let tag = filter.tagged.as_deref().map(Hashtag::fold);
     timeline_response(&caller, &uri, &page, &[list], |post| {
         let is_boost = post.details.boosted_by.is_some();
         let is_tagged = tag.as_ref().is_none_or(|tag| tag::of_text(&post.text).contains(tag));
-        is_tagged && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
+        is_tagged
+            && passes_media_filter(filter.only_media, post)
+            && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
     })
     .await
 }

@@ -1,19 +1,22 @@
 //! The user's own account: creating, reading and updating it.
 
+use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{HeaderMap, StatusCode};
-use axum::routing::{get, patch, post};
+use axum::routing::{delete, get, patch, post};
 use serde::Deserialize;
 
 use crate::client::v2::{Collection, Operation, Value, Visibility};
 use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::convert;
+use crate::media::Purpose;
 use crate::web::api::common::writes::{text_op, toggle};
 use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, default_visibility, own_account};
-use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::media::{form, uploads};
 use crate::web::oauth::apps::{App, bearer, find_app};
 use crate::web::oauth::login::{Credentials, name_device, sign_up};
 use crate::web::oauth::tokens::token_response;
-use crate::web::params::{Params, Records, Verbatim, required};
+use crate::web::params::{Params, Present, Records, Verbatim, required};
 use crate::web::response::json;
 use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, set_cookie};
 use crate::web::server::caller::{Caller, User, Visitor};
@@ -24,7 +27,9 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/accounts", post(register))
         .route("/api/v1/accounts/verify_credentials", get(verify))
-        .route("/api/v1/accounts/update_credentials", patch(update))
+        .route("/api/v1/accounts/update_credentials", patch(update).layer(DefaultBodyLimit::disable()))
+        .route("/api/v1/profile/avatar", delete(|user: User| remove_picture(user, Collection::Avatar)))
+        .route("/api/v1/profile/header", delete(|user: User| remove_picture(user, Collection::Header)))
 }
 
 /// Signs a user up from an app, and responds with the app's token for the new account.
@@ -70,6 +75,8 @@ struct UpdateParams {
     note: Verbatim,
     avatar: Option<String>,
     header: Option<String>,
+    avatar_description: Present,
+    header_description: Present,
     locked: Option<bool>,
     bot: Option<bool>,
     discoverable: Option<bool>,
@@ -95,9 +102,12 @@ struct SourceParams {
     language: Option<String>,
 }
 
-async fn update(User(caller): User, Params(params): Params<UpdateParams>) -> ApiResult {
+async fn update(User(caller): User, request: Request) -> ApiResult {
+    let names = [("avatar", Purpose::Avatar), ("header", Purpose::Header)];
+    let (params, [avatar, header]) = form::read::<UpdateParams, 2>(&caller, request, names).await?;
     ApiError::reject_unsupported([
-        (params.avatar.is_some() || params.header.is_some(), MEDIA),
+        (params.avatar.is_some() || params.header.is_some(), "pictures as text. Send the file as multipart/form-data"),
+        (params.avatar_description.0 || params.header_description.0, "descriptions of avatars and headers"),
         (params.hide_collections == Some(true), "hiding followers and follows"),
         (params.indexable == Some(false), "hiding an account from search. Use unlisted posts instead"),
     ])?;
@@ -116,8 +126,20 @@ async fn update(User(caller): User, Params(params): Params<UpdateParams>) -> Api
     let lock = params.locked.filter(|locked| *locked != me.locked);
     ops.extend(lock.map(|locked| Operation::set_own(Collection::Locked, if locked { Value::On } else { Value::Off })));
     preferences_op(&now)?;
+    let mut pictures = Vec::new();
+    for (file, collection) in [(avatar, Collection::Avatar), (header, Collection::Header)] {
+        if let Some(file) = file {
+            pictures.push((collection, file.store(&caller, uploads::new_id()?).await?));
+        }
+    }
     for op in ops {
         toggle(&caller.client, op).await?;
+    }
+    for (collection, picture) in pictures {
+        uploads::save(&caller, &picture).await?;
+        let written = toggle(&caller.client, Operation::set_own(collection, Value::of(&picture))).await;
+        uploads::release(&caller, vec![picture.files.id]).await;
+        written?;
     }
     if let Some(visibility) = params.source.privacy.filter(|wanted| *wanted != default_visibility(&me)) {
         set_default_visibility(&caller, visibility, &mut now).await?;
@@ -126,6 +148,13 @@ async fn update(User(caller): User, Params(params): Params<UpdateParams>) -> Api
         toggle(&caller.client, preferences_op(&now)?).await?;
     }
     caller.gateway.forget(&me.name);
+    own(&caller).await
+}
+
+/// Restores the generated avatar, or the default header.
+async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult {
+    toggle(&caller.client, Operation::set_own(collection, Value::Off)).await?;
+    caller.gateway.forget(&caller.me()?.name);
     own(&caller).await
 }
 

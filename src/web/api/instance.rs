@@ -5,7 +5,6 @@ use maud::html;
 use serde_json::{Value, json};
 
 use crate::client::v2::{Query, QueryResponse};
-use crate::limits;
 use crate::time::Hlc;
 use crate::topology::{Readers, Registration};
 use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX};
@@ -15,11 +14,12 @@ use crate::web::oauth::login::registration_notice;
 use crate::web::response::json;
 use crate::web::server::caller::Visitor;
 use crate::web::server::state::Routes;
+use crate::{limits, media};
 
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
 const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts, \
-     hashtags, followers-only posts and direct messages. It does not support pictures, polls or scheduled posts.";
+     hashtags, pictures, video, followers-only posts and direct messages. It does not support polls or scheduled posts.";
 const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
      to your followers and the accounts that they mention, and direct messages only to the accounts that they mention. Only \
      you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
@@ -41,6 +41,7 @@ fn configuration(visitor: &Visitor) -> Value {
         Readers::Everybody => "public",
         Readers::People => "authenticated",
     };
+    let files = visitor.gateway.files.config();
     json!({
         "urls": {"streaming": stream_url(base), "status": null, "about": base, "privacy_policy": null, "terms_of_service": null},
         "vapid": {"public_key": ""},
@@ -57,17 +58,18 @@ fn configuration(visitor: &Visitor) -> Value {
         },
         "statuses": {
             "max_characters": limits::POST_CHARS_MAX,
-            "max_media_attachments": 0,
+            "max_media_attachments": limits::POST_ATTACHMENTS_MAX,
             "characters_reserved_per_url": 23,
         },
         "media_attachments": {
-            "supported_mime_types": [],
-            "description_limit": 0,
-            "image_size_limit": 0,
-            "image_matrix_limit": 0,
-            "video_size_limit": 0,
-            "video_frame_rate_limit": 0,
-            "video_matrix_limit": 0,
+            "supported_mime_types": media::ACCEPTED_TYPES,
+            "description_limit": limits::DESCRIPTION_CHARS_MAX,
+            "image_size_limit": files.picture_bytes,
+            "image_matrix_limit": files.picture_pixels,
+            "video_size_limit": files.video_bytes,
+            // There is no limit, but apps need a number.
+            "video_frame_rate_limit": 1_000,
+            "video_matrix_limit": media::VIDEO_PIXELS_MAX,
         },
         // Apps that offer polls anyway need a valid range of durations to get as far as showing our error.
         "polls": {"max_options": 0, "max_characters_per_option": 50, "min_expiration": 300, "max_expiration": 2_629_746},

@@ -16,6 +16,7 @@ mod follow_requests;
 mod instance;
 mod interactions;
 mod markers;
+mod media;
 mod notification_groups;
 mod notifications;
 mod preferences;
@@ -44,6 +45,8 @@ pub(crate) fn routes() -> Routes {
         .merge(instance::routes())
         .merge(interactions::routes())
         .merge(markers::routes())
+        .merge(media::routes())
+        .merge(crate::web::media::routes())
         .merge(notification_groups::routes())
         .merge(notifications::routes())
         .merge(preferences::routes())

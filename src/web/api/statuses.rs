@@ -7,15 +7,18 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::client::v2::{
-    Change, Client, Collection, NewPost, Operation, PostView, Profile, Revision, Timeline, Value, Visibility,
+    Attachment, Change, Client, Collection, NO_TEXT, NewPost, Operation, PostView, Profile, Revision, Timeline, Value,
+    Visibility,
 };
 use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusal};
 use crate::id::{PostText, RequestId, UserName};
+use crate::web::api::common::attachments::{AttachmentParams, added};
 use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
 use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids::{self, StatusId};
+use crate::web::media::uploads;
 use crate::web::params::{Params, Present};
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
@@ -79,7 +82,6 @@ struct StatusParams {
     language: Option<String>,
     visibility: Option<Visibility>,
     in_reply_to_id: Option<String>,
-    media_ids: Present,
     poll: PollParams,
     scheduled_at: Present,
     quoted_status_id: Present,
@@ -97,7 +99,6 @@ impl StatusParams {
     /// Rejects what would otherwise be dropped from the post silently.
     fn check_supported(&self) -> ApiResult<()> {
         ApiError::reject_unsupported([
-            (self.media_ids.0, MEDIA),
             (self.poll.options.0, "polls"),
             (self.scheduled_at.0, "scheduled posts"),
             (self.quoted_status_id.0 || self.quote_id.0, "quotes"),
@@ -141,13 +142,15 @@ impl StatusParams {
         Ok(after)
     }
 
-    /// The validated text.
-    fn text(&self, caller: &Caller) -> ApiResult<PostText> {
+    /// The validated text. Only a post with attachments may have none.
+    fn text(&self, caller: &Caller, attachments: &[Attachment]) -> ApiResult<PostText> {
         let text = self.status.as_deref().unwrap_or_default();
         let text = convert::plain(&shorten_local_mentions(text, |host| caller.gateway.base_of_host(host).is_some()));
-        if text.trim().is_empty() {
-            return Err(ApiError::invalid("Text can't be blank"));
-        }
+        let text = match (text.trim(), attachments) {
+            ("", []) => return Err(ApiError::invalid("Text can't be blank")),
+            ("", _) => NO_TEXT,
+            _ => &text,
+        };
         let warning = self.spoiler_text.as_deref().unwrap_or_default();
         let excess = (text.chars().count() + warning.chars().count()).saturating_sub(limits::POST_CHARS_MAX);
         if excess > 0 {
@@ -198,7 +201,11 @@ async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
 }
 
-async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<StatusParams>) -> ApiResult {
+async fn create(
+    User(caller): User,
+    headers: HeaderMap,
+    Params((params, media)): Params<(StatusParams, AttachmentParams)>,
+) -> ApiResult {
     let me = caller.me()?;
     params.check_supported()?;
     let request = request_id(&caller.client, &headers);
@@ -210,11 +217,18 @@ async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<S
         },
         None => None,
     };
-    let (text, visibility) = (params.text(&caller)?, params.new_visibility(me, parent.as_ref()));
+    let attachments = match media.resolve(&caller, &[]).await {
+        Ok(attachments) => attachments,
+        // An earlier attempt may have used the uploads.
+        Err(error) => return created_by(&caller, request).await.map_err(|_| error),
+    };
+    let (text, visibility) = (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
+    let used = added(&attachments, &[]);
     let post = NewPost {
         reply_to: parent.map(|parent| parent.post_id()),
         presentation: params.presentation(visibility, Preferences::of(me).presentation())?,
         visibility,
+        attachments: Some(attachments).filter(|attachments| !attachments.is_empty()),
         ..NewPost::new(text)
     };
     let written = caller.client.write(Operation::Post(post)).id(request.clone()).await;
@@ -227,20 +241,30 @@ async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<S
         return created_by(&caller, request).await.map_err(|_| full.into());
     }
     written?;
+    uploads::release(&caller, used).await;
     created_by(&caller, request).await
 }
 
-async fn edit(User(caller): User, Path(id): Path<String>, Params(params): Params<StatusParams>) -> ApiResult {
+async fn edit(
+    User(caller): User,
+    Path(id): Path<String>,
+    Params((params, media)): Params<(StatusParams, AttachmentParams)>,
+) -> ApiResult {
     params.check_supported()?;
     let shown = find(&caller.client, &id).await?;
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
+    // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
+    let attachments = media.resolve(&caller, shown.attachments()).await?;
+    let (text, used) = (Some(params.text(&caller, &attachments)?), added(&attachments, shown.attachments()));
+    // An edit of a post without attachments must work in a cluster that is being upgraded.
+    let attachments = Some(attachments).filter(|now| !now.is_empty() || !shown.attachments().is_empty());
     let before = shown.details.presentation.map(|before| *before).unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(Some(visibility), before)?.unwrap_or_default());
-    let revision =
-        Revision { post, change: Change { text: Some(params.text(&caller)?), presentation, attachments: None } };
+    let revision = Revision { post, change: Change { text, presentation, attachments } };
     caller.client.write(Operation::Revision(revision)).await?;
+    uploads::release(&caller, used).await;
     read(caller, Path(id)).await
 }
 

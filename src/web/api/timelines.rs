@@ -10,7 +10,7 @@ use serde::Deserialize;
 use crate::client::v2::{Collection, Timeline};
 use crate::id::Hashtag;
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::posts::{is_reply, is_unlisted, timeline_response};
+use crate::web::api::common::posts::{is_reply, is_unlisted, passes_media_filter, timeline_response};
 use crate::web::entities::tag;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
@@ -43,12 +43,15 @@ struct PublicFilter {
 }
 
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
-    // There are no remote posts, and no posts with media.
-    if filter.remote == Some(true) || filter.only_media == Some(true) {
+    // There are no remote posts.
+    if filter.remote == Some(true) {
         return Ok(empty_list());
     }
     // Replies are omitted, because few readers would have their context.
-    timeline_response(&caller, &uri, &page, &[Timeline::Public], |post| !is_reply(post) && !is_unlisted(post)).await
+    timeline_response(&caller, &uri, &page, &[Timeline::Public], |post| {
+        !is_reply(post) && !is_unlisted(post) && passes_media_filter(filter.only_media, post)
+    })
+    .await
 }
 
 #[derive(Default, Deserialize)]
@@ -57,6 +60,7 @@ struct TagFilter {
     any: Vec<String>,
     all: Vec<String>,
     none: Vec<String>,
+    only_media: Option<bool>,
 }
 
 async fn hashtag(
@@ -76,7 +80,10 @@ async fn hashtag(
     let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {
         let tags = tag::of_text(&post.text);
-        !is_unlisted(post) && all.iter().all(|tag| tags.contains(tag)) && !none.iter().any(|tag| tags.contains(tag))
+        !is_unlisted(post)
+            && passes_media_filter(filter.only_media, post)
+            && all.iter().all(|tag| tags.contains(tag))
+            && !none.iter().any(|tag| tags.contains(tag))
     })
     .await
 }

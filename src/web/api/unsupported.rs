@@ -5,7 +5,7 @@ use axum::extract::Path;
 use axum::routing::{get, post};
 
 use crate::web::api::common::{posts, users};
-use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::response::{empty_list, empty_object};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
@@ -48,13 +48,10 @@ const ACCOUNT_LISTS: &[&str] = &["endorsements", "featured_tags", "identity_proo
 
 /// Resources that never exist (404) and cannot be created (422).
 const RESOURCES: &[(&str, &str)] = &[
-    ("v1/media", MEDIA),
-    ("v1/media/{id}", MEDIA),
     ("v1/notifications/{id}/dismiss", DISMISSING),
     ("v1/push/subscription", "push notifications"),
     ("v1/reports", "reports. Contact an administrator instead"),
     ("v1/statuses/{id}/interaction_policy", "quotes"),
-    ("v2/media", MEDIA),
     ("v2/notifications/{group}/dismiss", DISMISSING),
 ];
 

@@ -8,10 +8,11 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::client::Presentation;
-use crate::client::v2::{Profile, Visibility};
+use crate::client::v2::{MediaFiles, Profile, Visibility};
 use crate::convert;
 use crate::id::UserId;
 use crate::web::entities::approval::Approval;
+use crate::web::entities::attachment::original_url;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::day;
 use crate::web::error::{ApiError, ApiResult};
@@ -118,8 +119,9 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         profile;
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");
-    let avatar = format!("{base}/avatars/{id}.png");
-    let header = format!("{base}/header.png");
+    let uploaded = |picture: Option<&MediaFiles>| original_url(picture?, *user, base);
+    let avatar = uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{id}.png"));
+    let header = uploaded(profile.header.as_deref()).unwrap_or_else(|| format!("{base}/header.png"));
     let preferences = Preferences::of(profile);
     json!({
         "id": id,
@@ -146,8 +148,8 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "statuses_count": posts,
         "last_status_at": last_post.map(day),
         "hide_collections": false,
-        "show_media": false,
-        "show_media_replies": false,
+        "show_media": true,
+        "show_media_replies": true,
         "show_featured": false,
         "feature_approval": Approval::DENIED,
         "noindex": !preferences.discoverable,

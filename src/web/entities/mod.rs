@@ -5,6 +5,7 @@
 
 pub(crate) mod account;
 mod approval;
+pub(crate) mod attachment;
 mod content;
 pub(crate) mod conversation;
 pub(crate) mod dates;

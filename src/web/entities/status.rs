@@ -12,6 +12,7 @@ use crate::id::{Language, PostText};
 use crate::limits;
 use crate::web::entities::account::{Accounts, handle, named, permanent_url};
 use crate::web::entities::approval::Approval;
+use crate::web::entities::attachment;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::time;
 use crate::web::entities::tag;
@@ -46,7 +47,7 @@ pub(crate) struct Status<'a> {
     reblog: Option<Box<Self>>,
     application: Option<()>,
     account: &'a RawValue,
-    media_attachments: [(); 0],
+    media_attachments: Vec<Value>,
     mentions: Vec<Mention>,
     tags: Vec<Tag>,
     emojis: [(); 0],
@@ -111,6 +112,7 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
         account: &named(accounts, booster)?.json,
         mentions: Vec::new(),
         tags: Vec::new(),
+        media_attachments: Vec::new(),
         in_reply_to_id: None,
         in_reply_to_account_id: None,
         edited_at: None,
@@ -161,7 +163,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         reblog: None,
         application: None,
         account: &named(accounts, &post.author)?.json,
-        media_attachments: [],
+        media_attachments: attachment::of_post(post, base),
         mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
         emojis: [],
@@ -184,7 +186,7 @@ pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Optio
         "sensitive": sensitive,
         "created_at": created_at,
         "account": account,
-        "media_attachments": [],
+        "media_attachments": attachment::of_post(post, base),
         "emojis": [],
     }))
 }

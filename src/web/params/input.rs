@@ -8,7 +8,7 @@ use axum::extract::{FromRequest, Multipart, Request};
 use axum::http::header::CONTENT_TYPE;
 use serde_json::Value;
 
-use crate::web::error::{ApiError, MEDIA};
+use crate::web::error::ApiError;
 
 /// The longest name of a JSON value, in bytes. Nested values repeat their parent's name, which multiplies its memory.
 const NAME_BYTES_MAX: usize = 200;
@@ -94,7 +94,9 @@ impl Input {
                 None => self.add(&name, part.text().await.map_err(ApiError::bad_request)?),
                 // No file was chosen.
                 Some("") => {}
-                Some(_) => return Err(ApiError::unsupported(MEDIA)),
+                Some(_) => {
+                    return Err(ApiError::unprocessable("This request cannot have a file. Upload it to /api/v2/media"));
+                }
             }
         }
         Ok(())

@@ -9,7 +9,8 @@ use axum::extract::{Request, State};
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use futures_util::StreamExt;
+use futures_util::{StreamExt, stream};
+use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::TaskTracker;
 use tower::Layer;
@@ -18,19 +19,27 @@ use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
 
+use crate::client::Place;
 use crate::convert::to_usize;
-use crate::web::error::{ApiError, ApiResult, MEDIA};
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
 use crate::web::server::state::{Gateway, Routes};
 
 /// The most bytes in a request body: a post, with a generous margin.
-const BODY_MAX: usize = 64 << 10;
+pub(crate) const BODY_MAX: usize = 64 << 10;
 /// The most bytes of response headers, some of which echo the request. A connection keeps its header buffer until it closes.
 const RESPONSE_HEADERS_MAX: usize = 16 << 10;
 /// How much of an oversized body is read and discarded before the error is sent: about one picture.
 const DROPPED_MAX: usize = 16 << 20;
 /// How long a body may take to arrive.
 const BODY_WAIT: Duration = Duration::from_secs(120);
+/// How long an upload may take, and how long it may stall.
+const UPLOAD_WAIT: Duration = Duration::from_secs(3_600);
+const UPLOAD_STALL: Duration = Duration::from_secs(60);
+/// How much of a rejected upload is read and discarded, so that the app gets as far as reading the error.
+const UPLOAD_DROPPED_MAX: usize = 256 << 20;
+/// The starts of the paths whose handlers read multipart bodies themselves.
+const UPLOAD_PATHS: [&str; 3] = ["/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
 
 /// Wraps the routes in all middleware.
 pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
@@ -75,6 +84,9 @@ async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
     let sender = Principal::Address(address(&parts.extensions, &parts.headers, &gateway.topology.web));
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
+    if is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path)) {
+        return Ok(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving).await);
+    }
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;
     let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the request body");
@@ -91,11 +103,36 @@ async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next
     if length <= BODY_MAX {
         return Ok(next.run(Request::from_parts(parts, Body::from(kept))).await);
     }
-    let kind = parts.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-    if kind.starts_with("multipart/") {
-        return Err(ApiError::unsupported(MEDIA));
-    }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {BODY_MAX} bytes")))
+}
+
+/// Whether a request's body is a multipart form.
+pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
+    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
+    kind.is_some_and(|kind| kind.to_ascii_lowercase().starts_with("multipart/form-data"))
+}
+
+/// Passes an upload to its handler as it arrives. What the handler leaves unread is discarded while the response is sent.
+async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> Response {
+    let (parts, body) = request.into_parts();
+    let (chunks, deadline) = (Arc::new(Mutex::new(body.into_data_stream().fuse())), Instant::now() + UPLOAD_WAIT);
+    let body = Body::from_stream(
+        stream::unfold(Arc::clone(&chunks), move |chunks| async move {
+            let chunk = timeout_at(deadline.min(Instant::now() + UPLOAD_STALL), chunks.lock().await.next()).await;
+            Some((chunk.unwrap_or_else(|late| Some(Err(axum::Error::new(late))))?, chunks))
+        })
+        .fuse(),
+    );
+    let response = next.run(Request::from_parts(parts, body)).await;
+    tasks.spawn(timeout_at(Instant::now() + BODY_WAIT, async move {
+        let (_permit, mut chunks, mut dropped) = (permit, chunks.lock().await, 0);
+        while dropped < UPLOAD_DROPPED_MAX
+            && let Some(Ok(chunk)) = chunks.next().await
+        {
+            dropped += chunk.len();
+        }
+    }));
+    response
 }
 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
@@ -159,9 +196,10 @@ pub(crate) async fn security_headers(request: Request, next: Next) -> Response {
     } else if path.starts_with("/avatars/") || path == "/header.png" {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     }
-    let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; \
-                  manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
-    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
+                  media-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
+    // Uploads have a stricter policy of their own.
+    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(policy));
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response

@@ -19,6 +19,7 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::account_cache::AccountCache;
 use crate::web::server::passwords::PasswordHasher;
 use crate::web::server::rate_limits::{Principal, RateLimits};
+use crate::web::server::upload_slots::UploadSlots;
 use crate::web::token::Token;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
@@ -45,6 +46,7 @@ pub(crate) struct Gateway {
     pub(crate) tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub(crate) passwords: PasswordHasher,
+    pub(crate) upload_slots: UploadSlots,
 }
 
 impl Gateway {
@@ -65,6 +67,7 @@ impl Gateway {
             names,
             accounts: AccountCache::default(),
             tokens: Mutex::default(),
+            upload_slots: UploadSlots::new(),
         }
     }
 

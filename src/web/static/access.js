@@ -9,6 +9,7 @@ import { TAKEN_OVER, deliver } from "./outbox.js";
 import { nameOf, relate } from "./people.js";
 import { notice } from "./posts.js";
 import { PrivacySettings } from "./privacy.js";
+import { ProfilePictures } from "./profile-pictures.js";
 import { go } from "./router.js";
 import { Save } from "./save.js";
 import { fullTime } from "./time.js";
@@ -266,6 +267,7 @@ export function Settings() {
     confirm("Revoke all other sessions and apps? They will have to log in again.", "Revoke", () => Promise.all(others.map(onRevoke)));
   return html`
     <${Top} title="Settings" hasBack />
+    <section class="settings"><h2>Avatar and header</h2><${ProfilePictures} /></section>
     <${PrivacySettings} />
     ${error && html`<p class="empty" role="alert">${error}</p>`}
     ${

@@ -4,6 +4,7 @@
 
 import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { get, put } from "./api.js";
+import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./attach.js";
 import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
@@ -12,6 +13,7 @@ import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { mediaParams, sweep } from "./uploads.js";
 import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
 
 const CHARS_MAX = 1000;
@@ -41,7 +43,7 @@ function draftOf(purpose) {
 const editOf = ({ id, edited_at: at }) => `edit ${id} ${at ?? ""}`;
 
 /** Whether an answer to a post was begun. */
-export const isBegun = (id) => Boolean(me.value) && draftOf(`reply ${id}`).value !== "";
+export const isBegun = (id) => Boolean(me.value) && ["", " media"].some((part) => draftOf(`reply ${id}${part}`).value !== "");
 
 /** Adds a text to a new post that was begun, unless it stands there. A mention alone was begun from a profile, and left. */
 function begin(text) {
@@ -53,9 +55,10 @@ function begin(text) {
 }
 
 /** Begins with a text behind its warning, if nothing was begun for this purpose. */
-function beginWith(purpose, text, warning = "", visibility = "") {
+function beginWith(purpose, text, warning = "", visibility = "", media = undefined) {
   const draft = draftOf(purpose);
   if (draft.value) return;
+  if (media && !draftOf(`${purpose} media`).value) draftOf(`${purpose} media`).set(mediaText(media));
   if (visibility) draftOf(`${purpose} visibility`).set(visibility);
   draft.set(text);
   draftOf(`${purpose} warning`).set(warning);
@@ -78,8 +81,9 @@ const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
+  sweep();
 }
 
 /**
@@ -90,7 +94,7 @@ export function writeAgain(item) {
   const { text, warning, visibility, reply: parent } = item;
   const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
   openAnswer("Edit and retry", reading, (question) => {
-    beginWith(changeOf(item), text, warning, visibility);
+    beginWith(changeOf(item), text, warning, visibility, item.media);
     return editorFor(question, changeOf(item), () => {
       dropRefused(item);
       closeDialog();
@@ -102,7 +106,7 @@ export function writeAgain(item) {
 export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
   openAnswer("Edit post", reading, ([status, { text }]) => {
-    beginWith(editOf(status), text, status.spoiler_text);
+    beginWith(editOf(status), text, status.spoiler_text, "", mediaOfStatus(status));
     return html`<${Edit} status=${status} text=${text} />`;
   });
 }
@@ -112,6 +116,7 @@ function Edit({ status, text }) {
   const parts = [
     [draftOf(editOf(status)), text],
     [draftOf(`${editOf(status)} warning`), status.spoiler_text],
+    [draftOf(`${editOf(status)} media`), mediaText(mediaOfStatus(status))],
   ];
   const [isChanged, setChanged] = useState(() => parts.some(([draft, posted]) => draft.value !== posted));
   const undo = () => {
@@ -150,14 +155,6 @@ function Count({ length }) {
   </span>`;
 }
 
-function refuseFiles(event) {
-  const { files, types } = event.clipboardData ?? event.dataTransfer;
-  // Spreadsheets put a picture beside the text.
-  if (files.length === 0 || types.includes("text/plain")) return;
-  event.preventDefault();
-  notice.set("This server does not support attachments.");
-}
-
 const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `reply ${parent}` : "post");
 
 /**
@@ -184,9 +181,13 @@ export function Compose({
   const chosen = useSignal(visibilityDraft);
   const usual = parent ? replyVisibility(repliedTo) : defaultVisibility();
   const visibility = only ?? (chosen || usual);
+  const mediaDraft = draftOf(`${purpose} media`);
+  const media = useSignal(mediaDraft) ? mediaOf(mediaDraft.value) : undefined;
+  const hasMedia = Boolean(media);
+  useEffect(() => void (hasMedia && !only && visibilityDraft.set(visibility)), [hasMedia]);
   const setText = (now) => {
     // A draft stores its visibility, so that a later change of the account's default cannot widen it.
-    if (!only) visibilityDraft.set(now || visibility !== usual ? visibility : "");
+    if (!only) visibilityDraft.set(now || hasMedia || visibility !== usual ? visibility : "");
     draft.set(now);
     setEmptied(!now);
   };
@@ -225,7 +226,7 @@ export function Compose({
   const written = text.trim().replaceAll("\t", "    ");
   const shown = isWarning ? warning.trim() : "";
   const length = [...written, ...shown].length;
-  const canSend = written && written !== start.trim() && length <= CHARS_MAX && !isBusy;
+  const canSend = (hasMedia || (written && written !== start.trim())) && length <= CHARS_MAX && !isBusy;
   const submit = async (event) => {
     event.preventDefault();
     if (!canSend) return;
@@ -235,7 +236,7 @@ export function Compose({
       until.onabort = () => notice.set("Your edit may not have been saved. Edit the post again to recover your draft.");
       setBusy(true);
       try {
-        const now = { status: written, spoiler_text: shown, visibility, language };
+        const now = { status: written, spoiler_text: shown, visibility, language, ...(await mediaParams(media)) };
         keepPost(await put(`/api/v1/statuses/${id}`, now, until));
       } catch (error) {
         setBusy(false);
@@ -244,8 +245,9 @@ export function Compose({
         until.onabort = null;
       }
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility });
+      send({ text: written, warning: shown, reply: parent, visibility, media });
     }
+    mediaDraft.set("");
     draft.set("");
     setEmptied(false);
     // The editor in a thread keeps a visibility that was narrowed for its next reply.
@@ -286,7 +288,7 @@ export function Compose({
   };
   const question = changed ? "Post text" : parent ? "Your reply" : visibility === "direct" ? "@mention people and write your message" : "What's on your mind?";
 
-  return html`<form class="compose" onSubmit=${submit}>
+  return html`<form class="compose" onSubmit=${submit} ...${fileHandlers(mediaDraft)}>
     <${Avatar} of=${me.value} />
     <div class="writing">
       ${
@@ -323,13 +325,13 @@ export function Compose({
         onSelect=${({ target }) => setCursor(target.selectionStart)}
         onClick=${({ target }) => setCursor(target.selectionStart)}
         onKeyUp=${({ target }) => setCursor(target.selectionStart)}
-        onPaste=${refuseFiles}
-        onDrop=${refuseFiles}
       ></textarea>
       <${Options} id=${list} completion=${completion} />
+      <${DraftAttachments} draft=${mediaDraft} />
       <${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />
     </div>
     <footer>
+      <${AttachButton} draft=${mediaDraft} />
       <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
       <button
         type="button"

@@ -19,6 +19,19 @@
  * @property {string} spoiler_text The content warning, or an empty string.
  * @property {Visibility} visibility
  * @property {{ id: string, acct: string }[]} mentions
+ * @property {boolean} sensitive
+ * @property {Attachment[]} media_attachments
+ */
+
+/**
+ * @typedef {object} Attachment
+ * @property {string} id
+ * @property {"image" | "video" | "audio" | "unknown"} type
+ * @property {string | null} url Null while the file is being processed.
+ * @property {string | null} preview_url
+ * @property {string | null} description The alt text.
+ * @property {string | null} blurhash
+ * @property {{ original: { aspect?: number }, small?: object, focus?: { x: number, y: number } }} meta
  */
 
 /**

@@ -202,7 +202,7 @@ function Connection() {
 
 /** Posts that are on their way, if that lasts. */
 function OnTheirWay() {
-  const waiting = useOutbox().filter((item) => item.text && !item.refusal);
+  const waiting = useOutbox().filter((item) => (item.text || item.media) && !item.refusal);
   if (!useLasting(waiting.length > 0)) return null;
   return waiting.map(
     ({ key, text, visibility }) =>

@@ -3,6 +3,7 @@
 import { html, useEffect } from "./vendor/preact-htm.js";
 import { Compose } from "./compose.js";
 import { plain } from "./content.js";
+import { attachmentSummary } from "./gallery.js";
 import { loadMoreConversations, markRead, reloadConversations, removeConversation, useInbox } from "./conversations.js";
 import { Menu, closeDialog, confirm, openDialog } from "./dialog.js";
 import { me } from "./me.js";
@@ -49,7 +50,7 @@ function Row({ conversation }) {
   /** @type {Account[]} A note to self has no other participants. */
   const people = accounts.length > 0 ? accounts : [status.account];
   const sender = status.account.id === me.value?.id ? "You: " : people.length > 1 && `@${status.account.acct}: `;
-  const text = status.spoiler_text ? `Content warning: ${status.spoiler_text}` : plain(status.content);
+  const text = status.spoiler_text ? `Content warning: ${status.spoiler_text}` : plain(status.content) || attachmentSummary(status);
   const label = `${unread ? "Unread conversation" : "Conversation"} with ${people.map(bothNamesOf).join(", ")}`;
   const excerpt = `conversation-${id}`;
   return html`<article class="conversation ${unread ? "unread" : ""}" tabindex="-1" aria-label=${label} aria-describedby=${excerpt}>

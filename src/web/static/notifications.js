@@ -3,6 +3,7 @@
 import { html, useEffect } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
+import { attachmentSummary } from "./gallery.js";
 import { openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
@@ -119,7 +120,7 @@ function Notification({ ids }) {
       <a class="name" href="/@${account.acct}">${nameOf(account)}</a> ${
         account.display_name && html`<span class="acct">@${account.acct}</span>`
       } ${text} <span class="when"><${Ago} at=${at} /></span>
-      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${status.spoiler_text || plain(status.content)}</a>`}
+      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${status.spoiler_text || plain(status.content) || attachmentSummary(status)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
   </article>`;

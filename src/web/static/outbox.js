@@ -6,6 +6,7 @@ import { Refusal, post, remove } from "./api.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { mediaParams, sweep } from "./uploads.js";
 import { defaultVisibility } from "./visibility.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
@@ -61,12 +62,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility }) {
+export function send({ text, warning, reply, visibility, media }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
     item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility;
-  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item));
-  add({ text, warning, reply, visibility, ...(refused && { key: refused.key }) });
+  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify(item.media) === JSON.stringify(media));
+  add({ text, warning, reply, visibility, media, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -116,13 +117,14 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility }, until) {
-  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility };
+async function deliverPost({ key, by, text, warning, reply, visibility, media }, until) {
+  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
   recount(reply);
   discard(key);
   written.set(status);
+  if (media) sweep();
 }
 
 async function deliverAct({ key, by, path, method }, until) {

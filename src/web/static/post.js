@@ -5,6 +5,7 @@ import { get } from "./api.js";
 import { edit, reply } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
+import { Gallery } from "./gallery.js";
 import { icon } from "./icons.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
@@ -166,7 +167,8 @@ function Text({ status, id, mayFold = false }) {
     >
       ${content(status.content)}
     </div>
-    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}`;
+    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}
+    <${Gallery} status=${status} />`;
   if (!warning) return text;
   return html`<div>
     <p class="warning" id=${id} dir="auto">
@@ -181,7 +183,7 @@ function Text({ status, id, mayFold = false }) {
 
 /** Opens the thread, unless the click was meant for something in the post or for marking text. */
 const openThread = (status) => (event) => {
-  if (event.target.closest("a, button, [role=menu]") || getSelection().toString()) return;
+  if (event.target.closest("a, button, video, audio, [role=menu]") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
   else go(addressOf(status));
 };

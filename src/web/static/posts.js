@@ -25,7 +25,7 @@ export const personOf = (acct) => people.get(acct.toLowerCase());
 export function keepPerson(account) {
   const before = personOf(account.acct);
   people.set(account.acct.toLowerCase(), account);
-  if (before && before.display_name !== account.display_name) {
+  if (before && (before.display_name !== account.display_name || before.avatar !== account.avatar)) {
     for (const signal of posts.values()) {
       if (signal.value?.account.id === account.id) signal.set({ ...signal.value, account });
     }

@@ -14,6 +14,7 @@ import { pins } from "./outbox.js";
 import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, useRelations } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
+import { ProfilePictures, isUploaded } from "./profile-pictures.js";
 import { RequestButtons } from "./requests.js";
 import { useSignal } from "./signal.js";
 import { monthOf } from "./time.js";
@@ -61,6 +62,7 @@ function Edit({ account, onChange }) {
   });
   return html`<form class="form" ref=${restoreBegun} onInput=${keepBegun} onReset=${discard} onSubmit=${onSubmit}>
     ${isRestored && html`<p class="hint">You have unsaved changes. ${button}</p>`}
+    <${ProfilePictures} onChange=${onChange} />
     <label>
       Display name
       <input name="display_name" dir="auto" maxlength=${2 * NAME_MAX} defaultValue=${account.display_name} placeholder=${account.username} />
@@ -131,7 +133,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       relation?.requested_by &&
       html`<div class="request-banner"><p>@${account.acct} has requested to follow you.</p><${RequestButtons} account=${account} /></div>`
     }
-    <div class="banner"></div>
+    <div class="banner">${isUploaded(account.header) && html`<img src=${account.header} alt="" />`}</div>
     <div class="row">
       <${Avatar} of=${account} size=${88} />
       <span class="space"></span>
@@ -180,15 +182,15 @@ function Head({ account, setAccount, relation, setRelation }) {
   </section>`;
 }
 
-function Posts({ account, withReplies }) {
+function Posts({ account, withReplies, onlyMedia }) {
   const path = `/api/v1/accounts/${account.id}/statuses`;
-  const list = useList(`${path}?${query({ exclude_replies: withReplies ? undefined : true, limit: 20 })}`, { isKept: true });
-  const isWanted = (status) => withReplies || !isAnswer(status);
+  const list = useList(`${path}?${query({ exclude_replies: withReplies ? undefined : true, only_media: onlyMedia || undefined, limit: 20 })}`, { isKept: true });
+  const isWanted = (status) => (onlyMedia ? status.media_attachments.length > 0 : withReplies || !isAnswer(status));
   useOwnPosts(list, (status) => account.id === me.value?.id && isWanted(status));
   const [pinned, setPinned] = useAnswer("pinned", []);
   const changes = useSignal(pins);
   useEffect(() => {
-    get(`${path}?pinned=true`).then(
+    get(`${path}?${query({ pinned: true, only_media: onlyMedia || undefined })}`).then(
       (found) => setPinned(found.map(keepPost)),
       () => {},
     );
@@ -242,6 +244,7 @@ export function Profile({ name, part }) {
     <${Head} account=${account} setAccount=${setAccount} relation=${relation} setRelation=${setRelation} />
     <nav class="tabs" aria-label="Profile">
       ${tab("Posts", "", !part)} ${tab("Posts and replies", "/with_replies", part === "with_replies")}
+      ${tab("Media", "/media", part === "media")}
       ${isList && tab(part === "followers" ? "Followers" : "Following", `/${part}`, true)}
     </nav>
     ${
@@ -249,7 +252,7 @@ export function Profile({ name, part }) {
         ? html`<${Related} key=${account.id + part} account=${account} kind=${part} />`
         : relation?.blocking || relation?.muting
           ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so their posts are hidden.</p>`
-          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies"} />`
+          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} />`
     }
   `;
 }

@@ -162,6 +162,8 @@ fn responses() -> Vec<QueryResponse> {
         locked: true,
         default_visibility: Some(Visibility::Private),
         follow_requests: 4,
+        avatar: None,
+        header: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {

@@ -1,5 +1,6 @@
 //! Queries, writes and pagination that several resources share.
 
+pub(super) mod attachments;
 pub(super) mod inbox;
 pub(super) mod paging;
 pub(super) mod posts;

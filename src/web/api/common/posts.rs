@@ -68,6 +68,11 @@ pub(crate) fn is_unlisted(post: &PostView) -> bool {
     post.visibility() == Visibility::Unlisted
 }
 
+/// Whether a list with this `only_media` parameter includes a post. A boost has no attachments of its own.
+pub(crate) fn passes_media_filter(only_media: Option<bool>, post: &PostView) -> bool {
+    only_media != Some(true) || (!post.attachments().is_empty() && post.details.boosted_by.is_none())
+}
+
 /// Responds with one status.
 pub(crate) async fn status_response(caller: &Caller, post: &PostView) -> ApiResult {
     let accounts = caller.accounts(status::names([post])).await?;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 use crate::convert;
 use crate::id::Hashtag;
-use crate::web::api::common::posts::{is_reply, is_unlisted};
+use crate::web::api::common::posts::{is_reply, is_unlisted, passes_media_filter};
 use crate::web::entities::conversation::conversation;
 use crate::web::entities::{notification, status};
 use crate::web::error::{ApiError, ApiResult};
@@ -40,14 +40,11 @@ pub(super) struct Event {
 impl Subscription {
     /// The list that feeds the stream. Fails for an unsupported stream.
     pub(super) fn list(&self) -> ApiResult<StreamKind> {
-        if self.only_media.as_deref().is_some_and(|flag| ["1", "true"].contains(&flag)) {
-            return Err(ApiError::unsupported("media-only streams"));
-        }
         let tag = || self.tag.clone().ok_or_else(|| ApiError::unprocessable("tag is missing"));
         Ok(match self.stream.as_str() {
             "user" => StreamKind::Home,
             "user:notification" => StreamKind::Notifications,
-            "public" | "public:local" | "public:replies" => StreamKind::Public,
+            "public" | "public:local" | "public:media" | "public:local:media" | "public:replies" => StreamKind::Public,
             "hashtag" | "hashtag:local" => StreamKind::Hashtag(Hashtag::fold(&tag()?)),
             "direct" => StreamKind::Direct,
             other => return Err(ApiError::unsupported(&format!("the stream {other:?}"))),
@@ -56,7 +53,11 @@ impl Subscription {
 
     /// Whether the stream omits this post. Like the public timeline, the public stream has no replies.
     fn omits(&self, post: &PostView) -> bool {
-        match self.stream.as_str() {
+        let only_media = self.stream.ends_with(":media") || matches!(self.only_media.as_deref(), Some("1" | "true"));
+        if !passes_media_filter(Some(only_media), post) {
+            return true;
+        }
+        match self.stream.trim_end_matches(":media") {
             "user" | "user:notification" | "direct" => false,
             "public" | "public:local" => is_unlisted(post) || is_reply(post),
             _ => is_unlisted(post),

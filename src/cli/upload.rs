@@ -1,0 +1,221 @@
+//! Uploads files. Only gateways process and store them, so the command logs in at one over HTTP, with a single-use code,
+//! and logs out when it is done.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use axum::body::{Body, Bytes, to_bytes};
+use axum::http::{Method, Request, StatusCode, header};
+use data_encoding::HEXLOWER;
+use futures_util::{StreamExt, stream};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client as HttpClient;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioExecutor;
+use rustls::{ClientConfig, RootCertStore};
+use serde_json::{Value as Json, json};
+use tokio_util::io::ReaderStream;
+
+use crate::cli::escape::escape;
+use crate::cli::failure::{Failure, Kind};
+use crate::cli::session::Session;
+use crate::client::v2::{Attachment, MediaId, Operation};
+use crate::client::{AckLevel, random_bytes, token_key};
+use crate::error::ErrorCode;
+use crate::id::UserId;
+
+/// How long the login code is valid.
+const CODE_LIFETIME: Duration = Duration::from_secs(120);
+const CONNECT_WAIT: Duration = Duration::from_secs(5);
+/// How long a login may take, and an upload with its processing.
+const LOGIN_WAIT: Duration = Duration::from_secs(30);
+const UPLOAD_WAIT: Duration = Duration::from_secs(3_600);
+/// How often each gateway is tried, and the pause between two rounds.
+const ROUNDS: usize = 3;
+const ROUND_PAUSE: Duration = Duration::from_secs(1);
+/// How often an upload's record is looked up at the session's host, which may get it after the gateway's.
+const LOOKUPS: usize = 50;
+const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
+
+/// The body of a request.
+enum Content<'a> {
+    Empty,
+    Json(Json),
+    /// A multipart form with one file under this name.
+    File(&'a str, &'a Path),
+}
+
+/// A login at the cluster's gateways. It must be [closed](Self::close).
+pub(crate) struct Uploader<'a> {
+    session: &'a Session,
+    http: HttpClient<HttpsConnector<HttpConnector>, Body>,
+    token: String,
+}
+
+impl<'a> Uploader<'a> {
+    /// Logs in as the session's user, after checking that these files can be read.
+    pub(crate) async fn open(session: &'a Session, files: &[PathBuf]) -> Result<Self, Failure> {
+        for path in files {
+            open_file(path).await?;
+        }
+        if session.gateways().is_empty() {
+            let failure = Failure::usage("files are uploaded through a gateway, and no address of one is known");
+            return Err(
+                failure.hint("log in with a topology file that sets `url` under [web], or `http` for a process")
+            );
+        }
+        let uploader = Self { session, http: http_client(session.gateways())?, token: format!("p.{}", secret()?) };
+        let (username, code) = (session.who_am_i().await?.name, secret()?);
+        let offer = Operation::offer_code(&code, session.client().time_in(CODE_LIFETIME));
+        session.write_anew(offer.map_err(failed)?, Some(AckLevel::All)).await?;
+        let login = Content::Json(json!({"username": username, "code": code, "token": uploader.token}));
+        match uploader.request(Method::POST, "/login", &login).await {
+            Ok(_) => Ok(uploader),
+            Err(failure) => uploader.close(Err(failure)).await,
+        }
+    }
+
+    /// Uploads a file for a post.
+    pub(crate) async fn attachment(&self, path: &Path) -> Result<Attachment, Failure> {
+        let upload = self.request(Method::POST, "/api/v1/media", &Content::File("file", path)).await?;
+        let id: MediaId = upload["id"].as_str().unwrap_or_default().parse().map_err(failed)?;
+        for _ in 0..LOOKUPS {
+            if let Some(attachment) = self.session.client().upload(id).await? {
+                return Ok(attachment);
+            }
+            tokio::time::sleep(LOOKUP_PAUSE).await;
+        }
+        Err(Failure::failed("the upload has not reached the host that serves this command").hint("run it again"))
+    }
+
+    /// Sets the `avatar` or the `header`, or removes it if the path is empty.
+    pub(crate) async fn profile_picture(&self, name: &str, path: &Path) -> Result<(), Failure> {
+        match path.as_os_str().is_empty() {
+            true => self.request(Method::DELETE, &format!("/api/v1/profile/{name}"), &Content::Empty).await,
+            false => {
+                self.request(Method::PATCH, "/api/v1/accounts/update_credentials", &Content::File(name, path)).await
+            }
+        }
+        .map(drop)
+    }
+
+    /// Revokes the token, and passes the result of the work on.
+    pub(crate) async fn close<T>(self, result: Result<T, Failure>) -> Result<T, Failure> {
+        // Waiting for every host also lets this session see what the gateway wrote. The token was never stored, so it
+        // is harmless if this fails.
+        let revoke = Operation::revoke_device(UserId::of(&token_key(&self.token)));
+        let _ = self.session.write_anew(revoke, Some(AckLevel::All)).await;
+        result
+    }
+
+    /// Sends a request to one gateway after another, until one accepts or rejects it.
+    async fn request(&self, method: Method, path: &str, content: &Content<'_>) -> Result<Json, Failure> {
+        let wait = if matches!(content, Content::File(..)) { UPLOAD_WAIT } else { LOGIN_WAIT };
+        let mut last = String::new();
+        for _ in 0..ROUNDS {
+            for base in self.session.gateways() {
+                let request =
+                    Request::builder().method(&method).uri(format!("{base}{path}")).header(header::ORIGIN, base);
+                let request = match path {
+                    "/login" => request,
+                    _ => request.header(header::AUTHORIZATION, format!("Bearer {}", self.token)),
+                };
+                let request = with_content(request, content).await?;
+                let response = tokio::time::timeout(wait, self.send(request)).await;
+                let (status, body) = match response.unwrap_or_else(|_| Err("timed out".to_owned())) {
+                    Ok(response) => response,
+                    Err(error) => {
+                        last = format!("{base}: {error}");
+                        continue;
+                    }
+                };
+                let message = escape(body["error"].as_str().unwrap_or(status.as_str())).to_string();
+                match status.as_u16() {
+                    200 => return Ok(body),
+                    408 | 429 | 502..=504 => last = format!("{base}: {message}"),
+                    code => return Err(rejection(code, content, &message)),
+                }
+            }
+            tokio::time::sleep(ROUND_PAUSE).await;
+        }
+        Err(Failure::new(Kind::Unreachable, format!("no gateway is available ({last})")).hint("see `gaggle status`"))
+    }
+
+    async fn send(&self, request: Request<Body>) -> Result<(StatusCode, Json), String> {
+        let cause = |error: &dyn std::error::Error| error.source().unwrap_or(error).to_string();
+        let (head, body) = self.http.request(request).await.map_err(|error| cause(&error))?.into_parts();
+        let bytes = to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await.map_err(|error| cause(&error))?;
+        Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
+    }
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::failed(error.to_string())
+}
+
+fn secret() -> Result<String, Failure> {
+    Ok(HEXLOWER.encode(&random_bytes::<16>()?))
+}
+
+fn rejection(status: u16, content: &Content<'_>, message: &str) -> Failure {
+    let kind = match status {
+        413 | 422 => Kind::Refused(ErrorCode::BadRequest),
+        507 => Kind::Refused(ErrorCode::DiskFull),
+        _ => Kind::Failed,
+    };
+    match content {
+        Content::File(_, path) => Failure::new(kind, format!("{}: {message}", path.display())),
+        Content::Empty | Content::Json(_) => Failure::new(kind, message),
+    }
+}
+
+/// A client that trusts this machine's certificate authorities. Plain HTTP works on a machine that has none.
+fn http_client(gateways: &[String]) -> Result<HttpClient<HttpsConnector<HttpConnector>, Body>, Failure> {
+    let provider = rustls::crypto::ring::default_provider();
+    let tls = if gateways.iter().any(|base| base.starts_with("https:")) {
+        HttpsConnectorBuilder::new().with_provider_and_native_roots(provider).map_err(failed)?
+    } else {
+        let config = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
+        let config = config.map_err(failed)?.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+        HttpsConnectorBuilder::new().with_tls_config(config)
+    };
+    let mut tcp = HttpConnector::new();
+    tcp.enforce_http(false);
+    tcp.set_connect_timeout(Some(CONNECT_WAIT));
+    tcp.set_tcp_user_timeout(Some(LOGIN_WAIT));
+    tcp.set_keepalive(Some(CONNECT_WAIT));
+    Ok(HttpClient::builder(TokioExecutor::new()).build(tls.https_or_http().enable_http1().wrap_connector(tcp)))
+}
+
+/// Opens a regular file, and returns its size too.
+async fn open_file(path: &Path) -> Result<(tokio::fs::File, u64), Failure> {
+    let unreadable = |reason: String| Failure::usage(format!("cannot read {}: {reason}", path.display()));
+    let metadata = tokio::fs::metadata(path).await.map_err(|error| unreadable(error.to_string()))?;
+    if !metadata.is_file() {
+        return Err(unreadable("it is not a regular file".to_owned()));
+    }
+    Ok((tokio::fs::File::open(path).await.map_err(|error| unreadable(error.to_string()))?, metadata.len()))
+}
+
+async fn with_content(request: axum::http::request::Builder, content: &Content<'_>) -> Result<Request<Body>, Failure> {
+    match content {
+        Content::Empty => request.body(Body::empty()),
+        Content::Json(json) => request.header(header::CONTENT_TYPE, "application/json").body(json.to_string().into()),
+        Content::File(name, path) => {
+            let ((file, bytes), boundary) = (open_file(path).await?, secret()?);
+            let head =
+                format!("--{boundary}\r\nContent-Disposition: form-data; name=\"{name}\"; filename=\"upload\"\r\n\r\n");
+            let tail = format!("\r\n--{boundary}--\r\n");
+            let length = bytes + (head.len() + tail.len()) as u64;
+            let text = |text: String| stream::iter([Ok(Bytes::from(text))]);
+            request
+                .header(header::CONTENT_TYPE, format!("multipart/form-data; boundary={boundary}"))
+                .header(header::CONTENT_LENGTH, length)
+                .body(Body::from_stream(
+                    text(head).chain(ReaderStream::with_capacity(file, 128 << 10)).chain(text(tail)),
+                ))
+        }
+    }
+    .map_err(failed)
+}

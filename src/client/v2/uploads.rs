@@ -1,0 +1,26 @@
+//! The records of the caller's uploads. The files themselves travel through a gateway's HTTP API.
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::error::ErrorCode;
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::Collection;
+use crate::social::model::files::MediaId;
+use crate::social::model::operation::Operation;
+use crate::social::model::query::Query;
+use crate::social::model::record::Value;
+use crate::social::model::response::QueryResponse;
+
+impl Client {
+    /// One of the caller's uploads, as [`NewPost::attachments`](super::NewPost::attachments) takes it. `None` if it is unknown
+    /// or has been ended.
+    pub async fn upload(&self, id: MediaId) -> Result<Option<Attachment>, ClientError> {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value.get()) } else { None };
+        self.query(Query::Record(Collection::Upload, id.key()), take).await
+    }
+
+    /// Ends an upload permanently. Its files then last only as long as a post or a profile uses them.
+    pub async fn end_upload(&self, id: MediaId) -> Result<(), ClientError> {
+        self.write_unless(ErrorCode::NotJoined, Operation::set(Collection::Upload, id.key(), Value::Off)).await
+    }
+}

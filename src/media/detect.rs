@@ -1,0 +1,76 @@
+//! Recognises a file by its first bytes. Its name and its declared type are never used.
+
+use image::ImageFormat;
+
+use super::model::{Limits, MediaError, Purpose};
+
+/// How many bytes [`detect`] needs.
+pub(super) const HEAD_BYTES: usize = 12;
+
+/// The media types of the files that are accepted.
+pub(crate) const ACCEPTED_TYPES: &[&str] = &[
+    "image/jpeg",
+    "image/png",
+    "image/gif",
+    "image/webp",
+    "video/mp4",
+    "video/quicktime",
+    "video/webm",
+    "audio/mpeg",
+    "audio/mp4",
+];
+
+/// The container of an input file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Container {
+    Picture(ImageFormat),
+    /// MP4, MOV or M4A.
+    Mp4,
+    WebM,
+    Mp3,
+}
+
+/// The container of a file that starts with these bytes, if it is accepted for this purpose.
+pub(super) fn detect(head: &[u8], purpose: Purpose) -> Result<Container, MediaError> {
+    let container = match head {
+        [0xff, 0xd8, 0xff, ..] => Container::Picture(ImageFormat::Jpeg),
+        [0x89, b'P', b'N', b'G', ..] => Container::Picture(ImageFormat::Png),
+        [b'G', b'I', b'F', b'8', ..] => Container::Picture(ImageFormat::Gif),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Container::Picture(ImageFormat::WebP),
+        [0x1a, 0x45, 0xdf, 0xa3, ..] => Container::WebM,
+        [b'I', b'D', b'3', ..] | [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..] => Container::Mp3,
+        [] => return Err(MediaError::invalid("The file is empty")),
+        _ => match (head.get(4..8), head.get(8..12)) {
+            (Some(b"ftyp"), Some(b"heic" | b"heix" | b"hevc" | b"mif1" | b"msf1" | b"avif" | b"avis")) => {
+                return Err(MediaError::invalid(
+                    "HEIC and AVIF pictures are not supported. Export the picture as JPEG and upload that",
+                ));
+            }
+            (Some(b"ftyp" | b"moov" | b"mdat" | b"wide"), _) => Container::Mp4,
+            _ => {
+                return Err(MediaError::invalid(
+                    "This type of file is not supported. Use JPEG, PNG, WebP, GIF, MP4, MOV, WebM, MP3 or M4A",
+                ));
+            }
+        },
+    };
+    if purpose != Purpose::Attachment && !matches!(container, Container::Picture(_)) {
+        return Err(MediaError::invalid("This must be a picture. Use JPEG, PNG, WebP or GIF"));
+    }
+    Ok(container)
+}
+
+impl Container {
+    /// Rejects a file of this container that has so many bytes.
+    pub(super) fn check_bytes(self, bytes: u64, limits: &Limits) -> Result<(), MediaError> {
+        let (what, max) = match self {
+            Self::Picture(_) => ("A picture", limits.picture_bytes),
+            Self::Mp4 | Self::WebM | Self::Mp3 => ("A video or audio file", limits.video_bytes),
+        };
+        if bytes <= max {
+            return Ok(());
+        }
+        let max = if max.is_multiple_of(1 << 20) { format!("{} MiB", max >> 20) } else { format!("{max} bytes") };
+        Err(MediaError::TooLarge(format!("{what} can have at most {max}")))
+    }
+}

@@ -1,0 +1,159 @@
+//! MP4, MOV and M4A. Metadata is overwritten in place with padding, so that no sample moves and no offset changes.
+//!
+//! Phones store the location in `udta`, `meta` or `uuid` boxes, and action cameras in a track of its own. Only the boxes
+//! that playback needs are kept, and the samples of tracks other than video and audio are zeroed.
+
+use std::ops::Range;
+
+use super::model::{Format, MediaError};
+use super::stream::{Codec, Streams};
+
+/// The most boxes in one parent. A fragmented file has two for every few seconds.
+const BOXES_MAX: usize = 100_000;
+
+/// The position of a box in the file.
+#[derive(Debug, Clone)]
+struct Atom {
+    kind: [u8; 4],
+    start: usize,
+    body: Range<usize>,
+}
+
+/// Removes the metadata from a file, and describes its tracks.
+pub(super) fn strip(file: &mut [u8]) -> Result<Streams, MediaError> {
+    strip_checked(file).ok_or_else(|| MediaError::damaged("its MP4 structure is incomplete"))
+}
+
+fn strip_checked(file: &mut [u8]) -> Option<Streams> {
+    let top = children(file, 0..file.len())?;
+    let movie = top.iter().find(|atom| &atom.kind == b"moov")?;
+    top.iter().find(|atom| &atom.kind == b"mdat")?;
+    let is_fragmented = top.iter().any(|atom| &atom.kind == b"moof");
+    let mut streams = Streams::new(Format::Mp4, Format::M4a);
+    streams.duration_ms = duration_ms(body(file, movie, &[b"mvhd"])?);
+    for track in children(file, movie.body.clone())?.iter().filter(|atom| &atom.kind == b"trak") {
+        let table = find(file, track, &[b"mdia", b"minf", b"stbl"])?;
+        let codec = codec(body(file, &table, &[b"stsd"])?.get(12..16).unwrap_or_default());
+        match body(file, track, &[b"mdia", b"hdlr"])?.get(8..12)? {
+            b"vide" => streams.add_video(codec, display_size(body(file, track, &[b"tkhd"])?)?),
+            b"soun" => streams.audio.push(codec),
+            // The sample table does not list the samples of fragments.
+            _ if is_fragmented => streams.audio.push(Codec::Other),
+            _ => {
+                erase_samples(file, &table)?;
+                erase(file, track);
+                continue;
+            }
+        }
+        keep_only(file, &find(file, track, &[b"mdia"])?, &[b"mdhd", b"hdlr", b"minf"])?;
+        keep_only(file, track, &[b"tkhd", b"edts", b"mdia"])?;
+    }
+    keep_only(file, movie, &[b"mvhd", b"trak", b"mvex"])?;
+    let root = Atom { kind: [0; 4], start: 0, body: 0..file.len() };
+    keep_only(file, &root, &[b"ftyp", b"moov", b"mdat", b"moof", b"mfra", b"sidx", b"styp"])?;
+    Some(streams)
+}
+
+fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
+    Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?))
+}
+
+fn u64_at(bytes: &[u8], at: usize) -> Option<u64> {
+    Some(u64::from_be_bytes(*bytes.get(at..)?.first_chunk()?))
+}
+
+fn usize_at(bytes: &[u8], at: usize) -> Option<usize> {
+    usize::try_from(u32_at(bytes, at)?).ok()
+}
+
+/// The boxes in a range; `None` if one exceeds it.
+fn children(file: &[u8], Range { mut start, end }: Range<usize>) -> Option<Vec<Atom>> {
+    let mut atoms = Vec::new();
+    // QuickTime may end a list with four zero bytes.
+    while end - start >= 8 {
+        let (header, size) = match usize_at(file, start)? {
+            0 => (8, end - start),
+            1 => (16, usize::try_from(u64_at(file, start + 8)?).ok()?),
+            size => (8, size),
+        };
+        if size < header || size > end - start || atoms.len() == BOXES_MAX {
+            return None;
+        }
+        atoms.push(Atom { kind: u32_at(file, start + 4)?.to_be_bytes(), start, body: start + header..start + size });
+        start += size;
+    }
+    Some(atoms)
+}
+
+/// The first descendant with this path.
+fn find(file: &[u8], parent: &Atom, path: &[&[u8; 4]]) -> Option<Atom> {
+    path.iter().try_fold(parent.clone(), |parent, kind| {
+        children(file, parent.body)?.into_iter().find(|atom| atom.kind == **kind)
+    })
+}
+
+fn body<'a>(file: &'a [u8], parent: &Atom, path: &[&[u8; 4]]) -> Option<&'a [u8]> {
+    file.get(find(file, parent, path)?.body)
+}
+
+/// Turns a box into padding.
+fn erase(file: &mut [u8], atom: &Atom) {
+    file[atom.start + 4..atom.start + 8].copy_from_slice(b"free");
+    file[atom.body.clone()].fill(0);
+}
+
+fn keep_only(file: &mut [u8], parent: &Atom, kept: &[&[u8; 4]]) -> Option<()> {
+    for atom in children(file, parent.body.clone())?.iter().filter(|atom| !kept.contains(&&atom.kind)) {
+        erase(file, atom);
+    }
+    Some(())
+}
+
+/// Zeroes the samples that a sample table lists.
+fn erase_samples(file: &mut [u8], table: &Atom) -> Option<()> {
+    let (sizes, runs) = (body(file, table, &[b"stsz"])?.to_vec(), body(file, table, &[b"stsc"])?.to_vec());
+    let (offsets, width) = match body(file, table, &[b"stco"]) {
+        Some(offsets) => (offsets.to_vec(), 4),
+        None => (body(file, table, &[b"co64"])?.to_vec(), 8),
+    };
+    let (mut run, mut sample) = (0, 0_usize);
+    for chunk in 0..usize_at(&offsets, 4)? {
+        // A run gives the number of samples in each chunk from its first one on, counted from 1.
+        if run + 1 < usize_at(&runs, 4)? && usize_at(&runs, 8 + (run + 1) * 12)? == chunk + 1 {
+            run += 1;
+        }
+        let samples = sample..sample.checked_add(usize_at(&runs, 12 + run * 12)?)?;
+        sample = samples.end;
+        let length = match usize_at(&sizes, 4)? {
+            0 => samples.map(|sample| usize_at(&sizes, 12 + sample * 4)).sum::<Option<usize>>()?,
+            size => size.checked_mul(samples.len())?,
+        };
+        let at = 8 + chunk * width;
+        let start = if width == 4 { usize_at(&offsets, at)? } else { usize::try_from(u64_at(&offsets, at)?).ok()? };
+        file.get_mut(start..start.checked_add(length)?)?.fill(0);
+    }
+    Some(())
+}
+
+fn codec(name: &[u8]) -> Codec {
+    match name {
+        b"avc1" | b"avc3" | b"vp09" | b"av01" | b"mp4a" | b"Opus" => Codec::Playable,
+        _ => Codec::Other,
+    }
+}
+
+/// The duration in a movie header. A fragmented file states none.
+fn duration_ms(header: &[u8]) -> Option<u32> {
+    let (scale, duration) = match header.first()? {
+        0 => (u32_at(header, 12)?, u64::from(u32_at(header, 16)?)),
+        _ => (u32_at(header, 20)?, u64_at(header, 24)?),
+    };
+    u32::try_from(duration.checked_mul(1_000)?.checked_div(scale.into())?).ok().filter(|ms| *ms > 0)
+}
+
+/// The size in a track header, after the rotation of its matrix.
+fn display_size(header: &[u8]) -> Option<(u32, u32)> {
+    let matrix = if *header.first()? == 0 { 40 } else { 52 };
+    let (width, height) = (u32_at(header, matrix + 36)? >> 16, u32_at(header, matrix + 40)? >> 16);
+    Some(if u32_at(header, matrix)? == 0 { (height, width) } else { (width, height) })
+}

@@ -1,0 +1,45 @@
+//! What a container says about its video and audio.
+
+use super::model::Format;
+
+/// Whether browsers can play a track.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Codec {
+    Playable,
+    /// HEVC, for example.
+    Other,
+}
+
+/// The tracks of a file.
+#[derive(Debug, Clone)]
+pub(super) struct Streams {
+    /// The file's format if it has video, and if it has only audio.
+    pub(super) formats: (Format, Format),
+    pub(super) video: Vec<Codec>,
+    pub(super) audio: Vec<Codec>,
+    /// The displayed size of the first video track.
+    pub(super) size: (u32, u32),
+    pub(super) duration_ms: Option<u32>,
+}
+
+impl Streams {
+    /// A file without tracks.
+    pub(super) fn new(video: Format, audio: Format) -> Self {
+        Self { formats: (video, audio), video: Vec::new(), audio: Vec::new(), size: (0, 0), duration_ms: None }
+    }
+
+    pub(super) fn add_video(&mut self, codec: Codec, size: (u32, u32)) {
+        if self.video.is_empty() {
+            self.size = size;
+        }
+        self.video.push(codec);
+    }
+
+    pub(super) fn is_playable(&self) -> bool {
+        self.video.iter().chain(&self.audio).all(|codec| *codec == Codec::Playable)
+    }
+
+    pub(super) fn format(&self) -> Format {
+        if self.video.is_empty() { self.formats.1 } else { self.formats.0 }
+    }
+}

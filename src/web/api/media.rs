@@ -1,0 +1,177 @@
+//! Uploads that are not yet in a post. Their records are replicated, so any gateway can continue what another began.
+
+use std::time::Duration;
+
+use axum::extract::{DefaultBodyLimit, Path, Request};
+use axum::http::StatusCode;
+use axum::response::IntoResponse;
+use axum::routing::{get, post};
+
+use crate::client::v2::{Attachment, MediaFiles, Processing};
+use crate::media::Purpose;
+use crate::web::api::common::attachments::Details;
+use crate::web::entities::attachment::attachment;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::media::form::{self, Received};
+use crate::web::media::uploads;
+use crate::web::response::{empty_object, json};
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+/// How long version 2 waits for a video before it responds, so that most bad files get their error at once.
+const QUICK: Duration = Duration::from_secs(5);
+/// How long processing may take, with its wait for a turn. After that, its gateway is assumed to have died.
+const PROCESSING_MAX: Duration = Duration::from_secs(20 * 60);
+/// The pause after which a finished upload is checked once more. A concurrent `PUT` may have written the older state back.
+const RECHECK: Duration = Duration::from_secs(3);
+const TOO_SLOW: &str = "Processing the file was interrupted or took too long. Upload it again";
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/media", post(create))
+        .route("/api/v2/media", post(create_in_background))
+        .route("/api/v1/media/{id}", get(read).put(update).patch(update).delete(delete))
+        .layer(DefaultBodyLimit::disable())
+}
+
+/// An upload that has arrived.
+struct NewUpload {
+    /// The id and the details, without files.
+    draft: Attachment,
+    file: Received,
+    thumbnail: Option<Received>,
+}
+
+impl NewUpload {
+    async fn read(caller: &Caller, request: Request) -> ApiResult<Self> {
+        let names = [("file", Purpose::Attachment), ("thumbnail", Purpose::Thumbnail)];
+        let (details, [file, thumbnail]) = form::read::<Details, 2>(caller, request, names).await?;
+        let file = file.ok_or_else(|| ApiError::invalid("file is missing. Send it as multipart/form-data"))?;
+        let mut draft = Attachment::new(MediaFiles { id: uploads::new_id()?, original: None, preview: None });
+        details.apply(&mut draft)?;
+        if file.is_picture() && thumbnail.is_some() {
+            return Err(no_thumbnail());
+        }
+        Ok(Self { draft, file, thumbnail })
+    }
+
+    /// Processes and stores the files.
+    async fn store(self, caller: Caller) -> ApiResult<Attachment> {
+        let mut upload = with_details(self.file.store(&caller, self.draft.files.id).await?, self.draft);
+        if let Some(thumbnail) = self.thumbnail {
+            set_thumbnail(&caller, &mut upload, thumbnail).await?;
+        }
+        Ok(upload)
+    }
+}
+
+fn no_thumbnail() -> ApiError {
+    ApiError::invalid("Only a video or audio file that has been processed can get a thumbnail")
+}
+
+fn with_details(upload: Attachment, from: Attachment) -> Attachment {
+    Attachment { description: from.description, focus: from.focus, ..upload }
+}
+
+async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Received) -> ApiResult<()> {
+    let picture = thumbnail.store(caller, upload.files.id).await?;
+    (upload.files.preview, upload.preview_size) = (picture.files.original, picture.size);
+    upload.blurhash = picture.blurhash;
+    Ok(())
+}
+
+fn respond(caller: &Caller, status: StatusCode, upload: &Attachment) -> ApiResult {
+    Ok((status, json(&attachment(upload, caller.me()?.user, &caller.base))?).into_response())
+}
+
+async fn finish(caller: &Caller, upload: &Attachment) -> ApiResult {
+    uploads::save(caller, upload).await?;
+    respond(caller, StatusCode::OK, upload)
+}
+
+async fn create(User(caller): User, request: Request) -> ApiResult {
+    let upload = NewUpload::read(&caller, request).await?.store(caller.clone()).await?;
+    finish(&caller, &upload).await
+}
+
+/// Responds to a video or audio file with 202. The app then polls [`read`].
+async fn create_in_background(User(caller): User, request: Request) -> ApiResult {
+    let new = NewUpload::read(&caller, request).await?;
+    if new.file.is_picture() {
+        return finish(&caller, &new.store(caller.clone()).await?).await;
+    }
+    let (mut draft, owner) = (new.draft.clone(), caller.clone().detached());
+    let mut storing = Box::pin(new.store(owner.clone()));
+    if let Ok(upload) = tokio::time::timeout(QUICK, &mut storing).await {
+        let upload = upload?;
+        uploads::save(&caller, &upload).await?;
+        let mut entity = attachment(&upload, caller.me()?.user, &caller.base);
+        // Apps wait for the URL to appear.
+        entity["url"].take();
+        return Ok((StatusCode::ACCEPTED, json(&entity)?).into_response());
+    }
+    draft.processing = Some(Processing { deadline: caller.client.time_in(PROCESSING_MAX).0, failure: None });
+    uploads::save(&caller, &draft).await?;
+    let response = respond(&caller, StatusCode::ACCEPTED, &draft);
+    caller.gateway.tasks.spawn(async move {
+        let stored = tokio::time::timeout(PROCESSING_MAX, storing).await;
+        let outcome = stored.unwrap_or_else(|_| Err(ApiError::unprocessable(TOO_SLOW))).unwrap_or_else(|error| {
+            let failure = Some(error.message().chars().take(300).collect());
+            Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft }
+        });
+        for pause in [Duration::ZERO, RECHECK] {
+            tokio::time::sleep(pause).await;
+            if let Err(error) = record_outcome(&owner, &outcome).await {
+                tracing::warn!(error = error.message(), "cannot record the outcome of an upload");
+            }
+        }
+    });
+    response
+}
+
+/// Replaces the record of an upload that is still being processed. It keeps details that have changed meanwhile.
+async fn record_outcome(caller: &Caller, outcome: &Attachment) -> ApiResult<()> {
+    let current = caller.client.upload(outcome.files.id).await?;
+    match current.filter(|current| current.processing.as_ref().is_some_and(|state| state.failure.is_none())) {
+        Some(current) => uploads::save(caller, &with_details(outcome.clone(), current)).await,
+        None => Ok(()),
+    }
+}
+
+/// The caller's upload. It is an error if its processing has failed.
+async fn find(caller: &Caller, id: &str) -> ApiResult<Attachment> {
+    let id = id.parse().map_err(|_| ApiError::not_found())?;
+    let upload = uploads::find(caller, id).await?.ok_or_else(ApiError::not_found)?;
+    match &upload.processing {
+        Some(state) if state.deadline < caller.client.time_in(Duration::ZERO).0 => {
+            Err(ApiError::unprocessable(state.failure.as_deref().unwrap_or(TOO_SLOW)))
+        }
+        Some(_) | None => Ok(upload),
+    }
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let upload = find(&caller, &id).await?;
+    respond(&caller, if upload.processing.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK }, &upload)
+}
+
+async fn update(User(caller): User, Path(id): Path<String>, request: Request) -> ApiResult {
+    let (details, [thumbnail]) =
+        form::read::<Details, 1>(&caller, request, [("thumbnail", Purpose::Thumbnail)]).await?;
+    let mut upload = find(&caller, &id).await?;
+    details.apply(&mut upload)?;
+    if let Some(thumbnail) = thumbnail {
+        if !matches!(upload.kind(), "video" | "audio") {
+            return Err(no_thumbnail());
+        }
+        set_thumbnail(&caller, &mut upload, thumbnail).await?;
+    }
+    finish(&caller, &upload).await
+}
+
+async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let id = id.parse().map_err(|_| ApiError::not_found())?;
+    uploads::find(&caller, id).await?.ok_or_else(ApiError::not_found)?;
+    caller.client.end_upload(id).await?;
+    Ok(empty_object())
+}

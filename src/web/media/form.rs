@@ -1,0 +1,113 @@
+//! Reads a multipart form whose files stream to disk.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use axum::body::Body;
+use axum::extract::multipart::Field;
+use axum::extract::{FromRequest, Multipart, Request};
+use axum::http::{HeaderValue, StatusCode, header};
+use futures_util::StreamExt;
+use serde::de::DeserializeOwned;
+
+use crate::client::Place;
+use crate::id::UserId;
+use crate::media::{Job, Limits, Purpose};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::server::caller::Caller;
+use crate::web::server::middleware::{BODY_MAX, is_multipart};
+
+/// The most bytes that the multipart parser may hold without yielding any. It would buffer a body without boundaries whole.
+const UNPARSED_BYTES_MAX: usize = 4 << 20;
+
+/// A file that has arrived and is not processed yet.
+pub(crate) struct Received {
+    pub(super) job: Job,
+    pub(super) permit: Place<UserId>,
+}
+
+/// Reads the parameters of a request, and the files with these names.
+pub(crate) async fn read<T: DeserializeOwned, const N: usize>(
+    caller: &Caller,
+    request: Request,
+    names: [(&str, Purpose); N],
+) -> ApiResult<(T, [Option<Received>; N])> {
+    let mut files = [const { None }; N];
+    if !is_multipart(request.headers()) {
+        return Ok((Params::<T>::from_request(request, &()).await?.0, files));
+    }
+    let (mut head, body) = request.into_parts();
+    let declared = head.headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+    let unparsed = Arc::new(AtomicUsize::new(0));
+    let request = Request::from_parts(head.clone(), watched(body, Arc::clone(&unparsed)));
+    let mut parts = Multipart::from_request(request, &()).await.map_err(ApiError::bad_request)?;
+    let (mut text, mut text_bytes) = (Vec::new(), 0);
+    while let Some(mut part) = parts.next_field().await.map_err(ApiError::bad_request)? {
+        let name = part.name().unwrap_or_default().to_owned();
+        text_bytes += name.len() + 1;
+        if let Some(at) = names.iter().position(|(known, _)| *known == name) {
+            if files[at].is_some() {
+                return Err(ApiError::unprocessable(format!("A request can have only one {name}")));
+            }
+            files[at] = receive(caller, part, names[at].1, declared, &unparsed).await?;
+        } else if part.file_name().is_some_and(|name| !name.is_empty()) {
+            return Err(ApiError::unprocessable(format!("The parameter {name:.50} cannot be a file")));
+        } else {
+            let mut value = Vec::new();
+            while text_bytes <= BODY_MAX
+                && let Some(chunk) = part.chunk().await.map_err(ApiError::bad_request)?
+            {
+                text_bytes += chunk.len();
+                value.extend(chunk);
+            }
+            text.push((name, String::from_utf8_lossy(&value).into_owned()));
+        }
+        if text_bytes > BODY_MAX {
+            let message = format!("The parameters besides files can have at most {BODY_MAX} bytes");
+            return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message));
+        }
+    }
+    // The text parts get the rules of all parameters by being read as a form.
+    let form = form_urlencoded::Serializer::new(String::new()).extend_pairs(text).finish();
+    head.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
+    Ok((Params::<T>::from_request(Request::from_parts(head, form.into()), &()).await?.0, files))
+}
+
+/// A body that fails when `unparsed`, to which it adds every chunk, exceeds its limit.
+fn watched(body: Body, unparsed: Arc<AtomicUsize>) -> Body {
+    Body::from_stream(body.into_data_stream().map(move |chunk| {
+        let chunk = chunk?;
+        match unparsed.fetch_add(chunk.len(), Ordering::Relaxed) > UNPARSED_BYTES_MAX {
+            true => Err(axum::Error::new("the body is not multipart data")),
+            false => Ok(chunk),
+        }
+    }))
+}
+
+/// Writes a part to disk. `None` if it is what a form sends when no file was chosen.
+async fn receive(
+    caller: &Caller,
+    mut part: Field<'_>,
+    purpose: Purpose,
+    declared: Option<u64>,
+    unparsed: &AtomicUsize,
+) -> ApiResult<Option<Received>> {
+    let mut next = part.chunk().await.map_err(ApiError::bad_request)?;
+    if next.as_ref().is_none_or(|chunk| chunk.is_empty()) && part.file_name().is_none_or(str::is_empty) {
+        return Ok(None);
+    }
+    let permit = caller.gateway.upload_slots.upload(caller.me()?.user)?;
+    let config = caller.gateway.files.config();
+    let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
+    let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
+    // The input and the output are on disk at the same time.
+    let space = declared.unwrap_or(u64::MAX).min(picture_bytes.max(video_bytes)).saturating_mul(2);
+    let mut job = Job::new(caller.gateway.files.scratch(space)?, purpose, limits).await?;
+    while let Some(chunk) = next {
+        unparsed.store(0, Ordering::Relaxed);
+        job.write(&chunk).await?;
+        next = part.chunk().await.map_err(ApiError::bad_request)?;
+    }
+    Ok(Some(Received { job, permit }))
+}

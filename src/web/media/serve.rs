@@ -1,0 +1,87 @@
+//! Serves stored files. The random id in the URL is the only credential, because apps load media without their token.
+//!
+//! A browser must never run an upload: only the types that processing writes are declared, sniffing is off, and a file
+//! that is opened as a document is sandboxed.
+
+use std::io::{Seek, SeekFrom};
+use std::ops::Range;
+
+use axum::body::Body;
+use axum::extract::Path;
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use tokio::io::AsyncReadExt;
+use tokio_util::io::ReaderStream;
+
+use crate::client::v2::{FileRef, MediaId};
+use crate::media::Format;
+use crate::web::entities::attachment::{ORIGINAL, PREVIEW, file_name};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::caller::Visitor;
+use crate::web::server::state::Routes;
+
+/// The bytes that are read at once, which is also what a stalled download holds in memory.
+const CHUNK_BYTES: usize = 128 << 10;
+const POLICY: &str = "default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; sandbox";
+/// Shared caches would outlive a delete, and so would a browser's if it were longer.
+const CACHE: &str = "private, max-age=3600";
+
+pub(crate) fn routes() -> Routes {
+    Routes::new().route("/media/{owner}/{id}/{name}", get(serve))
+}
+
+async fn serve(visitor: Visitor, Path((owner, id, name)): Path<(String, String, String)>) -> ApiResult {
+    let (Ok(owner), Ok(id)) = (owner.parse(), id.parse::<MediaId>()) else { return Err(ApiError::not_found()) };
+    let files = visitor.gateway.client().media_files(owner, id).await?.ok_or_else(ApiError::not_found)?;
+    let named = |stem, file: Option<FileRef>| file.filter(|file| file_name(stem, file) == name);
+    let file = named(ORIGINAL, files.original).or(named(PREVIEW, files.preview)).ok_or_else(ApiError::not_found)?;
+    let tag = format!("\"{}\"", &blake3::hash(format!("{id}{}", file.hash).as_bytes()).to_hex()[..32]);
+    let response = Response::builder()
+        .header(header::ETAG, &tag)
+        .header(header::CACHE_CONTROL, CACHE)
+        .header(header::ACCEPT_RANGES, "bytes")
+        .header(header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")
+        .header(header::CONTENT_SECURITY_POLICY, POLICY)
+        .header("x-robots-tag", "noindex");
+    if text(&visitor.headers, &header::IF_NONE_MATCH).is_some_and(|known| known.contains(&tag)) {
+        return response.status(StatusCode::NOT_MODIFIED).body(Body::empty()).map_err(ApiError::internal);
+    }
+    let is_current = text(&visitor.headers, &header::IF_RANGE).is_none_or(|known| known == tag);
+    let wanted = text(&visitor.headers, &header::RANGE).filter(|_| is_current).and_then(|text| range(text, file.bytes));
+    let (response, bytes) = match wanted {
+        None => (response, 0..file.bytes),
+        Some(bytes) if bytes.is_empty() => {
+            let error = ApiError::new(StatusCode::RANGE_NOT_SATISFIABLE, "The range is outside the file");
+            return Ok(([(header::CONTENT_RANGE, format!("bytes */{}", file.bytes))], error).into_response());
+        }
+        Some(bytes) => {
+            let part = format!("bytes {}-{}/{}", bytes.start, bytes.end - 1, file.bytes);
+            (response.status(StatusCode::PARTIAL_CONTENT).header(header::CONTENT_RANGE, part), bytes)
+        }
+    };
+    let mut content = visitor.gateway.files.open(&file).await?;
+    content.seek(SeekFrom::Start(bytes.start)).map_err(ApiError::internal)?;
+    let length = bytes.end - bytes.start;
+    let chunks = ReaderStream::with_capacity(tokio::fs::File::from_std(content).take(length), CHUNK_BYTES);
+    let content_type = Format::of(&file.content_type).map_or("application/octet-stream", Format::content_type);
+    let response = response.header(header::CONTENT_TYPE, content_type).header(header::CONTENT_LENGTH, length);
+    response.body(Body::from_stream(chunks)).map_err(ApiError::internal)
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// The bytes that a `Range` header asks for; empty if the file has none of them. `None` for a header that HTTP lets a
+/// server ignore: an invalid one, or one with several ranges.
+fn range(header: &str, length: u64) -> Option<Range<u64>> {
+    Some(match header.strip_prefix("bytes=")?.trim().split_once('-')? {
+        ("", suffix) => length.saturating_sub(suffix.parse().ok()?)..length,
+        (first, "") => first.parse().ok()?..length,
+        (first, last) => {
+            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            (first <= last).then_some(first..last.saturating_add(1).min(length))?
+        }
+    })
+}

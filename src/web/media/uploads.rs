@@ -1,0 +1,119 @@
+//! Processes and stores received files, and keeps the record of each upload until a post or a profile uses it.
+
+use std::path::Path;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+
+use crate::client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Operation, Value};
+use crate::client::{ErrorCode, random_bytes};
+use crate::files::FileError;
+use crate::limits;
+use crate::media::{MediaError, Rendition};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::media::form::Received;
+use crate::web::server::caller::Caller;
+
+/// The first pause before an unknown upload is looked up again.
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
+
+impl From<MediaError> for ApiError {
+    fn from(error: MediaError) -> Self {
+        let status = match error {
+            MediaError::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            MediaError::Invalid(_) => StatusCode::UNPROCESSABLE_ENTITY,
+            MediaError::Failed(_) => {
+                tracing::warn!(%error, "an upload failed");
+                StatusCode::INTERNAL_SERVER_ERROR
+            }
+        };
+        Self::new(status, error.to_string())
+    }
+}
+
+impl From<FileError> for ApiError {
+    fn from(error: FileError) -> Self {
+        let status = match error {
+            FileError::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
+            FileError::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+            FileError::Io(_) => StatusCode::INTERNAL_SERVER_ERROR,
+        };
+        Self::new(status, error.to_string())
+    }
+}
+
+/// A new, unguessable id.
+pub(crate) fn new_id() -> ApiResult<MediaId> {
+    Ok(MediaId::new(random_bytes().map_err(ApiError::internal)?))
+}
+
+impl Received {
+    /// Whether the file is a picture, which is processed quickly.
+    pub(crate) fn is_picture(&self) -> bool {
+        self.job.is_picture()
+    }
+
+    /// Processes the file and stores the results durably. Nothing refers to them yet.
+    pub(crate) async fn store(self, caller: &Caller, id: MediaId) -> ApiResult<Attachment> {
+        let Self { job, permit: _permit } = self;
+        let decoder = caller.gateway.upload_slots.decoder(&job).await?;
+        let finished = job.run().await?;
+        drop(decoder);
+        let (processed, output, preview) = (&finished.processed, finished.output(), finished.preview());
+        let bytes = |path: &Path| path.metadata().map_or(0, |file| file.len());
+        check_quota(caller, bytes(&output) + bytes(&preview)).await?;
+        let (original, preview) = tokio::try_join!(
+            store_file(caller, &output, Some(processed.output)),
+            store_file(caller, &preview, processed.preview)
+        )?;
+        Ok(Attachment {
+            size: Some(processed.output.size).filter(|size| *size != (0, 0)),
+            preview_size: processed.preview.map(|preview| preview.size),
+            duration_ms: processed.duration_ms,
+            blurhash: processed.blurhash.clone(),
+            ..Attachment::new(MediaFiles { id, original, preview })
+        })
+    }
+}
+
+async fn store_file(caller: &Caller, path: &Path, rendition: Option<Rendition>) -> ApiResult<Option<FileRef>> {
+    let Some(rendition) = rendition else { return Ok(None) };
+    Ok(Some(caller.gateway.files.store(path, rendition.format.content_type()).await?.0))
+}
+
+async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
+    let (used, quota) = (caller.client.media_usage().await?, caller.gateway.files.config().quota_bytes);
+    if used.saturating_add(bytes) <= quota {
+        return Ok(());
+    }
+    Err(ApiError::unprocessable(format!(
+        "This file would exceed your storage quota: you use {used} of {quota} bytes. Delete some posts with attachments"
+    )))
+}
+
+/// Writes the record of an upload.
+pub(crate) async fn save(caller: &Caller, upload: &Attachment) -> ApiResult<()> {
+    let op = Operation::set(Collection::Upload, upload.files.id.key(), Value::of(upload));
+    caller.client.write_unless(ErrorCode::AlreadyJoined, op).await.map_err(ApiError::from)
+}
+
+/// The caller's upload with this id. Waits briefly for an unknown one, which another host may have accepted just now.
+pub(crate) async fn find(caller: &Caller, id: MediaId) -> ApiResult<Option<Attachment>> {
+    let mut pause = RETRY_PAUSE;
+    loop {
+        match caller.client.upload(id).await? {
+            None if pause < limits::TOKEN_WAIT => tokio::time::sleep(pause).await,
+            found => return Ok(found),
+        }
+        pause *= 2;
+    }
+}
+
+/// Ends the records of uploads that a post or a profile holds now, so that deleting that removes the files at once.
+pub(crate) async fn release(caller: &Caller, ids: Vec<MediaId>) {
+    for result in futures_util::future::join_all(ids.into_iter().map(|id| caller.client.end_upload(id))).await {
+        if let Err(error) = result {
+            tracing::debug!(%error, "an upload stays until it expires");
+        }
+    }
+}
