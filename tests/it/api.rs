@@ -487,13 +487,13 @@ fn check_files(ann: &App) {
     let picture =
         format!("--x\r\ncontent-disposition: form-data; name=file; filename=a.png\r\n\r\n{}", "9".repeat(3 << 20));
     let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
-    for (method, path) in [("POST", "/api/v2/media"), ("PATCH", "/api/v1/accounts/update_credentials")] {
+    for (method, path, cause) in [("POST", "/api/v2/media", "type of file"), ("PATCH", "/api/v1/accounts/update_credentials", "cannot be a file")] {
         let request = ureq::http::Request::builder().method(method).uri(format!("http://{}{path}", ann.doors[0]));
         let request = request.header("authorization", format!("Bearer {}", ann.token));
         let request = request.header("content-type", "multipart/form-data; boundary=x").body(picture.clone());
         let answer = agent.run(request.unwrap());
         let answer = answer.unwrap().body_mut().read_to_string().unwrap();
-        assert!(answer.contains("pictures"), "{path}: {answer}");
+        assert!(answer.contains(cause), "{path}: {answer}");
     }
 }
 

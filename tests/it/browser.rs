@@ -20,6 +20,7 @@ mod drafts;
 mod late;
 mod mistakes;
 mod phone;
+mod pictures;
 mod privacy;
 mod readers;
 mod second_thoughts;

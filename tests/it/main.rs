@@ -24,6 +24,7 @@ mod harness;
 mod hosts;
 mod intruders;
 mod kills;
+mod media;
 mod operators;
 mod private_exports;
 mod private_posts;
