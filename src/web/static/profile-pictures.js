@@ -32,7 +32,7 @@ function Choice({ name, onChange }) {
     }
     setBusy(false);
   };
-  /** @type {(files: File[]) => void} */
+  /** @type {(files: File[]) => Promise<void>} */
   const upload = ([file]) => save(sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]));
   return html`<div class="picture-choice" data-picture=${name}>
     <img class=${name} src=${url} alt="" />

@@ -156,7 +156,7 @@ export function transferOf(key, file) {
   const run = () => transfer(key, progress, control.signal);
   // Tabs share drafts and the outbox, and must agree on the upload's id.
   /** @type {Promise<Attachment>} */
-  const done = navigator.locks ? Promise.resolve().then(() => navigator.locks.request(`upload ${key}`, run)) : run();
+  const done = (async () => await (navigator.locks?.request(`upload ${key}`, run) ?? run()))();
   done.catch((error) => {
     progress.set({ ...progress.value, error: error.message });
     // The user may log in again.
