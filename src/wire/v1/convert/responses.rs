@@ -268,7 +268,7 @@ impl QueryResponse {
                 Answer::Exported { lines: down(items, ExportItem::into_v1), cursor, more }
             }
             Self::OnlyHidden { upto } => Answer::OnlyHidden { upto },
-            Self::Conversations { .. } => return None,
+            Self::Conversations { .. } | Self::ClusterRecords { .. } => return None,
         })
     }
 }
