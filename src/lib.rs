@@ -35,6 +35,7 @@ pub mod client;
 pub mod convert;
 pub mod core;
 pub mod error;
+mod files;
 pub mod id;
 pub mod limits;
 pub mod net;

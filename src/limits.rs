@@ -425,6 +425,21 @@ pub const COMMIT_MEMORY: Duration = Duration::from_secs(60);
 pub fn disk_low_bytes(size: u64) -> u64 {
     (size / 10).min(2 << 30)
 }
+/// Media files leave this much of a disk free, so that they never keep a host from taking posts.
+pub(crate) const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
+/// How long after its last write an upload can be attached.
+pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
+/// How much longer its files are kept. A clock that is set back by less cannot revive an upload whose files are gone.
+pub(crate) const UPLOAD_LIFETIME_MARGIN: Duration = Duration::from_secs(3_600);
+/// Files in one proposal to delete them. More take several rounds.
+pub(crate) const FILES_PROPOSED_MAX: usize = 1_024;
+/// Pushes, and fetches, of files that a gateway runs at once. More wait.
+pub(crate) const FILE_TRANSFERS_MAX: usize = 8;
+/// Unacknowledged bytes of a file connection. It bounds the queue that heartbeats and posts find on a shared network link,
+/// and allows 5 MB/s at a round trip of 50 ms.
+pub(crate) const FILE_WINDOW_BYTES: u64 = 256 << 10;
+/// A file transfer fails if it makes no progress for this long, although the other process responds.
+pub(crate) const FILE_STALL_MAX: Duration = Duration::from_secs(30);
 /// A disk with less free space than this, and than a hundredth of its size, is full.
 pub const DISK_FULL_BYTES: u64 = 1 << 20;
 /// After a write that found no room, a disk counts as full for this long: the next small one may find some.

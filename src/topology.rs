@@ -6,11 +6,13 @@
 mod acme;
 mod address;
 mod dns;
+mod media;
 mod model;
 mod parse;
 mod settings;
 mod source;
 
+pub(crate) use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;
 pub use source::TopologyError;

@@ -20,6 +20,7 @@ use crate::net::memory::{Meter, Pool};
 use crate::net::places::Places;
 use crate::net::{tls, transport};
 use crate::time::Instant;
+use crate::wire::files::ALPN_FILES;
 use crate::{convert, limits};
 
 /// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
@@ -207,7 +208,10 @@ async fn shake_hands(
 fn agreed_alpn(connection: &Connection) -> Option<Alpn> {
     let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
     let name = data.protocol?;
-    [Alpn::Peer, Alpn::Client].into_iter().find(|alpn| alpn.name() == name)
+    [Alpn::Peer, Alpn::Client]
+        .into_iter()
+        .find(|alpn| alpn.name() == name)
+        .or((name == ALPN_FILES).then_some(Alpn::Peer))
 }
 
 /// The key that the other side has proved, as the verifiers of [`tls`] have checked.

@@ -24,6 +24,7 @@ use crate::net::link::{Alpn, Link};
 use crate::net::memory::Meter;
 use crate::net::socket::{self, BindError};
 use crate::net::{tls, transport};
+use crate::wire::files::ALPN_FILES;
 
 /// Established connections that wait for [`NodeEndpoint::accept`].
 const ACCEPTED_WAITING_MAX: usize = 256;
@@ -188,6 +189,20 @@ impl ClientEndpoint {
         identity: Option<&Identity>,
     ) -> Result<Link, DialError> {
         dial(&self.endpoint, addr, Alpn::Client, pinned, identity).await
+    }
+
+    /// Connects to a process for the file protocol, with the key of a process.
+    pub(crate) async fn dial_files(
+        &self,
+        addr: SocketAddr,
+        pinned: PublicKey,
+        own: &Identity,
+    ) -> Result<Link, DialError> {
+        let here = |why: String| DialError::Local { addr, why };
+        let key = own.certified().map_err(|error| here(error.to_string()))?;
+        let crypto = tls::dialing_as(ALPN_FILES, Some(pinned), Some(key)).map_err(here)?;
+        let connection = connect(&self.endpoint, addr, crypto, transport::files()).await?;
+        Ok(Link::new(Meter::new(connection), Alpn::Peer, Some(pinned)))
     }
 
     /// Closes all connections.

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use quinn::crypto::rustls::HandshakeData;
 use quinn::{RecvStream, SendDatagramError, SendStream};
 use tokio::time::{sleep, timeout};
 
@@ -11,6 +12,7 @@ use crate::id::PublicKey;
 use crate::net::close::{CloseCode, CloseReason};
 use crate::net::memory::{Meter, MeteredStream, Usage};
 use crate::net::places::Place;
+use crate::wire::files::ALPN_FILES;
 use crate::wire::{ALPN_CLIENT, ALPN_PEER};
 use crate::{convert, limits};
 
@@ -95,6 +97,12 @@ impl Link {
     /// The agreed protocol.
     pub fn alpn(&self) -> Alpn {
         self.alpn
+    }
+
+    /// Whether this connection between processes speaks the file protocol.
+    pub(crate) fn carries_files(&self) -> bool {
+        let data = self.meter.connection.handshake_data().and_then(|data| data.downcast::<HandshakeData>().ok());
+        data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN_FILES))
     }
 
     /// The key that the other side has proved. An anonymous client has none.

@@ -19,6 +19,7 @@ use webpki::EndEntityCert;
 
 use crate::id::PublicKey;
 use crate::net::link::Alpn;
+use crate::wire::files::ALPN_FILES;
 use crate::wire::{ALPN_CLIENT, ALPN_PEER};
 
 /// The server name that TLS requires. It has no meaning here.
@@ -62,7 +63,7 @@ pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, Stri
         .map_err(|error| error.to_string())?
         .with_client_cert_verifier(Arc::new(AnyClient))
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
-    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_CLIENT.to_vec()];
+    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_CLIENT.to_vec(), ALPN_FILES.to_vec()];
     // No resumed sessions: each connection must prove its key.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;

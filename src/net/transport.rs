@@ -58,6 +58,14 @@ pub(crate) fn client() -> Arc<TransportConfig> {
     Arc::new(config)
 }
 
+/// For connections that carry files. Keep-alives cover a slow sync, and an upload waits only seconds for a dead host.
+pub(crate) fn files() -> Arc<TransportConfig> {
+    let mut config = base(limits::PEER_IDLE_TIMEOUT * 2);
+    config.keep_alive_interval(Some(limits::PEER_IDLE_TIMEOUT / 3));
+    config.datagram_receive_buffer_size(None);
+    Arc::new(config)
+}
+
 /// What the other side is asked for.
 fn few_acknowledgements() -> AckFrequencyConfig {
     let mut config = AckFrequencyConfig::default();

@@ -4,10 +4,12 @@
 //! been verified.
 //!
 //! A restore verifies the file again, fills a temporary folder, and moves the new store into place with one rename, so a failure leaves
-//! nothing behind. It refuses to run while a process of the host does. To find out, it looks at the pid files and, because the data
+//! no store behind, only verified media files. It refuses to run while a process of the host does. To find out, it looks at the pid files and, because the data
 //! folder may be a new one, at the ports.
 //!
 //! The file format is in `store/backup.rs`. `tests/it/backups.rs` restores hosts of a running cluster.
+
+mod media;
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, BufReader, BufWriter, ErrorKind, Write};
@@ -21,12 +23,14 @@ use super::clock::Clock;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use crate::core::node::too_old;
+use crate::files::Content;
 use crate::limits;
 use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
-    disk_bytes, restore_rows, write_backup,
+    disk_bytes, restore_rows, write_backup_with_files,
 };
 use crate::wire::VERSION;
+use media::MediaSource;
 
 /// Bytes read or written at once.
 const BUFFER_BYTES: usize = 1 << 16;
@@ -104,8 +108,27 @@ pub struct BackupSummary {
     pub bytes: u64,
 }
 
+/// What a backup holds, including its media.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BackupContents {
+    pub(crate) summary: BackupSummary,
+    /// The number of media files.
+    pub(crate) files: u64,
+    /// The needed files that no reachable host had. It is known only when the backup is created.
+    pub(crate) missing_files: u64,
+}
+
 /// Creates a backup of a host, whose processes may run. Blocks.
 pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
+    create(place, path, cancel).map(|contents| contents.summary)
+}
+
+/// [`create_backup`], with a report on the media.
+pub(crate) fn create(
+    place: &HostPlace,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
     if path.symlink_metadata().is_ok() {
         return Err(taken(path));
     }
@@ -117,10 +140,10 @@ pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken)
     })?;
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
-    write(place, &store, file.as_file(), path, cancel)?;
+    let missing_files = write(place, &store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
-    let summary = verify(file.path(), path, cancel).map_err(|error| {
+    let contents = verify(file.path(), path, cancel).map_err(|error| {
         // It may be a true copy of a store that has lost rows.
         let found = if cancel.is_cancelled() { None } else { store.verify().err() };
         found.map_or(error, |found| BackupError::store(place, &found))
@@ -130,23 +153,27 @@ pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken)
         false => failed(error.error),
     })?;
     sync_folder(&parent(path)).map_err(failed)?;
-    Ok(summary)
+    Ok(BackupContents { missing_files, ..contents })
 }
 
+/// Returns the number of missing media files.
 fn write(
     place: &HostPlace,
     store: &LmdbStore,
     file: &File,
     path: &Path,
     cancel: &CancellationToken,
-) -> Result<(), BackupError> {
+) -> Result<u64, BackupError> {
     let failed = |error: io::Error| BackupError::io(path, &error);
     let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
     let out = BufWriter::with_capacity(BUFFER_BYTES, out);
     let made = Clock::start().now().wall;
-    let written = write_backup(store, &place.identity(), made, out, &|| cancel.is_cancelled());
+    let mut media = MediaSource::new(place, parent(path)).map_err(|error| BackupError::io(&place.folder(), &error))?;
+    let mut open = |hash, bytes| media.open(Content { hash, bytes });
+    let written =
+        write_backup_with_files(store, (&place.identity(), made), out, Some(&mut open), &|| cancel.is_cancelled());
     // Writing a backup also flushes it.
-    written.map(drop).map_err(|error| match error {
+    written.map(|_| media.missing).map_err(|error| match error {
         CreateError::Io(error) => failed(error),
         CreateError::Store(error) => BackupError::store(place, &error),
         CreateError::Unfinished => {
@@ -205,7 +232,7 @@ fn parent(path: &Path) -> PathBuf {
 
 /// Reads and checks a whole backup. Blocks.
 pub fn verify_backup(path: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
-    verify(path, path, cancel)
+    verify(path, path, cancel).map(|contents| contents.summary)
 }
 
 fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<File>>, BackupError> {
@@ -213,7 +240,8 @@ fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<File>>, Backu
     BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, file)).map_err(|error| BackupError::invalid(name, &error))
 }
 
-fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
+/// [`verify_backup`], with a report on the media. Errors call the file `name`.
+pub(crate) fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
     let mut reader = open(path, name)?;
     while reader.step(&mut |_, _, _| {}).map_err(|error| BackupError::invalid(name, &error))? == Progress::More {
         if cancel.is_cancelled() {
@@ -224,15 +252,25 @@ fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<Backup
         let message = format!("{}: {}", name.display(), too_old(reader.version(), VERSION));
         return Err(BackupError::new(Blame::Request, message, "use the version of gaggle that created it"));
     }
-    Ok(BackupSummary { head: reader.head().clone(), rows: reader.rows(), bytes: reader.bytes() })
+    let summary = BackupSummary { head: reader.head().clone(), rows: reader.rows(), bytes: reader.bytes() };
+    Ok(BackupContents { summary, files: reader.files(), missing_files: 0 })
 }
 
-/// Restores the store of a host that has none. Changes nothing if it fails. Blocks.
+/// Restores the store of a host that has none. If it fails, the host still has none. Blocks.
 pub fn restore_backup(
     place: &HostPlace,
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupSummary, BackupError> {
+    restore(place, path, cancel).map(|contents| contents.summary)
+}
+
+/// [`restore_backup`], with a report on the media.
+pub(crate) fn restore(
+    place: &HostPlace,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
     let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
     if found != wanted {
         let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
@@ -241,7 +279,7 @@ pub fn restore_backup(
     }
     check_stopped(place)?;
     check_empty(place)?;
-    let summary = verify(path, path, cancel)?;
+    let contents = verify(path, path, cancel)?;
 
     let folder = place.folder();
     let failed = |error: &io::Error| BackupError::io(&folder, error);
@@ -256,6 +294,12 @@ pub fn restore_backup(
         ),
         RestoreError::Cancelled => BackupError::interrupted(),
     })?;
+    if contents.files > 0 {
+        media::restore(&folder, open(path, path)?, cancel).map_err(|error| failed(&error))?;
+    }
+    if cancel.is_cancelled() {
+        return Err(BackupError::interrupted());
+    }
     // A process that was started meanwhile has created a store. Then the rename fails.
     check_stopped(place)?;
     let moved = fs::rename(draft.path().join(SUBFOLDER), folder.join(SUBFOLDER));
@@ -264,7 +308,7 @@ pub fn restore_backup(
         false => failed(&error),
     })?;
     sync_folder(&folder).and_then(|()| sync_folder(&parent(&folder))).map_err(|error| failed(&error))?;
-    Ok(summary)
+    Ok(contents)
 }
 
 /// A running process would lose its writes, or find another store than the one it has open.

@@ -35,6 +35,7 @@ pub async fn run_embedded(options: &NodeOptions, resources: Resources) -> Result
         keyring,
         clock: Clock::start(),
         writer: RunIn::Task,
+        files: None,
     };
     let tasks = tasks::start(setup, &process.host, &process.data, std::iter::empty()).map_err(start_error)?;
     let Tasks { driver, first, cancel, .. } = tasks;

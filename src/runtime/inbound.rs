@@ -44,6 +44,7 @@ async fn serve(shared: Arc<Shared>, readers: Arc<Readers>, link: Link) {
         () = async {
             match link.alpn() {
                 Alpn::Client => clients::serve(&shared, &link).await,
+                Alpn::Peer if link.carries_files() => shared.serve_files(&link).await,
                 Alpn::Peer => read_peer(&shared, &readers, &link).await,
             }
         } => {}

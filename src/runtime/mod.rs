@@ -12,7 +12,7 @@
 //! Every channel is bounded by [`crate::limits`]. Nothing here decides anything about the domain, so the tests are
 //! about what only a real process has: threads, pids, signals and connections.
 
-mod backup;
+pub(crate) mod backup;
 mod clients;
 mod clock;
 mod driver;

@@ -26,6 +26,7 @@ use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::core::io::Input;
 use crate::core::node::{NodeConfig, too_old};
+use crate::files::{FileServer, Files};
 use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
@@ -226,6 +227,8 @@ async fn run(
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
+        files: Files::new(&options.topology, &options.base, options.id, settings.media)
+            .map(|files| FileServer::new(files, &store)),
         store,
         keyring,
         clock,

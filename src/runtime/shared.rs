@@ -11,6 +11,7 @@ use tokio_util::task::TaskTracker;
 use super::clock::sleep_until_beat;
 use super::event::Event;
 use crate::core::io::Rank;
+use crate::files::FileServer;
 use crate::id::{ClientId, FeedId, HostId, ProcessId, PublicKey};
 use crate::net::{CloseCode, Keyring, Link, NodeEndpoint};
 use crate::topology::Topology;
@@ -44,6 +45,8 @@ pub(super) struct Shared {
     pub(super) keyring: watch::Sender<Keyring>,
     /// The next number for a client or feed.
     pub(super) numbers: AtomicU64,
+    /// The host's media files. An embedded process has none.
+    pub(super) files: Option<FileServer>,
 }
 
 impl Shared {
@@ -93,6 +96,15 @@ impl Shared {
             link.close(CloseCode::Goodbye, "the keys of the cluster have changed");
         }
         std::future::pending().await
+    }
+
+    /// Serves a connection of the file protocol, if its key is that of a process.
+    pub(super) async fn serve_files(&self, link: &Link) {
+        let process = link.peer_key().and_then(|key| self.find(|keyring| keyring.process(&key)));
+        match self.files.as_ref().filter(|_| process.is_some_and(|id| self.topology.process(id).is_some())) {
+            Some(files) => files.serve(link).await,
+            None => link.close(CloseCode::WrongIdentity, "no process of this cluster has this key"),
+        }
     }
 
     /// A number for a client.

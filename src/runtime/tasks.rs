@@ -23,6 +23,7 @@ use super::siblings::SiblingWatcher;
 use super::writer::{self, RunIn, WriterClock};
 use crate::core::io::Input;
 use crate::core::node::{Node, NodeConfig};
+use crate::files::FileServer;
 use crate::id::ProcessId;
 use crate::limits;
 use crate::net::{Keyring, NodeEndpoint};
@@ -39,6 +40,7 @@ pub(super) struct Setup {
     pub(super) keyring: Keyring,
     pub(super) clock: Clock,
     pub(super) writer: RunIn,
+    pub(super) files: Option<FileServer>,
 }
 
 /// The running tasks, and the driver, which the caller runs.
@@ -59,7 +61,7 @@ pub(super) fn start(
     data: &Path,
     siblings: impl Iterator<Item = ProcessId>,
 ) -> std::io::Result<Tasks> {
-    let Setup { config, endpoint, store, keyring, clock, writer } = setup;
+    let Setup { config, endpoint, store, keyring, clock, writer, files } = setup;
     endpoint.expect_peers(
         config.topology.processes().filter(|process| process.id != config.me).map(|process| process.addr),
     );
@@ -78,7 +80,9 @@ pub(super) fn start(
         cancel: cancel.clone(),
         keyring: watch::Sender::new(keyring),
         numbers: AtomicU64::new(1),
+        files: files.clone(),
     });
+    files.map(|files| tracker.spawn(cancel.clone().run_until_cancelled_owned(files.maintain())));
     let mark = WriterMark { process: config.me, pid: config.pid, version: config.versions.newest };
     let writer_clock = WriterClock::new(clock);
     let write_commands =

@@ -76,6 +76,7 @@ fn end(me: ProcessId, endpoint: NodeEndpoint, topology: &Topology, folder: &Arc<
         cancel: CancellationToken::new(),
         keyring: watch::Sender::new(Keyring::load(folder.path()).unwrap()),
         numbers: AtomicU64::new(1),
+        files: None,
     });
     shared.tasks.spawn(Arc::clone(&shared).watch_keys());
     shared.tasks.spawn(inbound::accept_all(Arc::clone(&shared)));

@@ -28,4 +28,5 @@ pub(crate) mod search;
 pub(crate) mod streams;
 pub(crate) mod tables;
 mod timelines;
+pub(crate) mod uploads;
 mod viewer;

@@ -18,7 +18,7 @@ use crate::social::search::{self, hashtags};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{PostCache, Viewer};
-use crate::social::{conversations, export, graph, notifications, records, timelines};
+use crate::social::{conversations, export, graph, notifications, records, timelines, uploads};
 use crate::topology::Readers;
 
 /// A query, and who sends it.
@@ -102,6 +102,10 @@ impl QueryRequest {
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
             Query::Conversations { before, limit } => conversations::list(viewer, *before, *limit),
             Query::Conversation(id) => conversations::one(viewer, *id),
+            Query::MediaFiles(owner, id, now) => {
+                QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
+            }
+            Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })
     }

@@ -10,11 +10,14 @@
 //! The first byte of a body is its kind. `0` is the header, a [`BackupHead`] in postcard. `1` is rows: the number of
 //! the table, then for each row the length of its key (2), the length of its value (4), key and value. `2` is the end,
 //! with the number of all rows (8). There is one header, first, and one end, last. Tables are in the order of their
-//! numbers, rows in the order of their keys.
+//! numbers, rows in the order of their keys. `3` is a part of a media file ([`files`]); a backup without any has version 1.
 //!
 //! Each checksum covers the one before it, so a frame that was changed, removed, moved or repeated does not match. A
 //! truncated file has no end. The header must agree with the rows. The tests flip every bit and truncate at every byte.
 
+mod files;
+
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::Path;
 
@@ -29,11 +32,15 @@ use crate::service::commit::{self, StoreState};
 use crate::service::rows::{Table, Walk};
 use crate::service::tables::Tables;
 use crate::service::{DigestSum, digest_of, search_index};
+use crate::social::uploads;
 use crate::time::Wall;
+use files::{FILE, FileChecker, OpenFile, VisitFile};
 
 const MAGIC: [u8; 12] = *b"gagglebackup";
-/// The file format that this version writes, and the newest that it reads.
-const VERSION: u32 = 1;
+/// The newest file format, which has media files.
+const VERSION: u32 = 2;
+/// The format of a backup without media files.
+const VERSION_ROWS_ONLY: u32 = 1;
 const HEAD: u8 = 0;
 const ROWS: u8 = 1;
 const END: u8 = 2;
@@ -169,10 +176,10 @@ fn next_sum(before: &Sum, length: [u8; 4], body: &[u8]) -> Sum {
 }
 
 /// The first bytes of a file. They also take the place of a checksum before the first frame.
-fn start() -> [u8; MAGIC.len() + 4] {
+fn start(version: u32) -> [u8; MAGIC.len() + 4] {
     let mut bytes = [0; MAGIC.len() + 4];
     bytes[..MAGIC.len()].copy_from_slice(&MAGIC);
-    bytes[MAGIC.len()..].copy_from_slice(&VERSION.to_be_bytes());
+    bytes[MAGIC.len()..].copy_from_slice(&version.to_be_bytes());
     bytes
 }
 
@@ -187,11 +194,11 @@ struct Writer<W> {
 }
 
 impl<W: Write> Writer<W> {
-    fn begin(mut out: W, head: &BackupHead) -> io::Result<Self> {
-        out.write_all(&start())?;
+    fn begin(mut out: W, head: &BackupHead, version: u32) -> io::Result<Self> {
+        out.write_all(&start(version))?;
         let mut body = vec![HEAD];
         body.extend(convert::encode(head));
-        let mut writer = Self { out, sum: start(), chunk: Vec::new(), table: Table::Meta, rows: 0 };
+        let mut writer = Self { out, sum: start(version), chunk: Vec::new(), table: Table::Meta, rows: 0 };
         writer.frame(&body)?;
         Ok(writer)
     }
@@ -253,7 +260,18 @@ pub fn write_backup<W: Write>(
     out: W,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<W, CreateError> {
-    let mut out = Some(out);
+    write_backup_with_files(store, (identity, made), out, None, is_cancelled)
+}
+
+/// [`write_backup`], followed by the media files that the rows need if `open` is given.
+pub(crate) fn write_backup_with_files<W: Write>(
+    store: &dyn Store,
+    (identity, made): (&StoreIdentity, Wall),
+    out: W,
+    open: Option<&mut OpenFile<'_>>,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<W, CreateError> {
+    let (mut out, mut needed) = (Some(out), BTreeMap::new());
     let mut result = Err(CreateError::Cancelled);
     store.read(&mut |rows| {
         let Some(out) = out.take() else { return };
@@ -263,7 +281,10 @@ pub fn write_backup<W: Write>(
                 return Err(CreateError::Unfinished);
             }
             let head = BackupHead::of(identity, made, &store_state);
-            let mut writer = Writer::begin(out, &head)?;
+            if open.is_some() {
+                needed = uploads::needed(rows, &[], made);
+            }
+            let mut writer = Writer::begin(out, &head, if needed.is_empty() { VERSION_ROWS_ONLY } else { VERSION })?;
             for table in Table::ALL {
                 let mut step = Ok(());
                 rows.ascend(table, &[], &[], &mut |key, value| {
@@ -282,7 +303,17 @@ pub fn write_backup<W: Write>(
         })();
     })?;
     // The end is written last: the store reports damaged rows only when the read transaction has ended.
-    Ok(result?.end()?)
+    let mut writer = result?;
+    writer.flush()?;
+    if let Some(open) = open {
+        for (hash, file) in needed {
+            if is_cancelled() {
+                return Err(CreateError::Cancelled);
+            }
+            open(hash, file.bytes)?.map_or(Ok(()), |file| files::frames(hash, &file, |body| writer.frame(body)))?;
+        }
+    }
+    Ok(writer.end()?)
 }
 
 /// Gets the table, key and value of each row.
@@ -309,7 +340,7 @@ struct Frames<R> {
 
 impl<R: Read> Frames<R> {
     fn open(input: R) -> Result<Self, InvalidBackup> {
-        let mut frames = Self { input, body: Vec::new(), sum: start(), at: 0 };
+        let mut frames = Self { input, body: Vec::new(), sum: Sum::default(), at: 0 };
         let mut found = [0; MAGIC.len() + 4];
         frames.fill(&mut found)?;
         let (magic, version) = found.split_at(MAGIC.len());
@@ -320,7 +351,7 @@ impl<R: Read> Frames<R> {
         if version > VERSION {
             return Err(InvalidBackup::Newer { what: "backup format", found: version, newest: VERSION });
         }
-        frames.at = found.len() as u64;
+        (frames.sum, frames.at) = (found, found.len() as u64);
         Ok(frames)
     }
 
@@ -374,6 +405,7 @@ pub struct BackupReader<R> {
     digest: DigestSum,
     /// The host's own state, to compare it with the header.
     meta: Tables,
+    files: FileChecker,
 }
 
 impl<R: Read> BackupReader<R> {
@@ -396,6 +428,7 @@ impl<R: Read> BackupReader<R> {
             rows: 0,
             digest: DigestSum::default(),
             meta: Tables::default(),
+            files: FileChecker::default(),
         })
     }
 
@@ -407,6 +440,11 @@ impl<R: Read> BackupReader<R> {
     /// Rows read so far.
     pub fn rows(&self) -> u64 {
         self.rows
+    }
+
+    /// Media files read so far.
+    pub(crate) fn files(&self) -> u64 {
+        self.files.count
     }
 
     /// Bytes read so far.
@@ -421,11 +459,23 @@ impl<R: Read> BackupReader<R> {
 
     /// Reads one frame and visits its rows.
     pub fn step(&mut self, visit: &mut Visit<'_>) -> Result<Progress, InvalidBackup> {
+        self.step_with_files(visit, &mut |_, _| {})
+    }
+
+    /// Reads one frame, and visits its rows or its part of a media file.
+    pub(crate) fn step_with_files(
+        &mut self,
+        visit: &mut Visit<'_>,
+        visit_file: &mut VisitFile<'_>,
+    ) -> Result<Progress, InvalidBackup> {
         let at = self.frames.at;
         self.frames.next()?;
         let body = std::mem::take(&mut self.frames.body);
         let next = match body.split_first() {
             Some((&ROWS, rest)) => self.chunk(at, rest, visit).map(|()| Progress::More),
+            Some((&FILE, rest)) => {
+                self.files.part(rest, visit_file).map(|()| Progress::More).map_err(|why| damaged(at, why))
+            }
             Some((&END, rest)) => self.end(at, rest).map(|()| Progress::Done),
             Some(_) | None => Err(damaged(at, "expected rows or the end marker")),
         };
@@ -471,6 +521,7 @@ impl<R: Read> BackupReader<R> {
         if !self.head.describes(&commit::store_state(&self.meta)) {
             return Err(damaged(at, "the header does not match the rows"));
         }
+        self.files.finish().map_err(|why| damaged(at, why))?;
         self.frames.finish()
     }
 }
@@ -504,7 +555,7 @@ pub fn restore_rows<R: Read>(
         }
         let (step, _) = store.write(|rows| {
             let mut bytes = 0;
-            while bytes < limits::RESTORE_BATCH_BYTES {
+            while bytes < limits::RESTORE_BATCH_BYTES && !is_cancelled() {
                 let step = reader.step(&mut |table, key, value| {
                     bytes += key.len() + value.len();
                     rows.put(table, key, value);

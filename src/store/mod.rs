@@ -15,6 +15,7 @@ mod memory;
 #[cfg(test)]
 mod suite;
 
+pub(crate) use backup::write_backup_with_files;
 pub use backup::{
     BackupHead, BackupReader, CreateError, InvalidBackup, Progress, RestoreError, restore_rows, write_backup,
 };

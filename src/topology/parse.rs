@@ -13,6 +13,7 @@ use toml::Spanned;
 use super::acme::RawAcme;
 use super::address::{name_and_port, unresolved};
 use super::dns::RawDns;
+use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::Settings;
 use super::source::{Source, TopologyError};
@@ -44,6 +45,8 @@ struct RawTopology {
     web: RawWeb,
     #[serde(default)]
     people: RawPeople,
+    #[serde(default)]
+    media: RawMedia,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     #[serde(default)]
@@ -278,6 +281,7 @@ impl Checker<'_> {
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
             floating_address: raw.web.floating_address,
+            media: raw.media.config(),
             ..Settings::default()
         })
     }

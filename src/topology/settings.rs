@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use super::acme::Acme;
 use super::address::unresolved;
 use super::dns::Dns;
+use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
 use crate::id::{HostId, ProcessId};
 
@@ -20,6 +21,8 @@ pub(crate) struct Settings {
     pub(crate) dns: Option<Dns>,
     /// The address that keepalived moves to a machine whose gateway is ready.
     pub(crate) floating_address: Option<IpAddr>,
+    /// The limits and the maintenance of media files.
+    pub(crate) media: MediaConfig,
     /// The `public` address of each host that has one.
     pub(super) public: BTreeMap<HostId, IpAddr>,
     /// The `listen` address of each process that has one.

@@ -17,9 +17,8 @@ use crate::cli::session::{Credentials, Session};
 use crate::cli::tasks::interrupted;
 use crate::id::HostId;
 use crate::ops::export::check_has_all_data;
-use crate::runtime::{
-    BackupError, BackupHead, BackupSummary, Blame, HostPlace, create_backup, hosts_here, restore_backup, verify_backup,
-};
+use crate::runtime::backup::{BackupContents, create, restore, verify};
+use crate::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
 
 /// How long a running cluster may take to say how its hosts are.
 const STATUS_WAIT: Duration = Duration::from_secs(3);
@@ -105,8 +104,13 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
             working.await
         }
     };
-    let summary = joined.map_err(|error| Failure::failed(format!("the backup was interrupted: {error}")))??;
-    context.output.print(work.to_json(&summary), &work.to_text(&summary))
+    let contents = joined.map_err(|error| Failure::failed(format!("the backup was interrupted: {error}")))??;
+    if contents.missing_files > 0 {
+        let message =
+            format!("no reachable host has {} of the media files: see `gaggle status`", contents.missing_files);
+        context.output.notice("missing-media", &message);
+    }
+    context.output.print(work.to_json(&contents), &work.to_text(&contents))
 }
 
 /// Refuses a host that has begun with an empty disk, and waits for its data: the file would be sound, and worthless. Its store
@@ -155,16 +159,16 @@ fn local_host_place(file: &TopologyFile, named: Option<HostId>) -> Result<HostPl
 }
 
 impl Work {
-    fn perform(&self, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
+    fn perform(&self, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
         match self {
-            Self::Create(place, file) => create_backup(place, file, cancel),
-            Self::Verify(file) => verify_backup(file, cancel),
-            Self::Restore(place, file) => restore_backup(place, file, cancel),
+            Self::Create(place, file) => create(place, file, cancel),
+            Self::Verify(file) => verify(file, file, cancel),
+            Self::Restore(place, file) => restore(place, file, cancel),
         }
     }
 
-    fn to_json(&self, summary: &BackupSummary) -> Value {
-        let BackupSummary { head, rows, bytes } = summary;
+    fn to_json(&self, contents: &BackupContents) -> Value {
+        let BackupSummary { head, rows, bytes } = &contents.summary;
         let vector: Map<String, Value> =
             head.vector.iter().map(|(origin, seq)| (origin.to_string(), json!(seq.0))).collect();
         let (done, file) = match self {
@@ -174,18 +178,20 @@ impl Work {
         };
         json!({"backup": done, "file": file.display().to_string(), "cluster": head.cluster,
                "host": head.host.to_string(), "made": rfc3339(head.made), "entries": head.entries, "vector": vector,
-               "digest": head.digest.to_string(), "rows": rows, "bytes": bytes})
+               "digest": head.digest.to_string(), "rows": rows, "bytes": bytes, "media_files": contents.files})
     }
 
-    fn to_text(&self, summary: &BackupSummary) -> String {
-        let BackupSummary { head, rows, bytes } = summary;
+    fn to_text(&self, contents: &BackupContents) -> String {
+        let BackupSummary { head, rows, bytes } = &contents.summary;
         let made = seconds_text(head.made);
         let (bytes, digest) = (bytes_text(*bytes), head.digest.to_string());
         let BackupHead { host, entries, cluster, .. } = head;
         // Anybody may have written the file.
         let cluster = escape(cluster);
-        let what =
-            format!("host {host} of {cluster} at {made}: {entries} entries, {rows} rows, {bytes}, digest {digest:.12}");
+        let media = if contents.files > 0 { format!("{} media files, ", contents.files) } else { String::new() };
+        let what = format!(
+            "host {host} of {cluster} at {made}: {entries} entries, {rows} rows, {media}{bytes}, digest {digest:.12}"
+        );
         match self {
             Self::Create(_, file) => format!("{}: saved {what}", escape(&file.to_string_lossy())),
             Self::Verify(file) => format!("{}: valid backup of {what}", escape(&file.to_string_lossy())),

@@ -30,6 +30,7 @@
 
 mod cluster;
 mod handle;
+mod media;
 pub(super) mod read;
 mod stream;
 pub(super) mod write;

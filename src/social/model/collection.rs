@@ -56,6 +56,8 @@ pub(crate) enum ValueType {
     Text(usize),
     /// A struct with tagged fields, of at most `RECORD_BYTES_MAX`. The function checks its bytes.
     Typed(fn(&[u8]) -> bool),
+    /// An attachment. The record keeps its files until it is overwritten.
+    Media,
 }
 
 /// The value type `T`.
@@ -115,7 +117,7 @@ macro_rules! collections {
 
             /// The declaration of this collection.
             pub(crate) fn schema(self) -> Schema {
-                use ValueType::{Text, Toggle};
+                use ValueType::{Media, Text, Toggle};
                 use Writers::{Operators, Owner};
                 match self {
                     $(Self::$name => Schema {
@@ -202,6 +204,12 @@ collections! {
     AcmeIssuer: Id, typed::<acme::Issuer>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
     /// The last attempt to obtain a certificate.
     AcmeAttempt: Id, typed::<acme::Attempt>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// An upload that is not attached yet, by its id. It expires a day after its last write, and a tombstone ends it for good.
+    Upload: Id, Media, Owner(ANY), Local, ("upload", "uploaded"), limits::VERSION_5;
+    /// The profile picture.
+    Avatar: Own, Media, Owner(ANY), Public, ("set a picture for", "set a picture for"), limits::VERSION_5;
+    /// The banner of the profile.
+    Header: Own, Media, Owner(ANY), Public, ("set a header for", "set a header for"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

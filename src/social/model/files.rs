@@ -7,7 +7,6 @@ use data_encoding::HEXLOWER;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::record::RecordKey;
 use super::tagged::positional;
 use crate::id::UserId;
 
@@ -53,11 +52,6 @@ impl MediaId {
     /// The id with these bytes, which the caller draws at random.
     pub(crate) fn new(random: [u8; 16]) -> Self {
         Self(UserId(random))
-    }
-
-    /// The key of the upload's record.
-    pub(crate) fn key<A>(self) -> RecordKey<A> {
-        RecordKey::Id(self.0)
     }
 }
 

@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::account::Register;
+use super::files::MediaFiles;
 use super::post::{Post, PostExtension, PostId, Presentation, Revision};
 use super::record::Record;
 use super::tagged::{self, positional};
@@ -29,6 +30,20 @@ pub enum Payload {
     Trim(Trim),
     /// Edits or deletes a post.
     Revision(Revision),
+}
+
+impl Payload {
+    /// The files that it refers to.
+    pub(crate) fn media_files(&self) -> Vec<MediaFiles> {
+        match self {
+            Self::Post(post) => post.media_files().cloned().collect(),
+            Self::Record(record) => record.attachment().map(|attachment| attachment.files).into_iter().collect(),
+            Self::Revision(revision) => {
+                revision.change.attachments.iter().flatten().map(|attachment| attachment.files.clone()).collect()
+            }
+            Self::Register(_) | Self::Trim(_) => Vec::new(),
+        }
+    }
 }
 
 /// The kind of a payload, as rows store it.

@@ -5,13 +5,14 @@ use serde::{Deserialize, Serialize};
 
 use super::collection::Collection;
 use super::export::ExportCursor;
+use super::files::MediaId;
 use super::post::{ConversationId, PostId};
 use super::record::RecordKey;
 use super::tagged::positional;
 use crate::id::{Hashtag, UserId, VersionVector};
 use crate::limits;
 use crate::replica::keys::Timestamp;
-use crate::time::Hlc;
+use crate::time::{Hlc, Wall};
 
 /// Which posts a reader can handle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -313,6 +314,12 @@ pub enum Query {
     /// One page of a collection of the cluster's own records, after a key. Only for operators.
     #[n(18)]
     ClusterRecords(#[n(0)] Collection, #[n(1)] Option<UserId>),
+    /// The files that the URL of an account's upload serves at a time, as a value. Only for gateways.
+    #[n(20)]
+    MediaFiles(#[n(0)] UserId, #[n(1)] MediaId, #[n(2)] Wall),
+    /// The bytes of media that the caller uses at a time, as a value.
+    #[n(21)]
+    MediaUsage(#[n(0)] Wall),
 }
 
 impl Query {
@@ -347,7 +354,8 @@ impl Query {
             Self::SearchAccounts { .. } | Self::Related { .. } | Self::Export(..) | Self::Devices => true,
             Self::Names { part, .. } => *part == ListPart::JoinedBy,
             Self::Notifications { before, .. } => before.is_some(),
-            Self::Conversations { .. } => true,
+            Self::Conversations { .. } | Self::MediaUsage(_) => true,
+            Self::MediaFiles(..) => false,
             Self::ClusterRecords(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
@@ -356,7 +364,7 @@ impl Query {
 
     /// Whether only a process of the cluster or an operator may send it.
     pub(crate) fn is_for_operators(&self) -> bool {
-        matches!(self, Self::Export(..)) || self.reads_secrets()
+        matches!(self, Self::Export(..) | Self::MediaFiles(..)) || self.reads_secrets()
     }
 
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.

@@ -7,8 +7,10 @@ use std::fmt;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::collection::OperatorRecord;
+pub(crate) use super::attachment::Attachment;
+use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
+use super::files::MediaId;
 use super::post::PostId;
 use super::tagged::{self, positional};
 use crate::id::{Hashtag, PostText, PublicKey, UserId};
@@ -91,6 +93,13 @@ impl RecordKey {
     }
 }
 
+impl MediaId {
+    /// The key of the upload's record.
+    pub(crate) fn key<A>(self) -> RecordKey<A> {
+        RecordKey::Id(self.0)
+    }
+}
+
 /// The value of a record.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -164,6 +173,11 @@ impl Record {
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
     }
 
+    /// Its value, if that is an attachment.
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
+        matches!(self.collection.schema().value, ValueType::Media).then(|| self.value.get()).flatten()
+    }
+
     /// Whether only operators may write it, and `owner` is none.
     pub(crate) fn is_forbidden_to(&self, owner: UserId) -> bool {
         self.collection.is_for_operators() && owner != operator_id() && !self.deletes_account_of(owner)
@@ -188,6 +202,9 @@ impl Record {
             (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
             (Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() <= max,
             (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
+            (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
+                found.check().is_ok() && (self.collection != Collection::Upload || self.key == found.files.id.key())
+            }),
             (Value::On | Value::Text(_) | Value::Typed(_), _) => false,
         };
         match (key_fits, value_fits) {

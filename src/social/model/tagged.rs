@@ -113,6 +113,7 @@ positional!(
     crate::id::VersionVector,
     crate::replica::keys::Timestamp,
     crate::time::Hlc,
+    crate::time::Wall,
 );
 
 #[cfg(test)]

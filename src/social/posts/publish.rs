@@ -18,6 +18,7 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
+use crate::social::uploads;
 use crate::social::viewer::{Viewer, unknown_post};
 
 /// Admits a post.
@@ -41,7 +42,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     let post =
         stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
     post.check(cx.user).map_err(bad_request)?;
-    // ATTACHABLE post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
+    post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
 }
 

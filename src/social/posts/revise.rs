@@ -15,6 +15,7 @@ use crate::social::context::{Context, bad_request};
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Post, PostId, Revision};
 use crate::social::tables::{names, posts};
+use crate::social::uploads;
 use crate::social::viewer::unknown_post;
 
 /// The held entry that has already done what a revision asks for.
@@ -70,8 +71,8 @@ pub(crate) fn check(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
     let Some(Payload::Post(before)) = row.with_payload(cx.rows, *author).effect() else { return Ok(()) };
     let after = before.clone().revised(change);
     after.check(*author).map_err(bad_request)?;
-    // ATTACHABLE let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
-    // ATTACHABLE added.try_for_each(|files| uploads::check_attachable(cx, files))?;
+    let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
+    added.try_for_each(|files| uploads::check_attachable(cx, files))?;
     check_mentions(cx, &before, &after)
 }
 

@@ -8,11 +8,11 @@ use crate::replica::keys;
 use crate::social::accounts::profile;
 use crate::social::auth::{devices, invites};
 use crate::social::context::{Context, Source, bad_request};
-use crate::social::graph;
 use crate::social::model::collection::{Collection, KeyType, Writers};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::posts::publish;
 use crate::social::tables::{names, records};
+use crate::social::{graph, uploads};
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -41,6 +41,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     }
     check_feature(cx, &record)?;
     record.check(cx.user).map_err(bad_request)?;
+    uploads::check_record(cx, &record)?;
     check_change(cx, &record)?;
     if let (RecordKey::Post(post), Value::On) = (&record.key, &record.value) {
         publish::check_toggle(cx, record.collection, post)?;

@@ -44,10 +44,12 @@ impl RecordRow {
     }
 }
 
-/// Whether a record with this subject has a post as its key. It is younger than that post, and is trimmed after it.
-pub(super) fn is_about_post(subject: &[u8]) -> bool {
-    let key = rows::decode_first::<Collection>(subject).map(|collection| collection.schema().key);
-    matches!(key, Some(KeyType::Post | KeyType::OwnPost))
+/// Whether retention removes a record with this subject: one whose key is a post, which is older than it, or an upload,
+/// which has expired long before.
+pub(super) fn is_dependent(subject: &[u8]) -> bool {
+    rows::decode_first::<Collection>(subject).is_some_and(|collection| {
+        collection == Collection::Upload || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
+    })
 }
 
 /// The lists in which a write of a record appears.
@@ -118,6 +120,16 @@ fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, Record
         Walk::Stop
     });
     last
+}
+
+/// Whether any write of a record has this value.
+pub(crate) fn has_had(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey, value: &Value) -> bool {
+    let (prefix, mut found) = (prefix(owner, collection, key), false);
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
+        found = RecordRow::parse(key, row).is_some_and(|(_, row)| row.record.value == *value);
+        if found { Walk::Stop } else { Walk::On }
+    });
+    found
 }
 
 /// Visits all writes of an owner in a collection, by key and then by timestamp.

@@ -8,7 +8,7 @@ use crate::replica::trim::Trim;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{item, names, posts, records, topic};
+use crate::social::tables::{files, item, names, posts, records, topic};
 use crate::time::Hlc;
 
 impl Payload {
@@ -111,7 +111,7 @@ impl payload::Payload for Payload {
     fn lifetime(kind: Kind, subject: &[u8]) -> Lifetime {
         match kind {
             Kind::Post | Kind::Revision => Lifetime::Expiring,
-            Kind::Record if records::is_about_post(subject) => Lifetime::Dependent,
+            Kind::Record if records::is_dependent(subject) => Lifetime::Dependent,
             Kind::Register | Kind::Record | Kind::Trim => Lifetime::Permanent,
         }
     }
@@ -146,6 +146,7 @@ impl payload::Payload for Payload {
         if let Some(old) = old {
             topic::remove(rows, effect, &old.topics(effect.user));
             posts::count_restricted(rows, effect, -1);
+            files::remove(rows, effect, old);
         }
     }
 
@@ -153,6 +154,7 @@ impl payload::Payload for Payload {
         if let Some((cause, new)) = new {
             topic::add(rows, effect, &cause.entries, &new.topics(effect.user));
             posts::count_restricted(rows, effect, 1);
+            files::add(rows, effect, cause, new);
         }
         match effect.kind {
             Kind::Register => names::index(rows, effect.user),

@@ -39,7 +39,7 @@ pub(crate) enum Topic {
 }
 
 impl Topic {
-    /// The prefix of its rows' keys. No topic's prefix starts with another's.
+    /// The prefix of its rows' keys. No topic's prefix starts with another's. Those from 0x80 on index files.
     pub(crate) fn key(&self) -> Vec<u8> {
         match self {
             Self::By(user) => [&[0][..], &user.0].concat(),

@@ -148,12 +148,12 @@ fn removed_moved_and_repeated_frames_are_found() {
 #[test]
 fn other_files_and_newer_formats_are_refused() {
     let bytes = backup(&store(1, 3));
-    let newer = [&MAGIC[..], &2_u32.to_be_bytes(), &bytes[16..]].concat();
+    let newer = [&MAGIC[..], &3_u32.to_be_bytes(), &bytes[16..]].concat();
     let fault = read(&newer).unwrap_err();
-    assert!(matches!(fault, InvalidBackup::Newer { what: "backup format", found: 2, newest: 1 }), "{fault}");
+    assert!(matches!(fault, InvalidBackup::Newer { what: "backup format", found: 3, newest: 2 }), "{fault}");
     assert!(matches!(read(b"a file that is something else"), Err(InvalidBackup::OtherFile)));
     let head = BackupHead { disk_format: FORMAT + 1, ..read(&bytes).unwrap().0 };
-    let fault = read(&Writer::begin(Vec::new(), &head).unwrap().end().unwrap()).unwrap_err();
+    let fault = read(&Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap().end().unwrap()).unwrap_err();
     assert!(matches!(fault, InvalidBackup::Newer { what: "disk format", .. }), "{fault}");
 }
 
@@ -167,7 +167,7 @@ fn a_length_over_the_limit_is_refused() {
 
 /// The error for a file with these rows and valid checksums.
 fn fault_of(head: &BackupHead, rows: &[(Table, &[u8], &[u8])]) -> String {
-    let mut writer = Writer::begin(Vec::new(), head).unwrap();
+    let mut writer = Writer::begin(Vec::new(), head, VERSION_ROWS_ONLY).unwrap();
     rows.iter().for_each(|(table, key, value)| writer.row(*table, key, value).unwrap());
     read(&writer.end().unwrap()).unwrap_err().to_string()
 }
@@ -189,7 +189,7 @@ fn unordered_rows_and_wrong_headers_are_found() {
     assert!(fault_of(&BackupHead { entries: 9, ..head.clone() }, &rows).contains("the header"));
     let mut unknown = vec![ROWS, 99];
     unknown.extend([0, 1, 0, 0, 0, 0, b'k']);
-    let mut writer = Writer::begin(Vec::new(), &head).unwrap();
+    let mut writer = Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap();
     writer.frame(&unknown).unwrap();
     assert!(read(&writer.out).unwrap_err().to_string().contains("no table 99"));
 }
@@ -202,7 +202,7 @@ fn wrong_bytes_with_valid_checksums_do_no_harm() {
     for (number, frame) in places.windows(2).enumerate() {
         for at in frame[0] + 4..frame[1] - SUM_BYTES {
             for change in [1, 0x80, 0xff] {
-                let (mut file, mut sum) = (start().to_vec(), start());
+                let (mut file, mut sum) = (start(VERSION_ROWS_ONLY).to_vec(), start(VERSION_ROWS_ONLY));
                 for (other, frame) in places.windows(2).enumerate() {
                     let (length, mut body) = (&bytes[frame[0]..frame[0] + 4], bytes[frame[0] + 4..frame[1]].to_vec());
                     body.truncate(body.len() - SUM_BYTES);
@@ -264,9 +264,9 @@ proptest! {
     #[test]
     fn arbitrary_bodies_do_no_harm(kind in 0_u8..4, body in proptest::collection::vec(0_u8.., 0..60)) {
         let head = read(&backup(&store(0, 1))).unwrap().0;
-        let mut writer = Writer::begin(Vec::new(), &head).unwrap();
+        let mut writer = Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap();
         writer.frame(&[&[kind][..], &body].concat()).unwrap();
         let _ = read(&writer.out);
-        let _ = read(&[&start()[..], &body].concat());
+        let _ = read(&[&start(VERSION_ROWS_ONLY)[..], &body].concat());
     }
 }

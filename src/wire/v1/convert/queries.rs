@@ -144,6 +144,7 @@ impl Query {
             Self::Hashtags(prefix) => Question::Hashtags(prefix),
             Self::FollowedTags => Question::FollowedTags,
             Self::Totals => Question::Totals,
+            Self::MediaFiles(..) | Self::MediaUsage(_) => return None,
             Self::Export(cursor, _) => Question::Export(cursor),
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;

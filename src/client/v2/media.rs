@@ -1,0 +1,27 @@
+//! The queries that a gateway needs to accept and serve media.
+
+use minicbor::Decode;
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::id::UserId;
+use crate::social::model::files::{MediaFiles, MediaId};
+use crate::social::model::query::Query;
+use crate::social::model::response::QueryResponse;
+
+impl Client {
+    /// The files that the URL of an account's upload serves; `None` if it is unknown, expired, deleted or hidden. Only for
+    /// processes of the cluster.
+    pub(crate) async fn media_files(&self, owner: UserId, id: MediaId) -> Result<Option<MediaFiles>, ClientError> {
+        self.query(Query::MediaFiles(owner, id, self.time()), take_value).await
+    }
+
+    /// The bytes of media that the caller's posts, profile and uploads use.
+    pub(crate) async fn media_usage(&self) -> Result<u64, ClientError> {
+        self.query(Query::MediaUsage(self.time()), |response| take_value(response)?).await
+    }
+}
+
+fn take_value<T: for<'a> Decode<'a, ()>>(response: QueryResponse) -> Option<Option<T>> {
+    if let QueryResponse::Value(value) = response { Some(value.get()) } else { None }
+}

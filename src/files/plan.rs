@@ -1,0 +1,116 @@
+//! Decides what a host fetches, deletes and scrubs. Pure: rows, a listing and the time go in.
+//!
+//! A host deletes its copy of a file only if **every host consents** ([`consent`]), which it does if
+//! - it holds every entry that the proposer held, so it has passed the delete;
+//! - it has no live reference itself, so it has admitted no post that the proposer has yet to see;
+//! - it knows the same released references, so no upload can reach it later and be attached there.
+//!
+//! Released references stay released, so after that only a new upload can refer to the file. That stores the file again
+//! before it writes its record, and a copy that is younger than the grace period is never deleted.
+//! `service/tests/files` simulates this under faults, and shows that each condition is necessary.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::id::HostId;
+use crate::limits;
+use crate::replica::meta::Meta;
+use crate::replica::rows::Rows;
+use crate::social::model::files::FileHash;
+use crate::social::uploads::{self, Needed};
+use crate::time::{Wall, micros};
+use crate::wire::files::Proposal;
+
+/// The number of shards. A file's shard is the first byte of its hash.
+const SHARDS: u64 = 256;
+
+/// A file on this host's disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Listed {
+    pub(crate) bytes: u64,
+    /// When it was last stored.
+    pub(crate) stored: Wall,
+    /// Whether its content was found not to match its hash.
+    pub(crate) is_damaged: bool,
+}
+
+impl Listed {
+    /// Whether the record that refers to it has had time to be written.
+    pub(crate) fn is_past(&self, grace: Duration, now: Wall) -> bool {
+        self.stored.0.saturating_add(micros(grace)) < now.0
+    }
+}
+
+/// How a disk differs from the tables.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Survey {
+    /// The number of files on the disk.
+    pub(crate) files: u64,
+    /// Their total size.
+    pub(crate) bytes: u64,
+    /// The files to fetch.
+    pub(crate) missing: Vec<(FileHash, Needed)>,
+    /// The files to propose for deletion.
+    pub(crate) unused: Vec<FileHash>,
+}
+
+impl Survey {
+    /// Adds the comparison of one shard.
+    pub(crate) fn add(
+        &mut self,
+        needed: &BTreeMap<FileHash, Needed>,
+        listed: &BTreeMap<FileHash, Listed>,
+        grace: Duration,
+        now: Wall,
+    ) {
+        self.files += listed.len() as u64;
+        self.bytes += listed.values().map(|file| file.bytes).sum::<u64>();
+        let is_intact = |hash, bytes| listed.get(hash).is_some_and(|file| !file.is_damaged && file.bytes == bytes);
+        let missing = needed.iter().filter(|(hash, file)| !is_intact(*hash, file.bytes));
+        self.missing.extend(missing.map(|(hash, file)| (*hash, *file)));
+        let unused = listed.iter().filter(|(hash, file)| !needed.contains_key(hash) && file.is_past(grace, now));
+        self.unused.extend(unused.map(|(hash, _)| *hash));
+    }
+}
+
+fn names(hosts: &BTreeSet<HostId>) -> Vec<String> {
+    hosts.iter().map(ToString::to_string).collect()
+}
+
+/// The proposal to delete those of `unused` that the tables do not need.
+pub(crate) fn propose(rows: &dyn Rows, hosts: &BTreeSet<HostId>, unused: &[FileHash], now: Wall) -> Proposal {
+    let files = unused.iter().filter_map(|hash| Some((*hash, uploads::released(rows, *hash, now)?)));
+    let files = files.take(limits::FILES_PROPOSED_MAX).collect();
+    Proposal { hosts: names(hosts), held: Meta::load(rows).vector, files }
+}
+
+/// The proposed files that this host will never need. The proposer asks itself too.
+pub(crate) fn consent(rows: &dyn Rows, hosts: &BTreeSet<HostId>, proposal: &Proposal, now: Wall) -> Vec<FileHash> {
+    let meta = Meta::load(rows);
+    // During a snapshot the rows are not those of the held entries: a delete among them may yet be swept.
+    let is_settled = meta.snapshot.is_none() && meta.unheld.vector.is_empty();
+    // The proposer has not asked a host that it does not know.
+    if !is_settled || proposal.hosts != names(hosts) || !meta.vector.covers(&proposal.held) {
+        return Vec::new();
+    }
+    let agreed = proposal.files.iter().filter(|(hash, known)| uploads::released(rows, *hash, now) == Some(*known));
+    agreed.map(|(hash, _)| *hash).collect()
+}
+
+/// The proposed files to which every host has consented.
+pub(crate) fn collectable(
+    hosts: &BTreeSet<HostId>,
+    proposal: &Proposal,
+    consents: &BTreeMap<HostId, BTreeSet<FileHash>>,
+) -> Vec<FileHash> {
+    let is_agreed = |hash: &FileHash| hosts.iter().all(|host| consents.get(host).is_some_and(|all| all.contains(hash)));
+    proposal.files.iter().map(|(hash, _)| *hash).filter(is_agreed).collect()
+}
+
+/// The shards whose turn to be scrubbed began after `from` and by `to`, if all get one in each `period`. The clock decides,
+/// so a host that restarts often still scrubs every shard.
+pub(crate) fn shards_to_scrub(period: Duration, from: Wall, to: Wall) -> impl Iterator<Item = u8> {
+    let turn = (micros(period) / SHARDS).max(1);
+    let (first, last) = (from.0 / turn + 1, to.0 / turn);
+    (first.max(last.saturating_sub(SHARDS - 1))..=last).map(|turn| turn.to_le_bytes()[0])
+}

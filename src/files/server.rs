@@ -1,0 +1,84 @@
+//! The server of the file protocol. Every process runs one, on its host's folder.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+
+use super::handle::Files;
+use super::transfer::{self, blocking};
+use super::{disk, plan};
+use crate::limits;
+use crate::net::{Link, RecvStream, SendStream};
+use crate::replica::rows::Rows;
+use crate::store::Store;
+use crate::wire::files::{Content, FileRequest, FileResponse};
+
+/// A host's files together with its tables.
+#[derive(Clone)]
+pub(crate) struct FileServer {
+    pub(super) files: Files,
+    pub(super) store: Arc<dyn Store>,
+}
+
+/// Runs one read transaction. Blocks.
+pub(super) fn read<T>(store: &dyn Store, mut reader: impl FnMut(&dyn Rows) -> T) -> io::Result<T> {
+    let mut result = None;
+    store.read(&mut |rows| result = Some(reader(rows))).map_err(io::Error::other)?;
+    result.ok_or_else(|| io::Error::other("the store did not run the read"))
+}
+
+impl FileServer {
+    pub(crate) fn new(files: Files, store: &Arc<dyn Store>) -> Self {
+        Self { files, store: Arc::clone(store) }
+    }
+
+    /// Serves a connection until it ends. The caller has checked that the other side has the key of a process.
+    pub(crate) async fn serve(&self, link: &Link) {
+        link.widen();
+        link.limit_sent(limits::FILE_WINDOW_BYTES);
+        let mut requests = JoinSet::new();
+        while let Ok((mut out, mut input)) = link.accept_bi().await {
+            while requests.try_join_next().is_some() {}
+            let server = self.clone();
+            requests.spawn(async move {
+                if let Err(error) = server.respond(&mut out, &mut input).await {
+                    tracing::debug!(%error, "a file request failed");
+                    // The other side may be gone.
+                    let _ = transfer::send(&mut out, &FileResponse::Failed(error.to_string())).await;
+                }
+            });
+        }
+    }
+
+    async fn respond(&self, out: &mut SendStream, input: &mut RecvStream) -> io::Result<()> {
+        let inner = &self.files.0;
+        let response = match transfer::receive(input).await? {
+            FileRequest::Get(content) => return self.send_file(out, content).await,
+            FileRequest::Put(content) => {
+                let received = transfer::receive_file(input, inner.temporary(content).await?, content).await?;
+                inner.install(received, content.hash).await?;
+                FileResponse::Stored
+            }
+            FileRequest::Collect(proposal) => {
+                let (store, hosts) = (Arc::clone(&self.store), inner.hosts.clone());
+                let consent = move || read(&*store, |rows| plan::consent(rows, &hosts, &proposal, disk::now()));
+                FileResponse::Consent(blocking(consent).await?)
+            }
+        };
+        transfer::send(out, &response).await
+    }
+
+    async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {
+        let (opened, disk) = (self.files.0.open_here(content).await?, self.files.0.disk.clone());
+        let file = opened.ok_or_else(|| io::Error::other("the host does not have the file"))?;
+        transfer::send(out, &FileResponse::Found).await?;
+        let Err(error) = transfer::send_file(out, &Arc::new(file), content).await else { return Ok(()) };
+        // No message may follow a part of a file. A stream that is closed already needs no reset.
+        let _ = out.reset(0_u32.into());
+        if error.kind() == ErrorKind::InvalidData {
+            blocking(move || disk.scrub(content.hash)).await?;
+        }
+        Err(error)
+    }
+}

@@ -1,0 +1,55 @@
+//! The `[media]` table: the limits of uploads, and how files are maintained.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+/// The settings for pictures, video and audio. Each gateway and host applies those of its own file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct MediaConfig {
+    /// The largest picture that may be uploaded.
+    pub(crate) picture_bytes: u64,
+    /// The most pixels of a picture.
+    pub(crate) picture_pixels: u64,
+    /// The largest video or audio file.
+    pub(crate) video_bytes: u64,
+    /// The most that one account may keep.
+    pub(crate) quota_bytes: u64,
+    /// A stored file is kept at least this long, which must be enough to copy it and to write its upload record.
+    pub(crate) grace: Duration,
+    /// Each file is read and verified once in this time.
+    pub(crate) scrub: Duration,
+}
+
+impl Default for MediaConfig {
+    fn default() -> Self {
+        RawMedia::default().config()
+    }
+}
+
+#[derive(Deserialize, Default)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RawMedia {
+    picture_megabytes: Option<NonZeroU32>,
+    picture_megapixels: Option<NonZeroU32>,
+    video_megabytes: Option<NonZeroU32>,
+    quota_megabytes: Option<NonZeroU32>,
+    grace_seconds: Option<NonZeroU32>,
+    scrub_seconds: Option<NonZeroU32>,
+}
+
+impl RawMedia {
+    /// The table with the defaults filled in.
+    pub(super) fn config(&self) -> MediaConfig {
+        let or = |value: Option<NonZeroU32>, default: u64| value.map_or(default, |value| value.get().into());
+        MediaConfig {
+            picture_bytes: or(self.picture_megabytes, 16) * 1_000_000,
+            picture_pixels: or(self.picture_megapixels, 50) * 1_000_000,
+            video_bytes: or(self.video_megabytes, 100) * 1_000_000,
+            quota_bytes: or(self.quota_megabytes, 5_000) * 1_000_000,
+            grace: Duration::from_secs(or(self.grace_seconds, 3_600)),
+            scrub: Duration::from_secs(or(self.scrub_seconds, 14 * 24 * 3_600)),
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The file protocol between hosts. It has connections of its own, so its transfers share no queue with the log.
+//!
+//! Each bidirectional stream carries one [`FileRequest`] and one [`FileResponse`]. A message is a four-byte big-endian
+//! length and tagged fields. A file's bytes follow [`FileRequest::Put`] and [`FileResponse::Found`] unframed.
+
+use minicbor::{Decode, Encode};
+
+use crate::id::VersionVector;
+use crate::social::model::files::FileHash;
+
+/// The ALPN of connections that carry files.
+pub(crate) const ALPN_FILES: &[u8] = b"gaggle-files/1";
+
+/// Identifies a file's content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Content {
+    #[n(0)]
+    pub(crate) hash: FileHash,
+    #[n(1)]
+    pub(crate) bytes: u64,
+}
+
+/// A host's proposal to delete its copies of some files.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Proposal {
+    /// The names of all hosts in the proposer's topology, sorted.
+    #[n(0)]
+    pub(crate) hosts: Vec<String>,
+    /// The entries that the proposer holds. They include those that released the files.
+    #[n(1)]
+    pub(crate) held: VersionVector,
+    /// Each file, with the fingerprint of its released references.
+    #[n(2)]
+    pub(crate) files: Vec<(FileHash, u64)>,
+}
+
+/// What one host asks of another.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) enum FileRequest {
+    /// Store the file that follows.
+    #[n(0)]
+    Put(#[n(0)] Content),
+    /// Send this file.
+    #[n(1)]
+    Get(#[n(0)] Content),
+    /// Say which of these files may be deleted.
+    #[n(2)]
+    Collect(#[n(0)] Proposal),
+}
+
+/// The response to a [`FileRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) enum FileResponse {
+    /// The file is verified and synced.
+    #[n(0)]
+    Stored,
+    /// The file follows.
+    #[n(1)]
+    Found,
+    /// The proposed files that this host has released too.
+    #[n(2)]
+    Consent(#[n(0)] Vec<FileHash>),
+    /// Why the request failed.
+    #[n(3)]
+    Failed(#[n(0)] String),
+}
