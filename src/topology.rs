@@ -12,6 +12,7 @@ mod parse;
 mod settings;
 mod source;
 
+pub(crate) use acme::Acme;
 pub(crate) use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;
