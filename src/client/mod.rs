@@ -106,3 +106,7 @@ pub use crate::topology::AckLevel;
 pub use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus, Written};
 pub use crate::wire::heartbeat::{Duty, Life};
 pub use crate::wire::report::{HostHealth, HostReport};
+
+// For the gateway and the commands.
+pub(crate) use crate::net::LocalStatus;
+pub(crate) use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

@@ -1,14 +1,16 @@
 //! What the driver receives: inputs for the node, and the channels for its answers.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::lanes::Lanes;
 use crate::core::io::{Input, Rank};
 use crate::id::{ClientId, FeedId, ProcessId, PublicKey, SessionToken, VersionVector};
-use crate::net::FrameSender;
+use crate::net::{FrameSender, Usage};
 use crate::wire::client::{ClusterStatus, FeedFrame, Request, StreamRequest};
+use crate::wire::health::ClusterHealth;
 use crate::wire::peer::PeerHello;
 
 /// An event for the driver. Each task uses one channel, so its events arrive in order.
@@ -51,6 +53,8 @@ pub(super) enum Event {
         addr: IpAddr,
         /// Where its replies go. Dropping this ends the connection.
         frames: FrameSender,
+        /// The memory that it is charged for.
+        usage: Arc<Usage>,
     },
     /// A client's request.
     Request {
@@ -77,7 +81,7 @@ pub(super) enum Event {
         frames: mpsc::Sender<FeedFrame>,
     },
     /// Somebody wants to know how this process sees the cluster.
-    Status(oneshot::Sender<ClusterStatus>),
+    Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
     /// The store has failed.
     Failed(String),
     /// End at once, because of a second signal.

@@ -487,7 +487,10 @@ fn check_files(ann: &App) {
     let picture =
         format!("--x\r\ncontent-disposition: form-data; name=file; filename=a.png\r\n\r\n{}", "9".repeat(3 << 20));
     let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
-    for (method, path, cause) in [("POST", "/api/v2/media", "type of file"), ("PATCH", "/api/v1/accounts/update_credentials", "cannot be a file")] {
+    for (method, path, cause) in [
+        ("POST", "/api/v2/media", "type of file"),
+        ("PATCH", "/api/v1/accounts/update_credentials", "cannot be a file"),
+    ] {
         let request = ureq::http::Request::builder().method(method).uri(format!("http://{}{path}", ann.doors[0]));
         let request = request.header("authorization", format!("Bearer {}", ann.token));
         let request = request.header("content-type", "multipart/form-data; boundary=x").body(picture.clone());

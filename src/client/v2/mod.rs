@@ -28,7 +28,9 @@
 //! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
 //! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
 
+mod cluster;
 mod handle;
+mod media;
 pub(super) mod read;
 mod stream;
 mod uploads;
@@ -60,3 +62,7 @@ pub use crate::social::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
 };
 pub use crate::wire::client::Written;
+
+// For the gateway.
+pub(crate) use crate::social::model::acme;
+pub(crate) use crate::social::model::record::key_of;

@@ -2,13 +2,19 @@
 //!
 //! Their positional encoding extends that of the version 1 `Set`, so every stored `Set` is a record.
 
+use std::fmt;
+
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::attachment::Attachment;
+use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
+use super::files::MediaId;
 use super::post::PostId;
 use super::tagged::{self, positional};
 use crate::id::{Hashtag, PostText, PublicKey, UserId};
+use crate::time::Hlc;
 
 /// The cluster version since which an invite record can revoke credentials. An older process would store it and ignore it.
 const LOCKOUT_SINCE: u16 = 3;
@@ -21,6 +27,27 @@ pub(crate) fn operator_key() -> PublicKey {
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub(crate) fn operator_id() -> UserId {
     UserId::of(&operator_key())
+}
+
+/// The key of an [`OperatorRecord`] that is known by a name.
+pub(crate) fn key_of(name: impl AsRef<[u8]>) -> UserId {
+    UserId::of(&PublicKey(blake3::derive_key("gaggle record keys", name.as_ref())))
+}
+
+/// An [`OperatorRecord`] as it is read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Stored<T> {
+    pub(crate) key: UserId,
+    /// The timestamp of its last write.
+    pub(crate) written: Hlc,
+    pub(crate) value: T,
+}
+
+impl<T: OperatorRecord> Stored<T> {
+    /// Decodes an item of a listing.
+    pub(crate) fn decode((key, written, value): (UserId, Hlc, Value)) -> Option<Self> {
+        Some(Self { key, written, value: value.get()? })
+    }
 }
 
 /// The key of a record. A request names an account by its name (`A = String`), an entry by its id.
@@ -65,8 +92,15 @@ impl RecordKey {
     }
 }
 
+impl MediaId {
+    /// The key of the upload's record.
+    pub(crate) fn key<A>(self) -> RecordKey<A> {
+        RecordKey::Id(self.0)
+    }
+}
+
 /// The value of a record.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Value {
     /// A toggle is on.
@@ -77,6 +111,18 @@ pub enum Value {
     Text(PostText),
     /// The tagged bytes of the collection's value type.
     Typed(#[serde(with = "serde_bytes")] Vec<u8>),
+}
+
+/// Omits typed values, which may hold private keys and must not reach a log.
+impl fmt::Debug for Value {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::On => out.write_str("On"),
+            Self::Off => out.write_str("Off"),
+            Self::Text(text) => out.debug_tuple("Text").field(text).finish(),
+            Self::Typed(bytes) => write!(out, "Typed({} bytes)", bytes.len()),
+        }
+    }
 }
 
 impl Value {
@@ -126,6 +172,11 @@ impl Record {
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
     }
 
+    /// Its value, if that is an attachment.
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
+        matches!(self.collection.schema().value, ValueType::Media).then(|| self.value.get()).flatten()
+    }
+
     /// Whether only operators may write it, and `owner` is none.
     pub(crate) fn is_forbidden_to(&self, owner: UserId) -> bool {
         self.collection.is_for_operators() && owner != operator_id() && !self.deletes_account_of(owner)
@@ -150,6 +201,9 @@ impl Record {
             (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
             (Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() <= max,
             (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
+            (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
+                found.check().is_ok() && (self.collection != Collection::Upload || self.key == found.files.id.key())
+            }),
             (Value::On | Value::Text(_) | Value::Typed(_), _) => false,
         };
         match (key_fits, value_fits) {

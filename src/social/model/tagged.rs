@@ -102,7 +102,9 @@ macro_rules! positional {
 pub(super) use positional;
 
 positional!(
+    crate::id::HostId,
     crate::id::PostText,
+    crate::id::ProcessId,
     crate::id::PublicKey,
     crate::id::RequestId,
     crate::id::Seq,
@@ -111,6 +113,7 @@ positional!(
     crate::id::VersionVector,
     crate::replica::keys::Timestamp,
     crate::time::Hlc,
+    crate::time::Wall,
 );
 
 #[cfg(test)]

@@ -13,8 +13,9 @@ use tokio_util::task::TaskTracker;
 
 use crate::client::v2::{Client, Profile};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
+use crate::files::Files;
 use crate::id::PublicKey;
-use crate::topology::Topology;
+use crate::topology::{Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::account_cache::AccountCache;
 use crate::web::server::passwords::PasswordHasher;
@@ -37,6 +38,7 @@ pub(crate) type Routes = Router<Arc<Gateway>>;
 pub(crate) struct Gateway {
     client: Client,
     pub(crate) topology: Topology,
+    pub(crate) files: Files,
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
@@ -50,8 +52,8 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    pub(crate) fn new(client: Client, topology: Topology, addr: SocketAddr) -> Self {
-        let scheme = if topology.web.tls.is_some() { "https" } else { "http" };
+    pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, files: Files, addr: SocketAddr) -> Self {
+        let scheme = if settings.is_https(&topology) { "https" } else { "http" };
         let mut names = vec![format!("{scheme}://{addr}").into()];
         if addr.ip().is_loopback() {
             names.push(format!("{scheme}://localhost:{}", addr.port()).into());
@@ -63,6 +65,7 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
+            files,
             started: Instant::now(),
             names,
             accounts: AccountCache::default(),

@@ -26,12 +26,16 @@ async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
         ann.set_network(Network::Whole);
         ann.open(door);
 
-        bob.wait_until("(document.querySelector('[data-action=show-new]')?.click(), document.querySelector('.gallery canvas'))");
+        bob.wait_until(
+            "(document.querySelector('[data-action=show-new]')?.click(), document.querySelector('.gallery canvas'))",
+        );
         assert_eq!(bob.ask("return document.querySelectorAll('.gallery img').length"), 0, "sensitive pictures wait");
         let height = "return document.querySelector('.gallery').offsetHeight";
         let hidden_height = bob.ask(height);
         bob.click("[data-action=reveal]");
-        bob.wait_until("[...document.querySelectorAll('.gallery img')].map((one) => one.naturalWidth).join() === '32,64'");
+        bob.wait_until(
+            "[...document.querySelectorAll('.gallery img')].map((one) => one.naturalWidth).join() === '32,64'",
+        );
         assert_eq!(bob.ask(height), hidden_height);
         assert_eq!(bob.ask("return document.querySelector('.gallery img').alt"), json!("a flag"));
 
@@ -43,7 +47,9 @@ async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
         ann.post("no picture");
         ann.check(&["no picture".into()]);
         ann.open(&format!("{door}/@ann/media"));
-        ann.wait_until("document.querySelector('main .gallery') && document.querySelectorAll('main article').length === 1");
+        ann.wait_until(
+            "document.querySelector('main .gallery') && document.querySelectorAll('main article').length === 1",
+        );
     })
     .await;
 }

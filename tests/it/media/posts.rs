@@ -28,7 +28,10 @@ fn check_post_and_edits(ann: &App, bob: &App) {
     let new = json!({"media_ids": [one["id"], two["id"]], "sensitive": true});
     let post = elsewhere.call("POST", "/api/v1/statuses", "pictures", &new);
     assert_eq!(ann.call("POST", "/api/v1/statuses", "pictures", &new)["id"], post["id"], "a retry");
-    assert_eq!((ids(&post), &post["content"], &post["sensitive"]), (vec![&one["id"], &two["id"]], &json!(""), &json!(true)));
+    assert_eq!(
+        (ids(&post), &post["content"], &post["sensitive"]),
+        (vec![&one["id"], &two["id"]], &json!(""), &json!(true))
+    );
     let first = &post["media_attachments"][0];
     assert_eq!([&first["description"], &first["meta"]["focus"]], [&json!("a flag"), &json!({"x": -0.5, "y": 0.25})]);
     assert_eq!(download(&first["url"]), download(&one["url"]));
@@ -58,7 +61,8 @@ fn check_post_and_edits(ann: &App, bob: &App) {
 
 fn check_ownership(ann: &App, bob: &App) {
     let media = upload(ann, &samples::photo());
-    let (path, post) = (format!("/api/v1/media/{}", text(&media["id"])), json!({"media_ids": [media["id"]]}).to_string());
+    let (path, post) =
+        (format!("/api/v1/media/{}", text(&media["id"])), json!({"media_ids": [media["id"]]}).to_string());
     assert_eq!(bob.ask("POST", "/api/v1/statuses", &post).0, 422);
     for method in ["GET", "PUT", "DELETE"] {
         assert_eq!(bob.ask(method, &path, "{}").0, 404, "{method}");
