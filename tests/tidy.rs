@@ -38,9 +38,10 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("files", &["replica", "social", "wire", "store", "net"]),
     ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
     ("client", &["replica", "social", "service", "wire", "net"]),
-    ("web", &["files", "client"]),
+    ("media", &[]),
+    ("web", &["files", "client", "media"]),
     ("ops", &["files", "client", "runtime", "web"]),
-    ("cli", &["client", "ops", "runtime", "web"]),
+    ("cli", &["media", "client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
 

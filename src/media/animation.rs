@@ -15,11 +15,14 @@ const FRAMES_MAX: usize = 1_000;
 /// The most pixels in all frames together, which bounds the time to decode them here and in every reader's browser.
 const PIXELS_MAX: u64 = 500_000_000;
 
+/// Copies the blocks of a file that are kept; `None` if one is incomplete.
+type Copier = fn(&[u8]) -> Option<Vec<u8>>;
+
 /// The animation without its metadata; `None` for a still picture. The caller has checked the size of one frame.
 #[expect(clippy::wildcard_enum_match_arm, reason = "no other format is animated")]
 pub(super) fn strip(bytes: &[u8], format: ImageFormat) -> Result<Option<(Format, Vec<u8>)>, MediaError> {
     let input = Cursor::new(bytes);
-    let (format, frames, copy): (_, _, fn(&[u8]) -> Option<Vec<u8>>) = match format {
+    let (format, frames, copy): (_, _, Copier) = match format {
         ImageFormat::Gif => (Format::Gif, GifDecoder::new(input)?.into_frames(), copy_gif),
         ImageFormat::WebP => match WebPDecoder::new(input)? {
             decoder if decoder.has_animation() => (Format::WebP, decoder.into_frames(), copy_webp),

@@ -70,7 +70,6 @@ impl Container {
         if bytes <= max {
             return Ok(());
         }
-        let max = if max.is_multiple_of(1 << 20) { format!("{} MiB", max >> 20) } else { format!("{max} bytes") };
-        Err(MediaError::TooLarge(format!("{what} can have at most {max}")))
+        Err(MediaError::TooLarge(format!("{what} can have at most {} MB", max / 1_000_000)))
     }
 }

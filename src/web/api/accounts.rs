@@ -14,7 +14,7 @@ use crate::web::entities::account::account;
 use crate::web::entities::tag;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
-use crate::web::response::{empty_list, json};
+use crate::web::response::json;
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Routes;
 

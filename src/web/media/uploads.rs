@@ -87,7 +87,9 @@ async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
         return Ok(());
     }
     Err(ApiError::unprocessable(format!(
-        "This file would exceed your storage quota: you use {used} of {quota} bytes. Delete some posts with attachments"
+        "This file would exceed your storage quota: you use {} of {} MB. Delete some posts with attachments",
+        used / 1_000_000,
+        quota / 1_000_000
     )))
 }
 

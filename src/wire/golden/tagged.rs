@@ -22,11 +22,11 @@ use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response};
 
 const NAME: &str = "ann";
 
-fn text() -> PostText {
+pub(super) fn text() -> PostText {
     "hé".parse().unwrap()
 }
 
-fn post_id() -> PostId {
+pub(super) fn post_id() -> PostId {
     PostId { author: user(), request: "r1".parse().unwrap() }
 }
 
@@ -116,7 +116,7 @@ fn queries() -> Vec<Query> {
     queries
 }
 
-fn post_view() -> PostView {
+pub(super) fn post_view() -> PostView {
     let details = PostDetails {
         user: user(),
         created: Hlc(400),

@@ -1,9 +1,15 @@
 //! The messages and entries that wire version 5 adds. New samples go to the end of a list.
 
-use super::{Sample, host, process, sample, status, unhex, user};
+use super::tagged::{post_id, post_view, text};
+use super::{Sample, host, process, sample, status, unhex, user, vector};
+use crate::social::model::account::Profile;
 use crate::social::model::acme;
+use crate::social::model::attachment::{Attachment, Processing};
 use crate::social::model::collection::Collection;
+use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
+use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
 use crate::social::model::query::Query;
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
@@ -61,12 +67,50 @@ fn health() -> Vec<Sample> {
     ]
 }
 
+fn attachments() -> Vec<Sample> {
+    let file = FileRef { hash: FileHash([7; 32]), bytes: 300, content_type: "image/png".into() };
+    let files = MediaFiles { id: MediaId(user()), original: Some(file.clone()), preview: Some(file) };
+    let attachments = Some(vec![Attachment {
+        files: files.clone(),
+        size: Some((400, 300)),
+        preview_size: Some((40, 30)),
+        duration_ms: Some(500),
+        blurhash: Some("00TI:j".into()),
+        description: Some("hé".into()),
+        focus: Some((-50, 25)),
+        processing: Some(Processing { deadline: 500, failure: Some("e".into()) }),
+    }]);
+    let replaced = Some(vec![files.clone()]);
+    let extension = PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() };
+    let new = NewPost { attachments: attachments.clone(), ..NewPost::new(text()) };
+    let revision = Revision { post: post_id(), change: Change { text: Some(text()), presentation: None, attachments } };
+    let execute = |op| RequestBody::Execute { id: post_id().request, op, ack: None };
+    let profile = Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() };
+    let mut post = post_view();
+    post.details.attachments.clone_from(&new.attachments);
+    vec![
+        sample("Post.attachments", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample("Revision.attachments", Payload::Revision(revision.clone())),
+        sample("Execute.Post.attachments", execute(Operation::Post(new))),
+        sample("Execute.Revision.attachments", execute(Operation::Revision(revision))),
+        sample(
+            "Queried.Posts.attachments",
+            Response::Queried(QueryResponse::Posts { posts: vec![post], more: false, cursor: vector() }),
+        ),
+        sample(
+            "Queried.Profiles.pictures",
+            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
+        ),
+    ]
+}
+
 #[test]
 fn every_version_5_message_is_read_from_its_bytes() {
     let samples = [
         // One list for each feature.
         cluster_records(),
         health(),
+        attachments(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);
