@@ -431,6 +431,8 @@ pub(crate) const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
 pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
 /// How much longer its files are kept. A clock that is set back by less cannot revive an upload whose files are gone.
 pub(crate) const UPLOAD_LIFETIME_MARGIN: Duration = Duration::from_secs(3_600);
+/// A stored file is kept at least this long, which is ample time to copy it and to write its upload record.
+pub(crate) const FILE_GRACE: Duration = Duration::from_secs(3_600);
 /// Files in one proposal to delete them. More take several rounds.
 pub(crate) const FILES_PROPOSED_MAX: usize = 1_024;
 /// Pushes, and fetches, of files that a gateway runs at once. More wait.

@@ -35,7 +35,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("core", &["social", "service", "wire"]),
     ("store", &["social", "service"]),
     ("net", &["wire"]),
-    ("files", &["replica", "social", "wire", "store", "net"]),
+    ("files", &["replica", "social", "wire", "service", "store", "net"]),
     ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
     ("client", &["replica", "social", "service", "wire", "net"]),
     ("web", &["files", "client"]),

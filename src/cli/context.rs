@@ -11,6 +11,7 @@ use crate::cli::output::Output;
 use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, IdentityError, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
+use crate::ops::media_folder::MediaFolder;
 pub(crate) use crate::ops::topology_file::TopologyFile;
 use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_TOPOLOGY, shown};
 use crate::topology::ProcessSpec;
@@ -147,6 +148,11 @@ fn remembered_file(profile: &Profile) -> Option<PathBuf> {
 }
 
 impl Context {
+    /// A folder of media files, to exchange with the cluster of the topology file.
+    pub(crate) fn media_folder(&self, path: PathBuf) -> Result<MediaFolder, Failure> {
+        Ok(MediaFolder::new(&self.topology()?, path)?)
+    }
+
     /// The file that was named, or else the one in this folder. For people, [`Self::target_of_profile`] says how far that counts.
     fn topology_path(&self) -> Result<Option<PathBuf>, Failure> {
         if let Some(named) = &self.options.topology {

@@ -46,7 +46,7 @@ pub(crate) fn now() -> Wall {
 }
 
 /// Turns "not found" into `None`.
-fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub(crate) fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         result => result.map(Some),
@@ -233,12 +233,12 @@ impl Disk {
     }
 
     /// Removes a file, unless it was stored within the grace period or a backup is running. Returns whether it did.
-    pub(crate) fn remove(&self, hash: FileHash, grace: Duration) -> io::Result<bool> {
+    pub(crate) fn remove(&self, hash: FileHash) -> io::Result<bool> {
         let Some(_lock) = try_lock(File::open(&self.root)?)? else { return Ok(false) };
         let mut is_removed = false;
         for path in [self.path(hash), self.path(hash).with_extension(DAMAGED)] {
             if let Some(metadata) = found(path.metadata())?
-                && listed(&metadata, &path)?.is_past(grace, now())
+                && listed(&metadata, &path)?.is_past(limits::FILE_GRACE, now())
             {
                 fs::remove_file(&path)?;
                 is_removed = true;

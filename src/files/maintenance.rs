@@ -104,7 +104,7 @@ impl FileServer {
         for shard in 0..=u8::MAX {
             let now = disk::now();
             let needed = read(&*self.store, |rows| uploads::needed(rows, &[shard], now))?;
-            survey.add(&needed, &inner.disk.list(shard)?, inner.config.grace, now);
+            survey.add(&needed, &inner.disk.list(shard)?, limits::FILE_GRACE, now);
         }
         Ok(survey)
     }
@@ -135,7 +135,7 @@ impl FileServer {
         let mut consents: BTreeMap<_, _> = peers.iter().map(|peer| peer.host).zip(others).collect();
         consents.insert(inner.host, own.into_iter().collect());
         let agreed = plan::collectable(&inner.hosts, &proposal, &consents);
-        let remove = move |count, hash| Ok(count + usize::from(inner.disk.remove(hash, inner.config.grace)?));
+        let remove = move |count, hash| Ok(count + usize::from(inner.disk.remove(hash)?));
         blocking(move || agreed.into_iter().try_fold(0, remove)).await
     }
 

@@ -15,6 +15,7 @@ use crate::id::UserId;
 use crate::limits;
 use crate::ops::error::Error;
 use crate::ops::export::line::{Line, Request, name_by_id};
+use crate::ops::media_folder::{MediaFolder, Pushed};
 use crate::ops::reporter::Reporter;
 
 /// Lines in flight: enough to share syncs, and fewer than one connection may have pending.
@@ -34,6 +35,10 @@ pub(crate) struct Summary {
     pub(crate) under_replicated: u64,
     /// Lines without effect, because their target is gone or already in that state.
     pub(crate) unchanged: u64,
+    /// Media files that the lines refer to and that were not given.
+    pub(crate) absent_files: u64,
+    /// Media files that fewer hosts stored than the cluster asks for.
+    pub(crate) under_replicated_files: u64,
     /// Why the last skipped line was skipped.
     pub(crate) skipped: Option<ErrorCode>,
     /// The invalid line that ended the import early. All lines before it were processed.
@@ -60,6 +65,8 @@ pub(crate) struct Importer<'a> {
     pub(crate) client: &'a Client,
     /// The number of hosts in the cluster.
     pub(crate) hosts: u32,
+    /// The media files of the export.
+    pub(crate) media: Option<MediaFolder>,
     pub(crate) reporter: &'a dyn Reporter,
 }
 
@@ -90,7 +97,7 @@ impl Importer<'_> {
                 }
                 line = next_line(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
                     Some((_, text)) if text.trim().is_empty() => {}
-                    Some((number, text)) => match self.validate(number, &text, &mut names).await {
+                    Some((number, text)) => match self.prepare(number, &text, &mut names, &mut summary).await {
                         Ok(request) => next = Some((number, request)),
                         Err(error) => (is_input_open, summary.invalid) = (false, Some(error.at_line(number))),
                     },
@@ -101,14 +108,28 @@ impl Importer<'_> {
         Ok(summary)
     }
 
-    /// Parses a line into its request. `names` are the user names that earlier lines registered.
-    async fn validate(&self, number: u64, text: &str, names: &mut BTreeSet<String>) -> Result<Request, Error> {
+    /// Parses a line into its request, and stores its media files. `names` are the user names that earlier lines registered.
+    async fn prepare(
+        &self,
+        number: u64,
+        text: &str,
+        names: &mut BTreeSet<String>,
+        summary: &mut Summary,
+    ) -> Result<Request, Error> {
         let hint = match number {
             1 => "the file must come from `gaggle export`; for data from Mastodon, see docs/how-to/export.md",
             _ => "fix the line and import the file again",
         };
         let request = Line::parse(text).and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
-        self.check_name(&request, names).await.map(|()| request)
+        self.check_name(&request, names).await?;
+        for file in request.files() {
+            match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {
+                Pushed::Replicated => {}
+                Pushed::UnderReplicated => summary.under_replicated_files += 1,
+                Pushed::Absent => summary.absent_files += 1,
+            }
+        }
+        Ok(request)
     }
 
     /// Rejects a name that another account has in this cluster. If the file has a name twice, the second account gets a

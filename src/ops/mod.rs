@@ -15,6 +15,7 @@ pub(crate) mod import;
 #[allow(dead_code, reason = "`gaggle init` is its first user")]
 pub(crate) mod keepalived;
 pub(crate) mod latency;
+pub(crate) mod media_folder;
 pub(crate) mod mirror;
 pub(crate) mod reporter;
 pub(crate) mod temporary_cluster;

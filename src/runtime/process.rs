@@ -57,6 +57,10 @@ pub struct NodeOptions {
 }
 
 impl NodeOptions {
+    fn file_server(&self, settings: &Settings, store: &Arc<dyn Store>) -> Option<FileServer> {
+        Files::new(&self.topology, &self.base, self.id, settings.media).map(|files| FileServer::new(files, store))
+    }
+
     fn place(&self) -> Result<HostPlace, RunError> {
         let process = self.topology.process(self.id).ok_or(RunError::UnknownProcess(self.id))?;
         Ok(HostPlace { topology: self.topology.clone(), base: self.base.clone(), host: process.host })
@@ -227,8 +231,7 @@ async fn run(
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
-        files: Files::new(&options.topology, &options.base, options.id, settings.media)
-            .map(|files| FileServer::new(files, &store)),
+        files: options.file_server(&settings, &store),
         store,
         keyring,
         clock,

@@ -16,8 +16,6 @@ pub(crate) struct MediaConfig {
     pub(crate) video_bytes: u64,
     /// The most that one account may keep.
     pub(crate) quota_bytes: u64,
-    /// A stored file is kept at least this long, which must be enough to copy it and to write its upload record.
-    pub(crate) grace: Duration,
     /// Each file is read and verified once in this time.
     pub(crate) scrub: Duration,
 }
@@ -35,7 +33,6 @@ pub(super) struct RawMedia {
     picture_megapixels: Option<NonZeroU32>,
     video_megabytes: Option<NonZeroU32>,
     quota_megabytes: Option<NonZeroU32>,
-    grace_seconds: Option<NonZeroU32>,
     scrub_seconds: Option<NonZeroU32>,
 }
 
@@ -48,7 +45,6 @@ impl RawMedia {
             picture_pixels: or(self.picture_megapixels, 50) * 1_000_000,
             video_bytes: or(self.video_megabytes, 100) * 1_000_000,
             quota_bytes: or(self.quota_megabytes, 5_000) * 1_000_000,
-            grace: Duration::from_secs(or(self.grace_seconds, 3_600)),
             scrub: Duration::from_secs(or(self.scrub_seconds, 14 * 24 * 3_600)),
         }
     }

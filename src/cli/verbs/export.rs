@@ -1,5 +1,7 @@
 //! `export`: prints the cluster's history as JSON lines.
 
+use std::path::PathBuf;
+
 use clap::Args;
 
 use crate::cli::context::Context;
@@ -15,7 +17,7 @@ use crate::ops::export::{Exporter, Until};
 /// Export accounts, posts and follows as JSON lines
 #[derive(Debug, Args)]
 #[command(
-    after_help = "For operators. The export contains private and direct posts; their lines have a `visibility` key.\n\nExamples:\n  gaggle export > all.jsonl\n  gaggle export --follow --since \"$(tail -n 1 all.jsonl | jq -r .cursor)\" >> all.jsonl"
+    after_help = "For operators. The export contains private and direct posts; the `visibility` of their lines is `private` or `direct`.\n\nExamples:\n  gaggle export > all.jsonl\n  gaggle export --follow --since \"$(tail -n 1 all.jsonl | jq -r .cursor)\" >> all.jsonl"
 )]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Export {
@@ -28,6 +30,9 @@ pub(crate) struct Export {
     /// Leave out private and direct posts, and every line that refers to one
     #[arg(long)]
     no_private_posts: bool,
+    /// Save the pictures, videos and audio files of the exported lines in this folder
+    #[arg(long, value_name = "FOLDER")]
+    media: Option<PathBuf>,
 }
 
 impl Verb for Export {
@@ -37,11 +42,29 @@ impl Verb for Export {
         let since = self.since.as_deref().map(|text| convert::from_text(text).ok_or_else(invalid)).transpose()?;
         let until = if self.follow { Until::Interrupted } else { Until::CaughtUp };
         let scope = if self.no_private_posts { Scope::Unrestricted } else { Scope::All };
+        let media = self.media.map(|folder| context.media_folder(folder)).transpose()?;
         as_operator(context, async |session| {
             let mut exporter =
                 Exporter::new(session.client(), scope, since.unwrap_or_default(), until, &context.output);
+            let mut unsaved = 0_u64;
             while let Some(page) = exporter.next_page().await? {
+                // Before the lines, so that an import at the other end of a pipe finds the files.
+                for file in page.lines.iter().flat_map(|line| &line.files) {
+                    let notice = match &media {
+                        Some(media) if media.save(file).await? => continue,
+                        Some(_) => Some(format!("no reachable host has the media file {}", file.hash)),
+                        None => (unsaved == 0).then(|| "media files are not saved without --media FOLDER".to_owned()),
+                    };
+                    if let Some(message) = notice {
+                        context.output.notice("missing-media", &message);
+                    }
+                    unsaved += 1;
+                }
                 print(context.output, &page.lines)?;
+            }
+            if media.is_some() && unsaved > 0 {
+                let hint = "export again when `gaggle status` reports healthy";
+                return Err(Failure::failed(format!("{unsaved} media files were not saved")).hint(hint));
             }
             Ok(())
         })

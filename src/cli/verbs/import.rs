@@ -21,6 +21,9 @@ use crate::ops::import::{Importer, Summary};
 pub(crate) struct Import {
     /// A file written by `gaggle export`; '-' reads standard input
     file: PathBuf,
+    /// The folder that `gaggle export --media` filled
+    #[arg(long, value_name = "FOLDER")]
+    media: Option<PathBuf>,
 }
 
 impl Verb for Import {
@@ -33,6 +36,10 @@ impl Verb for Import {
         };
         let hosts = context.target()?.file.map_or(1, |file| file.topology.hosts.len());
         let hosts = u32::try_from(hosts).unwrap_or(u32::MAX);
+        if let Some(folder) = self.media.as_ref().filter(|folder| !folder.is_dir()) {
+            return Err(Failure::usage(format!("{} is not a folder", folder.display())));
+        }
+        let media = self.media.map(|folder| context.media_folder(folder)).transpose()?;
         as_operator(context, async |session| {
             // An unreadable line ends the input. The lines before it are still imported.
             let mut unreadable = None;
@@ -42,7 +49,7 @@ impl Verb for Import {
                 Some((number, text))
             };
             let summary =
-                Importer { client: session.client(), hosts, reporter: &context.output }.run(next_line).await?;
+                Importer { client: session.client(), hosts, media, reporter: &context.output }.run(next_line).await?;
             print(context.output, &summary)?;
             let skipped = summary.skipped.map(|code| Failure::status(Kind::Refused(code)));
             unreadable.or(summary.invalid.map(Failure::from)).or(skipped).map_or(Ok(()), Err)
@@ -50,12 +57,20 @@ impl Verb for Import {
     }
 }
 
-fn print(output: Output, Summary { imported, unchanged, under_replicated, .. }: &Summary) -> Result<(), Failure> {
+fn print(output: Output, summary: &Summary) -> Result<(), Failure> {
+    let Summary { imported, unchanged, under_replicated, absent_files, under_replicated_files, .. } = summary;
     let others = if *unchanged > 0 { format!("; {unchanged} more had no effect") } else { String::new() };
     let text = format!("imported {imported} {}{others}", if *imported == 1 { "line" } else { "lines" });
     read_or_not(output.print(json!({"imported": imported, "idle": unchanged}), &text))?;
+    if *absent_files > 0 {
+        let next = "export them with --media FOLDER, and import again with the same option";
+        output.notice("missing-media", &format!("{absent_files} media files were not imported: {next}"));
+    }
+    let next = "keep the file, and import it again when `gaggle status` reports healthy";
+    if *under_replicated_files > 0 {
+        output.notice("few-copies", &format!("{under_replicated_files} media files had too few copies: {next}"));
+    }
     if *under_replicated > 0 {
-        let next = "keep the file, and import it again when `gaggle status` reports healthy";
         output.notice("few-copies", &format!("{under_replicated} of them had too few copies: {next}"));
     }
     Ok(())

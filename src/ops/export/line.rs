@@ -3,13 +3,14 @@
 //!
 //! Each line has its own version: the lowest that can express it. A version 1 importer ignores unknown keys, and would
 //! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
+//! Likewise a line with attachments has version 3, because an older importer would drop them.
 
 use data_encoding::HEXLOWER;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::client::v2::{
-    Change, Collection, ExportItem, NewPost, Operation, Payload, PostId, Presentation, Record, RecordKey, Revision,
-    Value, Visibility,
+    Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostId, Presentation, Record,
+    RecordKey, Revision, Value, Visibility,
 };
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
@@ -19,6 +20,8 @@ use crate::ops::clock::rfc3339;
 const VERSION_1: u8 = 1;
 /// The version of lines about restricted posts and later collections.
 const VERSION_2: u8 = 2;
+/// The version of lines with attachments.
+const VERSION_3: u8 = 3;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
 
@@ -36,9 +39,13 @@ pub(crate) struct Line {
     pub(crate) by: Option<Actor>,
     #[serde(flatten)]
     pub(crate) event: Event,
-    /// The visibility of the post that the event creates or refers to, if that post is private or direct.
+    /// The visibility of the post that the event creates or refers to, if that post is private or direct. A
+    /// version 3 post always has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visibility: Option<Visibility>,
+    /// The media files that the line refers to. It is written as their hashes, and not read.
+    #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty", serialize_with = "hashes")]
+    pub(crate) files: Vec<FileRef>,
     /// The value for `export --since` that resumes after this line.
     #[serde(default)]
     cursor: String,
@@ -69,9 +76,18 @@ pub(crate) enum Event {
         /// The ids of the accounts that a private or direct post is addressed to.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         recipients: Vec<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        attachments: Option<Vec<RecordValue>>,
     },
     /// The author edited a post.
-    Edit { post: String, text: PostText, presentation: Option<Box<Presentation>> },
+    Edit {
+        post: String,
+        text: PostText,
+        presentation: Option<Box<Presentation>>,
+        /// The new attachments; without the key, the edit keeps them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        attachments: Option<Vec<RecordValue>>,
+    },
     /// The author deleted a post.
     Delete { post: String },
     /// A record changed. Its subject is another account, a post, a hashtag or, if none is given, the acting account.
@@ -138,6 +154,33 @@ pub(crate) struct Request {
     pub(crate) version: u8,
 }
 
+impl Request {
+    /// The media files that it refers to.
+    pub(crate) fn files(&self) -> Vec<FileRef> {
+        let attachments = match &self.op {
+            Operation::Post(post) => post.attachments.clone(),
+            Operation::Revision(revision) => revision.change.attachments.clone(),
+            Operation::Record(record) => record.attachment().map(|attachment| vec![attachment]),
+            Operation::Register(_) | Operation::RemoveFollower(_) => None,
+        };
+        attachments.iter().flatten().flat_map(|attachment| attachment.files.iter()).cloned().collect()
+    }
+}
+
+fn hashes<S: Serializer>(files: &[FileRef], out: S) -> Result<S::Ok, S::Error> {
+    out.collect_seq(files.iter().map(|file| file.hash.to_string()))
+}
+
+/// Attachments are written as typed values, like the attachment of an avatar.
+fn attachment_values(attachments: Option<&[Attachment]>) -> Option<Vec<RecordValue>> {
+    attachments.map(|all| all.iter().map(|attachment| RecordValue::from(&Value::of(attachment))).collect())
+}
+
+fn parse_attachments(values: Option<Vec<RecordValue>>) -> Result<Option<Vec<Attachment>>, String> {
+    let parse = |value| Value::try_from(value)?.get().ok_or_else(|| "an attachment is invalid".to_owned());
+    values.map(|values| values.into_iter().map(parse).collect()).transpose()
+}
+
 fn post_text(post: &PostId) -> String {
     format!("{}/{}", post.author, post.request)
 }
@@ -171,31 +214,50 @@ impl Line {
                     reply_to: post.reply_to.as_ref().map(post_text),
                     presentation: post.presentation.clone(),
                     recipients: recipients.map(ToString::to_string).collect(),
+                    attachments: attachment_values(post.extension.attachments.as_deref()),
                 }
             }
-            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation, .. } }) => {
-                Event::Edit { post: post_text(post), text: text.clone(), presentation: presentation.clone() }
+            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation, attachments } }) => {
+                Event::Edit {
+                    post: post_text(post),
+                    text: text.clone(),
+                    presentation: presentation.clone(),
+                    attachments: attachment_values(attachments.as_deref()),
+                }
             }
             Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
             Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) => return None,
         };
-        let visibility = item.restricted;
+        let files: Vec<FileRef> = item.payload.media_files().iter().flat_map(|files| files.iter()).cloned().collect();
+        let has_media = !files.is_empty() || matches!(event, Event::Edit { attachments: Some(_), .. });
+        let visibility = match &item.payload {
+            Payload::Post(post) if has_media => Some(post.visibility()),
+            Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {
+                item.restricted
+            }
+        };
         let is_new_collection =
             matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
-        let v = if visibility.is_some() || is_new_collection { VERSION_2 } else { VERSION_1 };
+        let v = if has_media {
+            VERSION_3
+        } else if visibility.is_some() || is_new_collection {
+            VERSION_2
+        } else {
+            VERSION_1
+        };
         let by =
             item.key.map(|key| Actor { user: item.user.to_string(), name: item.name.clone(), key: key.to_string() });
         let (id, at, cursor) = (item.request.clone(), rfc3339(item.at.wall()), convert::to_text(&item.cursor));
-        Some(Self { v, id, at, by, event, visibility, cursor })
+        Some(Self { v, id, at, by, event, visibility, files, cursor })
     }
 
     /// Parses a line. The error says what is wrong with it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let line: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         match line.v {
-            VERSION_1 | VERSION_2 => Ok(line),
-            other => Err(format!("unsupported format version {other}, expected {VERSION_1} or {VERSION_2}")),
+            VERSION_1..=VERSION_3 => Ok(line),
+            other => Err(format!("unsupported format version {other}, expected {VERSION_1} to {VERSION_3}")),
         }
     }
 
@@ -204,7 +266,7 @@ impl Line {
         let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
         let op = match self.event {
             Event::Person { registered } => Operation::register(registered),
-            Event::Post { text, reply_to, presentation, recipients, .. } => {
+            Event::Post { text, reply_to, presentation, recipients, attachments, .. } => {
                 // Always explicit: neither the account's default nor the parent's visibility applies to an imported post.
                 let visibility = match self.visibility {
                     Some(visibility) => visibility,
@@ -222,11 +284,11 @@ impl Line {
                     presentation,
                     visibility: Some(visibility),
                     to,
-                    attachments: None,
+                    attachments: parse_attachments(attachments)?,
                 })
             }
-            Event::Edit { post, text, presentation } => {
-                let change = Change { text: Some(text), presentation, attachments: None };
+            Event::Edit { post, text, presentation, attachments } => {
+                let change = Change { text: Some(text), presentation, attachments: parse_attachments(attachments)? };
                 Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
             Event::Delete { post } => Operation::delete(parse_post(&post)?),
@@ -292,7 +354,9 @@ mod tests {
             (1, to.as_str(), "only a private or direct post"),
             (2, r#","visibility":"secret""#, "unknown variant"),
             (2, r#","visibility":"direct","recipients":["bob"]"#, "an account id must be"),
-            (3, r#","visibility":"direct""#, "unsupported format version 3"),
+            (3, "", "needs `visibility`"),
+            (3, r#","visibility":"public","attachments":[{"cbor":"00"}]"#, "an attachment is invalid"),
+            (4, r#","visibility":"direct""#, "unsupported format version 4"),
         ] {
             assert!(imported(version, fields).unwrap_err().contains(error), "{fields}");
         }

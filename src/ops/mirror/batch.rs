@@ -40,7 +40,7 @@ impl Batch {
                     }
                 }
                 Event::Delete { post } => drop(batch.deletes.insert(post)),
-                Event::Set { setting, person, post, value, .. } if setting.is_public() => {
+                Event::Set { setting, person, post, value, .. } if setting.is_public() && !setting.holds_media() => {
                     let value = match value {
                         RecordValue::Toggle(is_on) => is_on.then(|| "on".to_owned()),
                         RecordValue::Text(text) => Some(text.to_string()),

@@ -23,8 +23,8 @@ use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
-use crate::social::timelines;
 use crate::social::viewer::Viewer;
+use crate::social::{moderation, timelines};
 use crate::time::Hlc;
 
 /// One page of the entries after a cursor.
@@ -106,6 +106,10 @@ impl Page<'_> {
         else {
             return;
         };
+        // The files of a deleted account are collected, so an export could not include them.
+        if !payload.media_files().is_empty() && moderation::check_not_deleted(view.rows, user).is_err() {
+            return;
+        }
         let audience = audience(view.rows, &payload);
         if !self.viewer.may_know(user, audience.as_ref()) {
             return;

@@ -254,6 +254,11 @@ impl Collection {
         self.schema().writers == Writers::Operators
     }
 
+    /// Whether its values are attachments.
+    pub(crate) fn holds_media(self) -> bool {
+        matches!(self.schema().value, ValueType::Media)
+    }
+
     /// Whether everybody may read it.
     pub(crate) fn is_public(self) -> bool {
         self.schema().access == Access::Public

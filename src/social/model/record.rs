@@ -7,8 +7,8 @@ use std::fmt;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::attachment::Attachment;
-use super::collection::OperatorRecord;
+use super::attachment::Attachment;
+pub(crate) use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
 use super::files::MediaId;
 use super::post::PostId;
@@ -156,6 +156,13 @@ pub struct Record<A = UserId> {
 
 positional!(Record<String>, RecordKey<String>, Value);
 
+impl<A> Record<A> {
+    /// Its value, if that is an attachment.
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
+        self.collection.holds_media().then(|| self.value.get()).flatten()
+    }
+}
+
 impl Record {
     /// Whether writing this record deletes its owner's account.
     pub(crate) fn deletes_account_of(&self, owner: UserId) -> bool {
@@ -170,11 +177,6 @@ impl Record {
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
-    }
-
-    /// Its value, if that is an attachment.
-    pub(crate) fn attachment(&self) -> Option<Attachment> {
-        matches!(self.collection.schema().value, ValueType::Media).then(|| self.value.get()).flatten()
     }
 
     /// Whether only operators may write it, and `owner` is none.
