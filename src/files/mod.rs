@@ -18,6 +18,8 @@ mod peers;
 pub(crate) mod plan;
 mod report;
 mod server;
+#[cfg(test)]
+mod tests;
 mod transfer;
 
 pub(crate) use error::FileError;

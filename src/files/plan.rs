@@ -7,7 +7,7 @@
 //!
 //! Released references stay released, so after that only a new upload can refer to the file. That stores the file again
 //! before it writes its record, and a copy that is younger than the grace period is never deleted.
-//! `service/tests/files` simulates this under faults, and shows that each condition is necessary.
+//! The tests simulate this under faults, and show that each condition is necessary.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

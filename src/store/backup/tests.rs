@@ -73,11 +73,9 @@ fn all(store: &dyn Store) -> Vec<(Table, Vec<u8>, Vec<u8>)> {
     found
 }
 
-#[test]
-fn a_backup_has_these_bytes() {
-    let bytes = backup(&store(1, 3));
-    let places = frames(&bytes);
-    // The start, and then a line for each frame, with its length, body and checksum.
+/// The start, and then a line for each frame, with its length, body and checksum.
+fn as_text(bytes: &[u8]) -> String {
+    let places = frames(bytes);
     let mut text = format!("{}\n", HEXLOWER.encode(&bytes[..places[0]]));
     for frame in places.windows(2) {
         let (body, sum) = (frame[0] + 4, frame[1] - SUM_BYTES);
@@ -85,6 +83,12 @@ fn a_backup_has_these_bytes() {
             [&bytes[frame[0]..body], &bytes[body..sum], &bytes[sum..frame[1]]].map(|part| HEXLOWER.encode(part));
         text += &format!("{}\n", parts.join(" "));
     }
+    text
+}
+
+#[test]
+fn a_backup_has_these_bytes() {
+    let text = as_text(&backup(&store(1, 3)));
     assert_eq!(std::fs::read_to_string(GOLDEN).unwrap(), text, "the format has changed, so it needs a new version");
 }
 
@@ -268,5 +272,44 @@ proptest! {
         writer.frame(&[&[kind][..], &body].concat()).unwrap();
         let _ = read(&writer.out);
         let _ = read(&[&start(VERSION_ROWS_ONLY)[..], &body].concat());
+    }
+}
+
+/// The rows of a small store, and files with these contents, each under the hash of its pair's first part.
+fn with_files(files: &[(&[u8], &[u8])]) -> Vec<u8> {
+    let store = store(1, 3);
+    let mut writer = Writer::begin(Vec::new(), &read(&backup(&store)).unwrap().0, VERSION).unwrap();
+    all(&store).iter().for_each(|(table, key, value)| writer.row(*table, key, value).unwrap());
+    writer.flush().unwrap();
+    for (named, content) in files {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        file.write_all(content).unwrap();
+        files::frames(blake3::hash(named).into(), &file.reopen().unwrap(), |body| writer.frame(body)).unwrap();
+    }
+    writer.end().unwrap()
+}
+
+#[test]
+fn a_backup_with_a_file_has_these_bytes() {
+    let recorded = std::fs::read_to_string(GOLDEN.replace("backup-1", "backup-2")).unwrap();
+    let text = as_text(&with_files(&[(b"picture", b"picture")]));
+    assert_eq!(recorded, text, "the format has changed, so it needs a new version");
+}
+
+#[test]
+fn files_come_back_whole_or_the_backup_is_invalid() {
+    let long = vec![7; 2 * limits::BACKUP_CHUNK_BYTES];
+    let mut contents: [&[u8]; 3] = [b"", b"short", &long];
+    contents.sort_by_key(|content| *blake3::hash(content).as_bytes());
+    let bytes = with_files(&contents.map(|content| (content, content)));
+    let (mut reader, mut found) = (BackupReader::open(&bytes[..]).unwrap(), BTreeMap::<_, Vec<u8>>::new());
+    let mut visit = |hash, part: &[u8]| found.entry(hash).or_default().extend(part);
+    while reader.step_with_files(&mut |_, _, _| {}, &mut visit).unwrap() == Progress::More {}
+    assert!(found.values().eq(contents) && reader.files() == 3);
+    let [first, second, _] = contents;
+    for files in
+        [[(first, first), (second, first)], [(first, second), (second, second)], [(second, second), (first, first)]]
+    {
+        assert!(matches!(read(&with_files(&files)), Err(InvalidBackup::Damaged { .. })));
     }
 }

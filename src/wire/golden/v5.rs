@@ -1,14 +1,18 @@
 //! The messages and entries that wire version 5 adds. New samples go to the end of a list.
 
-use super::{Sample, host, process, sample, status, unhex, user};
+use super::{Sample, host, process, sample, status, unhex, user, vector};
 use crate::social::model::acme;
+use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::Collection;
+use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Query;
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
-use crate::time::Hlc;
+use crate::social::model::tagged;
+use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
 
@@ -61,12 +65,43 @@ fn health() -> Vec<Sample> {
     ]
 }
 
+fn files() -> Vec<Sample> {
+    /// A message of the file protocol, whose body is tagged.
+    #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+    #[serde(bound = "T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()>")]
+    struct Body<T>(#[serde(with = "tagged::exact")] T);
+
+    let (hash, id) = (FileHash([7; 32]), MediaId(user()));
+    let content = Content { hash, bytes: 300 };
+    let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
+    let value = Value::of(&Attachment::new(MediaFiles { id, original, preview: None }));
+    let record = |collection: Collection, key| {
+        sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
+    };
+    let proposal = Proposal { hosts: vec![host().to_string()], held: vector(), files: vec![(hash, 500)] };
+    vec![
+        record(Collection::Upload, id.key()),
+        record(Collection::Avatar, RecordKey::Own),
+        record(Collection::Header, RecordKey::Own),
+        sample("Query.MediaFiles", RequestBody::Query(Query::MediaFiles(user(), id, Wall(400)))),
+        sample("Query.MediaUsage", RequestBody::Query(Query::MediaUsage(Wall(400)))),
+        sample("File.Put", Body(FileRequest::Put(content))),
+        sample("File.Get", Body(FileRequest::Get(content))),
+        sample("File.Collect", Body(FileRequest::Collect(proposal))),
+        sample("File.Stored", Body(FileResponse::Stored)),
+        sample("File.Found", Body(FileResponse::Found)),
+        sample("File.Consent", Body(FileResponse::Consent(vec![hash]))),
+        sample("File.Failed", Body(FileResponse::Failed("why".into()))),
+    ]
+}
+
 #[test]
 fn every_version_5_message_is_read_from_its_bytes() {
     let samples = [
         // One list for each feature.
         cluster_records(),
         health(),
+        files(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);

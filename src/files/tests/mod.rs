@@ -1,0 +1,6 @@
+//! Tests of the decisions on real tables in memory, and of the folder on a real disk.
+
+mod disk;
+mod rules;
+mod simulation;
+mod world;

@@ -1,0 +1,175 @@
+//! Scripted cases: what keeps a file, what releases it, and the interleavings that each condition of consent prevents.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::world::{BYTES, HOSTS, Mutant, World, names, owner};
+use crate::files::plan;
+use crate::limits;
+use crate::service::admission::Source;
+use crate::service::commit::Write;
+use crate::service::trim::RetentionLimits;
+use crate::social::model::operation::Operation;
+use crate::social::uploads;
+use crate::time::{Hlc, Wall};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+
+/// An upload of a new content that all hosts know and have.
+fn upload(world: &mut World) -> usize {
+    let upload = world.store(&[0, 1, 2], world.uploads.len().try_into().unwrap());
+    world.request(0, world.describe(upload)).unwrap();
+    world.converge();
+    upload
+}
+
+/// The uploads whose files are left after all hosts have collected.
+fn kept(world: &mut World) -> Vec<usize> {
+    world.converge();
+    world.wait(2 * HOUR);
+    (0..HOSTS).for_each(|host| world.collect(host));
+    let is_kept = |upload: &usize| world.hosts.iter().any(|host| host.has(world.uploads[*upload].hash));
+    (0..world.uploads.len()).filter(is_kept).collect()
+}
+
+/// Asserts that a script keeps the guarantee, and breaks it with a mutant.
+fn needs_rule(mutant: Mutant, script: impl Fn(&mut World)) {
+    let run = |mutant| {
+        let mut world = World::new(mutant);
+        script(&mut world);
+        world.check()
+    };
+    assert_eq!(run(None), Ok(()));
+    assert!(run(Some(mutant)).is_err(), "{mutant:?} survives");
+}
+
+#[test]
+fn an_upload_expires_on_one_side_while_the_other_has_posted_it() {
+    let script = |asked: &'static [usize]| {
+        move |world: &mut World| {
+            let upload = upload(world);
+            world.request(2, world.post(upload)).unwrap();
+            world.wait(limits::DAY * 30);
+            world.propose(0);
+            asked.iter().for_each(|other| world.ask(0, *other));
+            world.finish(0);
+        }
+    };
+    needs_rule(Mutant::IgnoresSilentHosts, script(&[1]));
+    needs_rule(Mutant::IgnoresOwnReferences, script(&[1, 2]));
+}
+
+#[test]
+fn a_file_stays_until_every_host_has_passed_the_delete() {
+    needs_rule(Mutant::IgnoresLag, |world| {
+        let upload = upload(world);
+        let post = world.request(0, world.post(upload)).unwrap();
+        world.request(0, Operation::delete(post)).unwrap();
+        world.request(2, world.end(upload)).unwrap();
+        world.replicate(2, 0, usize::MAX);
+        world.replicate(0, 1, usize::MAX);
+        world.wait(2 * HOUR);
+        world.collect(0);
+        world.replicate(0, 2, 1);
+    });
+}
+
+#[test]
+fn an_upload_that_reaches_a_host_after_its_consent_keeps_its_file() {
+    needs_rule(Mutant::IgnoresFingerprint, |world| {
+        let upload = world.store(&[2, 0], 0);
+        world.request(2, world.describe(upload)).unwrap();
+        world.wait(2 * HOUR);
+        world.propose(0);
+        world.ask(0, 1);
+        world.replicate(2, 1, usize::MAX);
+        world.request(1, world.post(upload)).unwrap();
+        world.request(2, world.end(upload)).unwrap();
+        world.ask(0, 2);
+        world.finish(0);
+    });
+}
+
+#[test]
+fn the_same_content_may_be_uploaded_again_during_a_round() {
+    needs_rule(Mutant::SkipsRecheck, |world| {
+        world.store(&[0, 1], 0);
+        world.wait(2 * HOUR);
+        world.propose(0);
+        (1..HOSTS).for_each(|other| world.ask(0, other));
+        let again = world.store(&[1, 0], 0);
+        world.request(1, world.describe(again)).unwrap();
+        world.finish(0);
+    });
+}
+
+#[test]
+fn a_host_with_other_peers_does_not_consent() {
+    let mut world = World::new(None);
+    let upload = world.store(&[0], 0);
+    let (rows, hash, now) = (&world.hosts[0].rows, world.uploads[upload].hash, world.clock(0));
+    let proposal = plan::propose(rows, &names(), &[hash], now);
+    assert_eq!(plan::consent(rows, &names(), &proposal, now), [hash]);
+    let more: BTreeSet<_> = names().into_iter().chain(["new".parse().unwrap()]).collect();
+    assert_eq!(plan::consent(rows, &more, &proposal, now), []);
+}
+
+#[test]
+fn files_go_with_what_refers_to_them() {
+    let world = &mut World::new(None);
+    let [unused, first, edited, old_avatar, avatar, trimmed] = [(); 6].map(|()| upload(world));
+    world.request(0, world.post(trimmed)).unwrap();
+    let post = world.request(0, world.post(first)).unwrap();
+    for op in [world.edit(post.clone(), edited), world.avatar(old_avatar), world.avatar(avatar)] {
+        world.request(0, op).unwrap();
+    }
+    (first..=trimmed).for_each(|upload| drop(world.request(0, world.end(upload)).unwrap()));
+    assert_eq!(kept(world), [unused, first, edited, avatar, trimmed], "the edit history keeps the first picture");
+    assert_eq!(uploads::usage(&world.hosts[1].rows, owner(), world.clock(1)), 5 * BYTES);
+    world.wait(limits::DAY);
+    assert_eq!(kept(world), [first, edited, avatar, trimmed]);
+    world.write(0, Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
+    assert_eq!(kept(world), [first, edited, avatar]);
+    world.request(0, Operation::delete(post)).unwrap();
+    assert!(!world.serves(0, first) && !world.serves(0, edited) && world.serves(0, avatar));
+    assert_eq!(kept(world), [avatar]);
+}
+
+#[test]
+fn only_a_live_upload_can_be_attached() {
+    let world = &mut World::new(None);
+    let [ended, expired, forged] = [(); 3].map(|()| upload(world));
+    let unrecorded = world.store(&[0], 9);
+    let error = world.request_from(Source::Person, 0, world.describe(unrecorded)).unwrap_err();
+    assert!(error.message.contains("HTTP API"), "{error}");
+    // The tombstone wins over a later write on the other side of a partition.
+    world.request(0, world.end(ended)).unwrap();
+    world.request(2, world.describe(ended)).unwrap();
+    world.converge();
+    let other = world.uploads[expired].attachment.files.original.clone();
+    world.uploads[forged].attachment.files.original = other;
+    let is_rejected = |world: &mut World, op| {
+        world.request(0, op).is_err_and(|error| error.message.contains("upload the file again"))
+    };
+    for upload in [ended, forged, unrecorded] {
+        for op in [world.post(upload), world.avatar(upload)] {
+            assert!(is_rejected(world, op), "upload {upload}");
+        }
+    }
+    world.wait(limits::DAY + Duration::from_secs(60));
+    for op in [world.post(expired), world.describe(expired), world.describe(ended)] {
+        assert!(is_rejected(world, op));
+    }
+}
+
+#[test]
+fn every_shard_is_scrubbed_once_in_a_period() {
+    let (period, start) = (Duration::from_secs(2_560), 1_800_000_000_123_456);
+    let at = |second: u64| Wall(start + second * 1_000_000);
+    let mut shards: Vec<u8> =
+        (0..2_560).flat_map(|second| plan::shards_to_scrub(period, at(second), at(second + 1))).collect();
+    shards.sort_unstable();
+    assert_eq!(shards, (0..=u8::MAX).collect::<Vec<_>>());
+    assert_eq!(plan::shards_to_scrub(period, at(0), at(1_000_000)).count(), 256);
+    assert_eq!(plan::shards_to_scrub(period, at(100), at(0)).count(), 0, "the clock was set back");
+}

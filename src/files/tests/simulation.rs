@@ -1,0 +1,211 @@
+//! Seeded runs of uploads, posts and collection under crashes, partitions and disk faults.
+//!
+//! After every step, no acknowledged copy of a served file may be gone. At the end the faults stop, and every disk must
+//! come to hold exactly the needed files. `GAGGLE_FILES_SEEDS=N` runs more seeds.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
+
+use super::world::{HOSTS, Mutant, World};
+use crate::convert::to_usize;
+use crate::limits;
+use crate::service::commit::{self, Write};
+use crate::service::trim::RetentionLimits;
+use crate::social::model::collection::Collection;
+use crate::social::model::operation::Operation;
+use crate::social::model::post::PostId;
+use crate::social::model::record::Value;
+use crate::social::uploads;
+use crate::time::Hlc;
+
+const SEEDS: u64 = 60;
+const STEPS: usize = 300;
+/// The most seeds that it may take to catch a mutant.
+const MUTANT_SEEDS: u64 = 2_000;
+
+struct Run {
+    world: World,
+    random: ChaCha8Rng,
+    /// The side of the partition that each host is on.
+    sides: [usize; HOSTS],
+    /// The uploads that are stored and have no record yet, each with its gateway's host.
+    unrecorded: Vec<(usize, usize)>,
+    /// The acknowledged uploads.
+    recorded: Vec<usize>,
+    posts: Vec<PostId>,
+    /// One disk fails in a run: two copies survive no more.
+    has_had_disk_fault: bool,
+    /// A host with a new disk rejects attachments until it has caught up.
+    catching_up: Option<usize>,
+}
+
+impl Run {
+    fn below(&mut self, end: usize) -> usize {
+        to_usize(self.random.next_u32()) % end
+    }
+
+    /// The index of one of the last three items of a list with this length.
+    fn recent(&mut self, length: usize) -> Option<usize> {
+        length.checked_sub(1 + self.below(3))
+    }
+
+    fn step(&mut self) {
+        let host = self.below(HOSTS);
+        let other = (host + 1 + self.below(HOSTS - 1)) % HOSTS;
+        let is_linked = self.sides[host] == self.sides[other];
+        self.world.wait(Duration::from_secs(1));
+        match self.below(100) {
+            0..30 if self.catching_up != Some(host) => self.act(host, is_linked.then_some(other)),
+            30..40 if is_linked => self.world.replicate(other, host, 1),
+            40..58 if is_linked => self.world.replicate(other, host, usize::MAX),
+            58..63 if is_linked => self.world.repair(host, other),
+            63..75 if self.world.hosts[host].round.is_none() => self.world.propose(host),
+            63..85 => {
+                let reachable = (0..HOSTS).filter(|other| self.sides[*other] == self.sides[host]);
+                reachable.for_each(|other| self.world.ask(host, other));
+            }
+            85..91 => self.world.finish(host),
+            91..95 => self.wait_long(),
+            95..97 => self.sides = [0, self.below(2), self.below(3) / 2],
+            97 => self.sides = [0; HOSTS],
+            98 => self.crash(host),
+            99 if !self.has_had_disk_fault => self.fail_disk(host),
+            _ => {}
+        }
+        let world = &self.world;
+        self.catching_up
+            .take_if(|host| world.hosts.iter().all(|other| world.hosts[*host].held().covers(&other.held())));
+    }
+
+    /// Does what users do. Hosts reject many of these requests, for lack of the upload or the post.
+    fn act(&mut self, host: usize, peer: Option<usize>) {
+        let upload = self.recent(self.recorded.len()).map(|at| self.recorded[at]);
+        let post = self.recent(self.posts.len()).map(|at| self.posts[at].clone());
+        let op = match (self.below(20), upload, post) {
+            (0..3, _, _) => {
+                let (hosts, content) = ([host].into_iter().chain(peer).collect::<Vec<_>>(), self.below(4));
+                return self.unrecorded.push((host, self.world.store(&hosts, content.try_into().unwrap())));
+            }
+            (3..7, _, _) => {
+                let Some((host, upload)) = self.unrecorded.pop() else { return };
+                let written = self.world.request(host, self.world.describe(upload));
+                return self.recorded.extend(written.map(|_| upload));
+            }
+            (7..10, Some(upload), _) => return self.posts.extend(self.world.request(host, self.world.post(upload))),
+            (10, Some(upload), _) => self.world.describe(upload),
+            (11..14, Some(upload), _) => self.world.end(upload),
+            (14, Some(upload), Some(post)) => self.world.edit(post, upload),
+            (15, Some(upload), _) => self.world.avatar(upload),
+            (16..19, _, Some(post)) => Operation::delete(post),
+            (19, _, _) => {
+                let keep = RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 };
+                return drop(self.world.write(host, Write::Trim(keep)));
+            }
+            (_, _, _) => return,
+        };
+        let _ = self.world.request(host, op);
+    }
+
+    /// Lets a grace period pass, or the lifetime of uploads. Requests and rounds have timed out by then.
+    fn wait_long(&mut self) {
+        (0..HOSTS).for_each(|host| self.crash(host));
+        let hours = [2, 2, 23, 26][self.below(4)];
+        self.world.wait(Duration::from_secs(hours * 3_600));
+    }
+
+    /// A host forgets what it was doing.
+    fn crash(&mut self, host: usize) {
+        self.unrecorded.retain(|(gateway, _)| *gateway != host);
+        self.world.hosts[host].round = None;
+    }
+
+    fn fail_disk(&mut self, host: usize) {
+        self.has_had_disk_fault = true;
+        if self.below(2) == 0 {
+            return self.world.damage(host);
+        }
+        self.crash(host);
+        // Every round is connected to the host, and fails with it.
+        self.world.hosts.iter_mut().for_each(|host| host.round = None);
+        self.world.lose_disk(host);
+        self.catching_up = Some(host);
+    }
+
+    /// Ends the faults, and lets repair and collection finish.
+    fn heal(&mut self) -> Result<(), String> {
+        self.world.converge();
+        for _ in 0..2 {
+            (0..HOSTS * HOSTS).for_each(|pair| self.world.repair(pair / HOSTS, pair % HOSTS));
+            self.world.wait(limits::DAY * 2);
+            (0..HOSTS).for_each(|host| self.world.collect(host));
+            self.world.check()?;
+        }
+        let world = &self.world;
+        let digest = |host: usize| commit::store_state(&world.hosts[host].rows).digest;
+        let existing: BTreeSet<_> = world
+            .uploads
+            .iter()
+            .map(|upload| upload.hash)
+            .filter(|hash| world.hosts.iter().any(|host| host.has(*hash)))
+            .collect();
+        for (number, host) in world.hosts.iter().enumerate() {
+            assert_eq!(digest(number), digest(0));
+            let needed = uploads::needed(&host.rows, &[], world.clock(number));
+            if let Some(hash) = host.disk.keys().find(|hash| !needed.contains_key(hash)) {
+                return Err(format!("h{number} keeps the unused file {hash:?}"));
+            }
+            // A file may be gone if its only copy was on the disk that failed. `check` allows no other loss.
+            if let Some(hash) = needed.keys().find(|hash| existing.contains(hash) && !host.has(**hash)) {
+                return Err(format!("h{number} has not repaired {hash:?}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the number of files that were collected during the faults.
+fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
+    let mut run = Run {
+        world: World::new(mutant),
+        random: ChaCha8Rng::seed_from_u64(seed),
+        sides: [0; HOSTS],
+        unrecorded: Vec::new(),
+        recorded: Vec::new(),
+        posts: Vec::new(),
+        has_had_disk_fault: false,
+        catching_up: None,
+    };
+    for step in 0..STEPS {
+        run.step();
+        run.world.check().map_err(|reason| format!("step {step}: {reason}"))?;
+    }
+    let collected = run.world.collected;
+    run.heal()?;
+    run.world.request(0, Operation::set_account(Collection::Suspend, "ann", Value::On)).unwrap();
+    run.heal()?;
+    assert!(run.world.hosts.iter().all(|host| host.disk.is_empty()), "a deleted account keeps files");
+    Ok(collected)
+}
+
+#[test]
+fn no_acknowledged_file_is_lost_and_unused_ones_go() {
+    let seeds = std::env::var("GAGGLE_FILES_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
+    let run = |seed| simulate(seed, None).unwrap_or_else(|reason| panic!("seed {seed}, {reason}"));
+    let collected: usize = (0..seeds).map(run).sum();
+    println!("{seeds} seeds collected {collected} files under faults");
+    assert!(collected as u64 > seeds / 4, "the runs hardly collect anything");
+}
+
+/// The other mutants need rarer interleavings, which `rules` plays out.
+#[test]
+fn the_simulation_catches_its_mutants() {
+    use Mutant::{HasNoGrace, IgnoresOwnReferences, IgnoresSilentHosts, SkipsPush, TrustsDamagedFiles};
+    for mutant in [IgnoresSilentHosts, IgnoresOwnReferences, HasNoGrace, SkipsPush, TrustsDamagedFiles] {
+        let caught = (0..MUTANT_SEEDS).find_map(|seed| Some((seed, simulate(seed, Some(mutant)).err()?)));
+        println!("{mutant:?}: {caught:?}");
+        assert!(caught.is_some(), "{mutant:?} survives");
+    }
+}
