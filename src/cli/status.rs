@@ -111,14 +111,31 @@ pub(crate) fn status_text(output: Output, source: &str, status: &ClusterStatus) 
     text_within(columns(), output, source, status)
 }
 
-/// [`status_text`] with a table of the gateways.
+/// [`status_text`] with tables of the media files and the gateways.
 pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, health: &ClusterHealth) -> String {
-    let text = status_text(output, source, status);
+    let mut text = status_text(output, source, status);
+    let media: Vec<Value> = status.hosts.iter().filter_map(|host| media_row(host, health)).collect();
+    if !media.is_empty() {
+        text += &format!("\n\n{}", table_within(media, columns(), &[]));
+    }
     if health.gateways.is_empty() {
         return text;
     }
     let rows = health.gateways.iter().map(gateway_row).collect();
     format!("{text}\n\n{}", table_within(rows, columns(), &["connections", "certificate_until"]))
+}
+
+/// What the process that maintains a host's media reports. A site without media has no such process.
+fn media_row(host: &HostStatus, health: &ClusterHealth) -> Option<Value> {
+    let reports = health.processes.iter().filter(|report| host.processes.iter().any(|own| own.id == report.process));
+    let gauges = reports.flat_map(|report| &report.gauges);
+    let gauge = |name: &str| gauges.clone().find(|gauge| gauge.name == name).map(|gauge| gauge.value);
+    Some(json!({
+        "host": host.name.to_string(),
+        "media_bytes": gauge("media_bytes")?,
+        "files": gauge("media_files"),
+        "missing": gauge("media_missing_files"),
+    }))
 }
 
 fn gateway_row(gateway: &GatewayStatus) -> Value {
