@@ -19,6 +19,6 @@ mod webm;
 
 pub(crate) use child::run_if_child;
 pub(crate) use detect::ACCEPTED_TYPES;
-pub(crate) use job::Job;
+pub(crate) use job::{Finished, Job};
 pub(crate) use model::{Format, Limits, MediaError, Purpose, Rendition};
 pub(crate) use video::VIDEO_PIXELS_MAX;

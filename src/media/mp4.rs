@@ -1,7 +1,7 @@
 //! MP4, MOV and M4A. Metadata is overwritten in place with padding, so that no sample moves and no offset changes.
 //!
-//! Phones store the location in `udta`, `meta` or `uuid` boxes, and action cameras in a track of its own. Only the boxes
-//! that playback needs are kept, and the samples of tracks other than video and audio are zeroed.
+//! Phones store the location in `udta`, `meta` or `uuid` boxes, and action cameras in a track of its own, and dashcams
+//! between the samples. So only the boxes that playback needs are kept, and only the samples of video and audio tracks.
 
 use std::ops::Range;
 
@@ -28,6 +28,7 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
     let top = children(file, 0..file.len())?;
     let movie = top.iter().find(|atom| &atom.kind == b"moov")?;
     top.iter().find(|atom| &atom.kind == b"mdat")?;
+    let mut tables = Vec::new();
     let is_fragmented = top.iter().any(|atom| &atom.kind == b"moof");
     let mut streams = Streams::new(Format::Mp4, Format::M4a);
     streams.duration_ms = duration_ms(body(file, movie, &[b"mvhd"])?);
@@ -40,14 +41,25 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
             // The sample table does not list the samples of fragments.
             _ if is_fragmented => streams.audio.push(Codec::Other),
             _ => {
-                erase_samples(file, &table)?;
                 erase(file, track);
                 continue;
             }
         }
+        tables.push(table);
+        erase_times(file, track, &[b"tkhd"])?;
+        erase_times(file, track, &[b"mdia", b"mdhd"])?;
         keep_only(file, &find(file, track, &[b"mdia"])?, &[b"mdhd", b"hdlr", b"minf"])?;
         keep_only(file, track, &[b"tkhd", b"edts", b"mdia"])?;
     }
+    // Any other file is converted or rejected.
+    if streams.is_playable() && !is_fragmented {
+        let samples = tables.iter().map(|table| chunks(file, table)).collect::<Option<Vec<_>>>()?;
+        keep_samples(file, &top, samples.concat());
+    }
+    for other in top.iter().filter(|atom| &atom.kind == b"moov").skip(1) {
+        erase(file, other);
+    }
+    erase_times(file, movie, &[b"mvhd"])?;
     keep_only(file, movie, &[b"mvhd", b"trak", b"mvex"])?;
     let root = Atom { kind: [0; 4], start: 0, body: 0..file.len() };
     keep_only(file, &root, &[b"ftyp", b"moov", b"mdat", b"moof", b"mfra", b"sidx", b"styp"])?;
@@ -109,30 +121,54 @@ fn keep_only(file: &mut [u8], parent: &Atom, kept: &[&[u8; 4]]) -> Option<()> {
     Some(())
 }
 
-/// Zeroes the samples that a sample table lists.
-fn erase_samples(file: &mut [u8], table: &Atom) -> Option<()> {
-    let (sizes, runs) = (body(file, table, &[b"stsz"])?.to_vec(), body(file, table, &[b"stsc"])?.to_vec());
+/// Zeroes the times of creation and modification in a header.
+fn erase_times(file: &mut [u8], parent: &Atom, path: &[&[u8; 4]]) -> Option<()> {
+    let header = find(file, parent, path)?.body;
+    let header = file.get_mut(header)?;
+    let end = if *header.first()? == 0 { 12 } else { 20 };
+    header.get_mut(4..end)?.fill(0);
+    Some(())
+}
+
+/// Zeroes all media data outside these ranges.
+fn keep_samples(file: &mut [u8], top: &[Atom], mut kept: Vec<Range<usize>>) {
+    kept.sort_unstable_by_key(|range| range.start);
+    let (mut kept, mut at) = (kept.into_iter().peekable(), 0);
+    for data in top.iter().filter(|atom| &atom.kind == b"mdat").map(|atom| &atom.body) {
+        at = at.max(data.start);
+        while let Some(range) = kept.next_if(|range| range.start < data.end) {
+            file[at..range.start.max(at)].fill(0);
+            at = at.max(range.end);
+        }
+        file[at..data.end.max(at)].fill(0);
+    }
+}
+
+/// The bytes of the samples that a sample table lists; `None` if any are outside the file.
+fn chunks(file: &[u8], table: &Atom) -> Option<Vec<Range<usize>>> {
+    let (sizes, runs) = (body(file, table, &[b"stsz"])?, body(file, table, &[b"stsc"])?);
     let (offsets, width) = match body(file, table, &[b"stco"]) {
-        Some(offsets) => (offsets.to_vec(), 4),
-        None => (body(file, table, &[b"co64"])?.to_vec(), 8),
+        Some(offsets) => (offsets, 4),
+        None => (body(file, table, &[b"co64"])?, 8),
     };
+    let mut ranges = Vec::new();
     let (mut run, mut sample) = (0, 0_usize);
-    for chunk in 0..usize_at(&offsets, 4)? {
+    for chunk in 0..usize_at(offsets, 4)? {
         // A run gives the number of samples in each chunk from its first one on, counted from 1.
-        if run + 1 < usize_at(&runs, 4)? && usize_at(&runs, 8 + (run + 1) * 12)? == chunk + 1 {
+        if run + 1 < usize_at(runs, 4)? && usize_at(runs, 8 + (run + 1) * 12)? == chunk + 1 {
             run += 1;
         }
-        let samples = sample..sample.checked_add(usize_at(&runs, 12 + run * 12)?)?;
+        let samples = sample..sample.checked_add(usize_at(runs, 12 + run * 12)?)?;
         sample = samples.end;
-        let length = match usize_at(&sizes, 4)? {
-            0 => samples.map(|sample| usize_at(&sizes, 12 + sample * 4)).sum::<Option<usize>>()?,
+        let length = match usize_at(sizes, 4)? {
+            0 => samples.map(|sample| usize_at(sizes, 12 + sample * 4)).sum::<Option<usize>>()?,
             size => size.checked_mul(samples.len())?,
         };
         let at = 8 + chunk * width;
-        let start = if width == 4 { usize_at(&offsets, at)? } else { usize::try_from(u64_at(&offsets, at)?).ok()? };
-        file.get_mut(start..start.checked_add(length)?)?.fill(0);
+        let start = if width == 4 { usize_at(offsets, at)? } else { usize::try_from(u64_at(offsets, at)?).ok()? };
+        ranges.push(start..start.checked_add(length).filter(|end| *end <= file.len())?);
     }
-    Some(())
+    Some(ranges)
 }
 
 fn codec(name: &[u8]) -> Codec {

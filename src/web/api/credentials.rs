@@ -129,13 +129,14 @@ async fn update(User(caller): User, request: Request) -> ApiResult {
     let mut pictures = Vec::new();
     for (file, collection) in [(avatar, Collection::Avatar), (header, Collection::Header)] {
         if let Some(file) = file {
-            pictures.push((collection, file.store(&caller, uploads::new_id()?).await?));
+            pictures.push((collection, file.process(&caller).await?));
         }
     }
     for op in ops {
         toggle(&caller.client, op).await?;
     }
     for (collection, picture) in pictures {
+        let picture = picture.store(&caller, uploads::new_id()?).await?;
         uploads::save(&caller, &picture).await?;
         let written = toggle(&caller.client, Operation::set_own(collection, Value::of(&picture))).await;
         uploads::release(&caller, vec![picture.files.id]).await;

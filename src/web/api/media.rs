@@ -6,6 +6,7 @@ use axum::extract::{DefaultBodyLimit, Path, Request};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
+use futures_util::future::OptionFuture;
 
 use crate::client::v2::{Attachment, MediaFiles, Processing};
 use crate::media::Purpose;
@@ -13,18 +14,23 @@ use crate::web::api::common::attachments::Details;
 use crate::web::entities::attachment::attachment;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::form::{self, Received};
-use crate::web::media::uploads;
+use crate::web::media::uploads::{self, Clean};
 use crate::web::response::{empty_object, json};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
 /// How long version 2 waits for a video before it responds, so that most bad files get their error at once.
 const QUICK: Duration = Duration::from_secs(5);
-/// How long processing may take, with its wait for a turn. After that, its gateway is assumed to have died.
-const PROCESSING_MAX: Duration = Duration::from_secs(20 * 60);
+/// How often the deadline in the record is renewed during processing, and how many times at most. The wait for a turn counts.
+const RENEWAL: Duration = Duration::from_secs(60);
+const RENEWALS_MAX: usize = 15;
+/// An upload whose deadline is not renewed for this long has lost its gateway.
+const LEASE: Duration = Duration::from_secs(90);
 /// The pause after which a finished upload is checked once more. A concurrent `PUT` may have written the older state back.
 const RECHECK: Duration = Duration::from_secs(3);
-const TOO_SLOW: &str = "Processing the file was interrupted or took too long. Upload it again";
+const TOO_SLOW: &str = "Converting the file took too long. Export it as H.264 with AAC and upload that";
+/// The web UI recognises this message, and uploads the file again.
+const INTERRUPTED: &str = "Processing was interrupted. Upload the file again";
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -57,8 +63,11 @@ impl NewUpload {
 
     /// Processes and stores the files.
     async fn store(self, caller: Caller) -> ApiResult<Attachment> {
-        let mut upload = with_details(self.file.store(&caller, self.draft.files.id).await?, self.draft);
-        if let Some(thumbnail) = self.thumbnail {
+        // A bad thumbnail must be rejected before anything is stored.
+        let thumbnail = OptionFuture::from(self.thumbnail.map(|file| file.process(&caller))).await.transpose()?;
+        let stored = self.file.process(&caller).await?.store(&caller, self.draft.files.id).await?;
+        let mut upload = with_details(stored, self.draft);
+        if let Some(thumbnail) = thumbnail {
             set_thumbnail(&caller, &mut upload, thumbnail).await?;
         }
         Ok(upload)
@@ -73,7 +82,7 @@ fn with_details(upload: Attachment, from: Attachment) -> Attachment {
     Attachment { description: from.description, focus: from.focus, ..upload }
 }
 
-async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Received) -> ApiResult<()> {
+async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Clean) -> ApiResult<()> {
     let picture = thumbnail.store(caller, upload.files.id).await?;
     (upload.files.preview, upload.preview_size) = (picture.files.original, picture.size);
     upload.blurhash = picture.blurhash;
@@ -100,7 +109,7 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
     if new.file.is_picture() {
         return finish(&caller, &new.store(caller.clone()).await?).await;
     }
-    let (mut draft, owner) = (new.draft.clone(), caller.clone().detached());
+    let (draft, owner) = (new.draft.clone(), caller.clone().detached());
     let mut storing = Box::pin(new.store(owner.clone()));
     if let Ok(upload) = tokio::time::timeout(QUICK, &mut storing).await {
         let upload = upload?;
@@ -110,31 +119,44 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
         entity["url"].take();
         return Ok((StatusCode::ACCEPTED, json(&entity)?).into_response());
     }
-    draft.processing = Some(Processing { deadline: caller.client.time_in(PROCESSING_MAX).0, failure: None });
-    uploads::save(&caller, &draft).await?;
-    let response = respond(&caller, StatusCode::ACCEPTED, &draft);
+    let pending = with_lease(&caller, &draft);
+    uploads::save(&caller, &pending).await?;
     caller.gateway.tasks.spawn(async move {
-        let stored = tokio::time::timeout(PROCESSING_MAX, storing).await;
-        let outcome = stored.unwrap_or_else(|_| Err(ApiError::unprocessable(TOO_SLOW))).unwrap_or_else(|error| {
+        let renewing = async {
+            for _ in 0..RENEWALS_MAX {
+                tokio::time::sleep(RENEWAL).await;
+                record_state(&owner, &with_lease(&owner, &draft)).await;
+            }
+        };
+        let stored = tokio::select! {
+            stored = storing => stored,
+            () = renewing => Err(ApiError::unprocessable(TOO_SLOW)),
+        };
+        let outcome = stored.unwrap_or_else(|error| {
             let failure = Some(error.message().chars().take(300).collect());
             Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft }
         });
-        for pause in [Duration::ZERO, RECHECK] {
-            tokio::time::sleep(pause).await;
-            if let Err(error) = record_outcome(&owner, &outcome).await {
-                tracing::warn!(error = error.message(), "cannot record the outcome of an upload");
-            }
-        }
+        record_state(&owner, &outcome).await;
+        tokio::time::sleep(RECHECK).await;
+        record_state(&owner, &outcome).await;
     });
-    response
+    respond(&caller, StatusCode::ACCEPTED, &pending)
+}
+
+fn with_lease(caller: &Caller, draft: &Attachment) -> Attachment {
+    let processing = Processing { deadline: caller.client.time_in(LEASE).0, failure: None };
+    Attachment { processing: Some(processing), ..draft.clone() }
 }
 
 /// Replaces the record of an upload that is still being processed. It keeps details that have changed meanwhile.
-async fn record_outcome(caller: &Caller, outcome: &Attachment) -> ApiResult<()> {
-    let current = caller.client.upload(outcome.files.id).await?;
-    match current.filter(|current| current.processing.as_ref().is_some_and(|state| state.failure.is_none())) {
-        Some(current) => uploads::save(caller, &with_details(outcome.clone(), current)).await,
-        None => Ok(()),
+async fn record_state(caller: &Caller, new: &Attachment) {
+    let is_pending = |upload: &Attachment| upload.processing.as_ref().is_some_and(|state| state.failure.is_none());
+    let result = match caller.client.upload(new.files.id).await {
+        Ok(Some(current)) if is_pending(&current) => uploads::save(caller, &with_details(new.clone(), current)).await,
+        other => other.map(drop).map_err(ApiError::from),
+    };
+    if let Err(error) = result {
+        tracing::warn!(error = error.message(), "cannot record the state of an upload");
     }
 }
 
@@ -144,7 +166,7 @@ async fn find(caller: &Caller, id: &str) -> ApiResult<Attachment> {
     let upload = uploads::find(caller, id).await?.ok_or_else(ApiError::not_found)?;
     match &upload.processing {
         Some(state) if state.deadline < caller.client.time_in(Duration::ZERO).0 => {
-            Err(ApiError::unprocessable(state.failure.as_deref().unwrap_or(TOO_SLOW)))
+            Err(ApiError::unprocessable(state.failure.as_deref().unwrap_or(INTERRUPTED)))
         }
         Some(_) | None => Ok(upload),
     }
@@ -158,15 +180,16 @@ async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
 async fn update(User(caller): User, Path(id): Path<String>, request: Request) -> ApiResult {
     let (details, [thumbnail]) =
         form::read::<Details, 1>(&caller, request, [("thumbnail", Purpose::Thumbnail)]).await?;
-    let mut upload = find(&caller, &id).await?;
+    let before = find(&caller, &id).await?;
+    let mut upload = before.clone();
     details.apply(&mut upload)?;
     if let Some(thumbnail) = thumbnail {
         if !matches!(upload.kind(), "video" | "audio") {
             return Err(no_thumbnail());
         }
-        set_thumbnail(&caller, &mut upload, thumbnail).await?;
+        set_thumbnail(&caller, &mut upload, thumbnail.process(&caller).await?).await?;
     }
-    finish(&caller, &upload).await
+    if upload == before { respond(&caller, StatusCode::OK, &upload) } else { finish(&caller, &upload).await }
 }
 
 async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {

@@ -277,7 +277,11 @@ async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
     };
     caller.check_read_scope(&post)?;
     let op = match &post.details.boosted_by {
-        None => Operation::delete(post.post_id()),
+        None => {
+            // Their gateway may have died before it ended them, and they would be served again.
+            uploads::release(&caller, added(post.attachments(), &[])).await;
+            Operation::delete(post.post_id())
+        }
         // The user owns the boost, not the post.
         Some(by) if *by == me.name => Operation::set_post(Collection::Boost, post.post_id(), Value::Off),
         Some(_) => return Err(ApiError::not_found()),

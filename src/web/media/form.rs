@@ -10,13 +10,12 @@ use axum::http::{HeaderValue, StatusCode, header};
 use futures_util::StreamExt;
 use serde::de::DeserializeOwned;
 
-use crate::client::Place;
-use crate::id::UserId;
 use crate::media::{Job, Limits, Purpose};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
 use crate::web::server::caller::Caller;
 use crate::web::server::middleware::{BODY_MAX, is_multipart};
+use crate::web::server::upload_slots::UploadPermit;
 
 /// The most bytes that the multipart parser may hold without yielding any. It would buffer a body without boundaries whole.
 const UNPARSED_BYTES_MAX: usize = 4 << 20;
@@ -24,7 +23,7 @@ const UNPARSED_BYTES_MAX: usize = 4 << 20;
 /// A file that has arrived and is not processed yet.
 pub(crate) struct Received {
     pub(super) job: Job,
-    pub(super) permit: Place<UserId>,
+    pub(super) permit: UploadPermit,
 }
 
 /// Reads the parameters of a request, and the files with these names.
@@ -97,13 +96,13 @@ async fn receive(
     if next.as_ref().is_none_or(|chunk| chunk.is_empty()) && part.file_name().is_none_or(str::is_empty) {
         return Ok(None);
     }
-    let permit = caller.gateway.upload_slots.upload(caller.me()?.user)?;
     let config = caller.gateway.files.config();
     let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
     let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
     // The input and the output are on disk at the same time.
     let space = declared.unwrap_or(u64::MAX).min(picture_bytes.max(video_bytes)).saturating_mul(2);
-    let mut job = Job::new(caller.gateway.files.scratch(space)?, purpose, limits).await?;
+    let permit = caller.gateway.upload_slots.upload(caller.me()?.user, space)?;
+    let mut job = Job::new(caller.gateway.files.scratch(permit.all_reserved())?, purpose, limits).await?;
     while let Some(chunk) = next {
         unparsed.store(0, Ordering::Relaxed);
         job.write(&chunk).await?;

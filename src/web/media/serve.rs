@@ -11,18 +11,21 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use futures_util::StreamExt;
 use tokio::io::AsyncReadExt;
 use tokio_util::io::ReaderStream;
 
 use crate::client::v2::{FileRef, MediaId};
+use crate::convert::to_usize;
 use crate::media::Format;
 use crate::web::entities::attachment::{ORIGINAL, PREVIEW, file_name};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::caller::Visitor;
+use crate::web::server::rate_limits::RESPONSE_PART_BYTES;
 use crate::web::server::state::Routes;
 
-/// The bytes that are read at once, which is also what a stalled download holds in memory.
-const CHUNK_BYTES: usize = 128 << 10;
+/// The bytes of a streamed response that are read at once.
+const CHUNK_BYTES: usize = 64 << 10;
 const POLICY: &str = "default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; sandbox";
 /// Shared caches would outlive a delete, and so would a browser's if it were longer.
 const CACHE: &str = "private, max-age=3600";
@@ -63,10 +66,20 @@ async fn serve(visitor: Visitor, Path((owner, id, name)): Path<(String, String, 
     let mut content = visitor.gateway.files.open(&file).await?;
     content.seek(SeekFrom::Start(bytes.start)).map_err(ApiError::internal)?;
     let length = bytes.end - bytes.start;
-    let chunks = ReaderStream::with_capacity(tokio::fs::File::from_std(content).take(length), CHUNK_BYTES);
+    let mut content = tokio::fs::File::from_std(content).take(length);
+    let body = if to_usize(length) < RESPONSE_PART_BYTES {
+        let mut whole = vec![0; to_usize(length)];
+        content.read_exact(&mut whole).await.map_err(ApiError::internal)?;
+        Body::from(whole)
+    } else {
+        let permit = visitor.gateway.upload_slots.download(visitor.addr)?;
+        Body::from_stream(ReaderStream::with_capacity(content, CHUNK_BYTES).inspect(move |_| {
+            let _held = &permit;
+        }))
+    };
     let content_type = Format::of(&file.content_type).map_or("application/octet-stream", Format::content_type);
     let response = response.header(header::CONTENT_TYPE, content_type).header(header::CONTENT_LENGTH, length);
-    response.body(Body::from_stream(chunks)).map_err(ApiError::internal)
+    response.body(body).map_err(ApiError::internal)
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {

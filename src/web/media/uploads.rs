@@ -9,10 +9,11 @@ use crate::client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Op
 use crate::client::{ErrorCode, random_bytes};
 use crate::files::FileError;
 use crate::limits;
-use crate::media::{MediaError, Rendition};
+use crate::media::{Finished, MediaError, Rendition};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::form::Received;
 use crate::web::server::caller::Caller;
+use crate::web::server::upload_slots::UploadPermit;
 
 /// The first pause before an unknown upload is looked up again.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
@@ -53,12 +54,23 @@ impl Received {
         self.job.is_picture()
     }
 
-    /// Processes the file and stores the results durably. Nothing refers to them yet.
+    /// Decodes the file.
+    pub(crate) async fn process(self, caller: &Caller) -> ApiResult<Clean> {
+        let _decoder = caller.gateway.upload_slots.decoder(&self.job).await?;
+        Ok(Clean { finished: self.job.run().await?, _permit: self.permit })
+    }
+}
+
+/// A processed file that is not stored yet.
+pub(crate) struct Clean {
+    finished: Finished,
+    _permit: UploadPermit,
+}
+
+impl Clean {
+    /// Stores the file and its preview durably. Nothing refers to them yet.
     pub(crate) async fn store(self, caller: &Caller, id: MediaId) -> ApiResult<Attachment> {
-        let Self { job, permit: _permit } = self;
-        let decoder = caller.gateway.upload_slots.decoder(&job).await?;
-        let finished = job.run().await?;
-        drop(decoder);
+        let finished = &self.finished;
         let (processed, output, preview) = (&finished.processed, finished.output(), finished.preview());
         let bytes = |path: &Path| path.metadata().map_or(0, |file| file.len());
         check_quota(caller, bytes(&output) + bytes(&preview)).await?;
@@ -84,7 +96,7 @@ async fn store_file(caller: &Caller, path: &Path, rendition: Option<Rendition>) 
 async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
     let (used, quota) = (caller.client.media_usage().await?, caller.gateway.files.config().quota_bytes);
     if used.saturating_add(bytes) <= quota {
-        return Ok(());
+        return caller.gateway.upload_slots.store(caller.me()?.user, bytes);
     }
     Err(ApiError::unprocessable(format!(
         "This file would exceed your storage quota: you use {} of {} MB. Delete some posts with attachments",

@@ -9,4 +9,4 @@ pub(crate) mod passwords;
 pub(crate) mod rate_limits;
 pub(crate) mod state;
 pub(crate) mod tls;
-mod upload_slots;
+pub(crate) mod upload_slots;

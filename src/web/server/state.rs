@@ -65,12 +65,12 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
+            upload_slots: UploadSlots::new(files.config()),
             files,
             started: Instant::now(),
             names,
             accounts: AccountCache::default(),
             tokens: Mutex::default(),
-            upload_slots: UploadSlots::new(),
         }
     }
 

@@ -1,11 +1,18 @@
-//! Limits on the uploads that one gateway receives and processes at once.
+//! Limits on the uploads and downloads of one gateway.
 
-use std::sync::Arc;
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::Instant;
 
+use crate::budget::Budget;
 use crate::client::{Place, Places};
 use crate::id::UserId;
+use crate::media::Job;
+use crate::topology::MediaConfig;
 use crate::web::error::{ApiError, ApiResult};
 
 /// The most uploads in progress, in total and per user. Each has a file on disk.
@@ -13,31 +20,80 @@ const UPLOADS_MAX: usize = 64;
 const USER_UPLOADS_MAX: usize = 6;
 /// The most child processes for pictures, and for videos. They are separate, because a conversion can take minutes.
 const DECODERS_MAX: usize = 2;
+/// The most streamed downloads, in total and per address. Each holds a file descriptor and a few chunks.
+const DOWNLOADS_MAX: usize = 1_024;
+const ADDRESS_DOWNLOADS_MAX: usize = 64;
+/// A user may store this fraction of the quota in an hour. Deleted files leave the quota at once, and the disk only later.
+const QUOTA_SHARE: u64 = 5;
 
-/// The free capacity for uploads.
+/// The free capacity for uploads and downloads.
 pub(crate) struct UploadSlots {
     uploads: Arc<Places<UserId>>,
+    /// The disk space that the uploads in progress may need.
+    reserved: Arc<AtomicU64>,
     pictures: Semaphore,
     videos: Semaphore,
+    start: Instant,
+    stored: Mutex<Budget<UserId>>,
+    downloads: Arc<Places<IpAddr>>,
+}
+
+/// An upload in progress. It counts until it is dropped.
+pub(crate) struct UploadPermit {
+    _place: Place<UserId>,
+    reserved: Arc<AtomicU64>,
+    bytes: u64,
+}
+
+impl UploadPermit {
+    /// The disk space that all uploads in progress may need, this one included.
+    pub(crate) fn all_reserved(&self) -> u64 {
+        self.reserved.load(Ordering::Relaxed)
+    }
+}
+
+impl Drop for UploadPermit {
+    fn drop(&mut self) {
+        self.reserved.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
 }
 
 impl UploadSlots {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(config: &MediaConfig) -> Self {
+        let hourly = (config.quota_bytes / QUOTA_SHARE).max(2 * config.video_bytes.max(config.picture_bytes));
         Self {
             uploads: Places::new(UPLOADS_MAX, USER_UPLOADS_MAX),
+            reserved: Arc::default(),
             pictures: Semaphore::new(DECODERS_MAX),
             videos: Semaphore::new(DECODERS_MAX),
+            start: Instant::now(),
+            stored: Mutex::new(Budget::new(hourly, Duration::from_secs(3_600))),
+            downloads: Places::new(DOWNLOADS_MAX, ADDRESS_DOWNLOADS_MAX),
         }
     }
 
-    /// Admits an upload, which counts until the permit is dropped.
-    pub(crate) fn upload(&self, user: UserId) -> ApiResult<Place<UserId>> {
-        self.uploads.take(user).ok_or_else(|| ApiError::rate_limited(2))
+    /// Admits an upload that may need so many bytes of temporary space.
+    pub(crate) fn upload(&self, user: UserId, bytes: u64) -> ApiResult<UploadPermit> {
+        let _place = self.uploads.take(user).ok_or_else(|| ApiError::rate_limited(2))?;
+        self.reserved.fetch_add(bytes, Ordering::Relaxed);
+        Ok(UploadPermit { _place, reserved: Arc::clone(&self.reserved), bytes })
     }
 
     /// Waits until a child process may decode this job's file.
-    pub(crate) async fn decoder(&self, job: &crate::media::Job) -> ApiResult<SemaphorePermit<'_>> {
+    pub(crate) async fn decoder(&self, job: &Job) -> ApiResult<SemaphorePermit<'_>> {
         let slots = if job.is_picture() { &self.pictures } else { &self.videos };
         slots.acquire().await.map_err(ApiError::internal)
+    }
+
+    /// Counts bytes that are about to be stored against the user's hourly limit.
+    pub(crate) fn store(&self, user: UserId, bytes: u64) -> ApiResult<()> {
+        let now = crate::time::Instant::default() + self.start.elapsed();
+        let taken = self.stored.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, bytes);
+        taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
+    }
+
+    /// Admits a streamed download, which counts until the permit is dropped.
+    pub(crate) fn download(&self, addr: IpAddr) -> ApiResult<Place<IpAddr>> {
+        self.downloads.take(addr).ok_or_else(|| ApiError::rate_limited(2))
     }
 }

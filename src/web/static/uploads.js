@@ -26,6 +26,8 @@ const PROCESSING = 60_000;
 const POLL = 1_000;
 /** Statuses after which the request is repeated. 0 is a network error. */
 const TEMPORARY = [0, 408, 429, 502, 503, 504];
+/** The error after the gateway that was processing a video has died. */
+const INTERRUPTED = /^Processing was interrupted/;
 const STORE = "files";
 
 /** @type {Promise<IDBDatabase> | undefined} */
@@ -129,15 +131,13 @@ async function transfer(key, progress, until) {
   if (!file) throw new Refusal(400, "This browser no longer has the file. Attach it again.");
   report({ file });
   let upload = Date.now() - at < UPLOAD_LIFETIME ? known : undefined;
-  if (!upload) {
-    /** @type {Attachment} */
-    let sent = await sendFile("POST", "/api/v2/media", ["file", file], { onProgress: (sent) => report({ sent }), until });
-    for (let wait = 0; !sent.url; wait = POLL) {
+  while (!upload?.url) {
+    upload = await sendFile("POST", "/api/v2/media", ["file", file], { onProgress: (sent) => report({ sent }), until });
+    for (let wait = 0; upload && !upload.url; wait = POLL) {
       await sleep(wait);
-      sent = await get(`/api/v1/media/${sent.id}`);
+      upload = await get(`/api/v1/media/${upload.id}`).catch((error) => (INTERRUPTED.test(error.message) ? undefined : Promise.reject(error)));
     }
-    await stored((store) => store.put({ file, upload: sent, at: Date.now() }, key));
-    upload = sent;
+    await stored((store) => store.put({ file, upload, at: Date.now() }, key));
   }
   report({ sent: 1, upload });
   return upload;
