@@ -38,6 +38,7 @@ pub mod error;
 mod files;
 pub mod id;
 pub mod limits;
+mod media;
 pub mod net;
 mod ops;
 mod replica;

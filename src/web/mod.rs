@@ -28,6 +28,7 @@ mod entities;
 mod error;
 mod gateway;
 mod ids;
+mod media;
 mod oauth;
 mod params;
 mod readiness;
@@ -38,6 +39,7 @@ mod ui;
 
 #[allow(unused_imports, reason = "`gaggle init` is its first user")]
 pub(crate) use dns::delegation;
+pub(crate) use entities::attachment::original_url;
 pub(crate) use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;

@@ -26,6 +26,7 @@ mod harness;
 mod hosts;
 mod intruders;
 mod kills;
+mod media;
 mod operators;
 mod private_exports;
 mod private_posts;
