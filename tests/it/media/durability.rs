@@ -89,7 +89,7 @@ async fn post_through_a_kill(cluster: &mut Cluster, app: &App) -> Vec<Posted> {
         let (app, count, is_done) = (app.clone(), Arc::clone(&count), Arc::clone(&is_done));
         move || {
             let posts = (1..).take_while(|_| !is_done.load(Relaxed)).map(|number| Posted::new(&app, number));
-            posts.inspect(|_| drop(count.fetch_add(1, Relaxed))).collect::<Vec<_>>()
+            posts.inspect(|_| _ = count.fetch_add(1, Relaxed)).collect::<Vec<_>>()
         }
     };
     let poster = thread::Builder::new().spawn(post_all).unwrap();
