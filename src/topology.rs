@@ -13,6 +13,7 @@ mod settings;
 mod source;
 
 pub(crate) use acme::Acme;
+pub(crate) use address::is_dns_name;
 pub(crate) use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;

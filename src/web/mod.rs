@@ -22,10 +22,10 @@
 
 mod acme;
 mod api;
-#[allow(dead_code, reason = "the gateway starts it once gateways report their readiness")]
 mod dns;
 mod entities;
 mod error;
+mod floating;
 mod gateway;
 mod ids;
 mod media;
@@ -37,7 +37,6 @@ mod server;
 mod token;
 mod ui;
 
-#[allow(unused_imports, reason = "`gaggle init` is its first user")]
 pub(crate) use dns::delegation;
 pub(crate) use entities::attachment::original_url;
 pub(crate) use gateway::run_forever;

@@ -24,6 +24,7 @@ mod pictures;
 mod privacy;
 mod readers;
 mod second_thoughts;
+mod silence;
 
 const PASSWORD: &str = "correct horse";
 

@@ -2,11 +2,13 @@
 
 use super::tagged::{post_id, post_view, text};
 use super::{Sample, host, process, sample, status, unhex, user, vector};
+use crate::id::PublicKey;
 use crate::social::model::account::Profile;
 use crate::social::model::acme;
 use crate::social::model::attachment::{Attachment, Processing};
 use crate::social::model::collection::Collection;
 use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
+use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, Removal};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
@@ -40,6 +42,19 @@ fn cluster_records() -> Vec<Sample> {
     ]
 }
 
+fn membership() -> Vec<Sample> {
+    let (ip, addr) = ("192.0.2.1".parse().ok(), "[::]:443".parse().ok());
+    let machine =
+        Machine { address: "a.example".into(), port: 6101, listen: ip, public: ip, http: addr, metrics: addr };
+    let keys = [0, 1, 2, 3].map(|byte| PublicKey([byte; 32]));
+    vec![
+        record(&Member { issued: 400, keys, founder: user(), token: Some(user()), name: host(), machine }),
+        record(&Grant { founder: user(), name: host(), issued: 400, expires: 500, configuration: user() }),
+        record(&Removal { id: user() }),
+        record(&ConfigurationPart { configuration: user(), index: 1, bytes: vec![1, 2] }),
+    ]
+}
+
 fn health() -> Vec<Sample> {
     let (problem, certificate_expires) = (Some(Alarm::new("code", "problem", "next")), Some(500));
     let report = ProcessReport {
@@ -52,6 +67,7 @@ fn health() -> Vec<Sample> {
         }),
         alarms: problem.iter().cloned().collect(),
         gauges: vec![Gauge { name: "bytes".into(), value: 300 }],
+        floating_clients: vec![([192, 0, 2, 1], 50_000).into()],
     };
     let gateway = GatewayStatus {
         process: process(),
@@ -142,6 +158,7 @@ fn every_version_5_message_is_read_from_its_bytes() {
         // One list for each feature.
         cluster_records(),
         health(),
+        membership(),
         attachments(),
         files(),
     ];
