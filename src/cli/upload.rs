@@ -20,7 +20,7 @@ use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::session::Session;
 use crate::client::v2::{Attachment, MediaId, Operation};
-use crate::client::{AckLevel, random_bytes, token_key};
+use crate::client::{AckLevel, random_bytes, read_code, token_key};
 use crate::error::ErrorCode;
 use crate::id::UserId;
 
@@ -66,8 +66,8 @@ impl<'a> Uploader<'a> {
             );
         }
         let uploader = Self { session, http: http_client(session.gateways())?, token: format!("p.{}", secret()?) };
-        let (username, code) = (session.who_am_i().await?.name, secret()?);
-        let offer = Operation::offer_code(&code, session.client().time_in(CODE_LIFETIME));
+        let (username, code) = (session.who_am_i().await?.name, read_code(&secret()?)?);
+        let offer = Operation::offer_code(code.as_str(), session.client().time_in(CODE_LIFETIME));
         session.write_anew(offer.map_err(failed)?, Some(AckLevel::All)).await?;
         let login = Content::Json(json!({"username": username, "code": code, "token": uploader.token}));
         match uploader.request(Method::POST, "/login", &login).await {
@@ -130,7 +130,8 @@ impl<'a> Uploader<'a> {
                         continue;
                     }
                 };
-                let message = escape(body["error"].as_str().unwrap_or(status.as_str())).to_string();
+                let message = body["error_description"].as_str().or(body["error"].as_str());
+                let message = escape(message.unwrap_or(status.as_str())).to_string();
                 match status.as_u16() {
                     200 => return Ok(body),
                     408 | 429 | 502..=504 => last = format!("{base}: {message}"),
