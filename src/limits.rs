@@ -433,6 +433,8 @@ pub fn disk_low_bytes(size: u64) -> u64 {
 pub(crate) const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
 /// How long after its last write an upload can be attached.
 pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
+/// Writes of one upload's record. Each is a reference that every pass over the files must check.
+pub(crate) const UPLOAD_WRITES_MAX: usize = 32;
 /// How much longer its files are kept. A clock that is set back by less cannot revive an upload whose files are gone.
 pub(crate) const UPLOAD_LIFETIME_MARGIN: Duration = Duration::from_secs(3_600);
 /// A stored file is kept at least this long, which is ample time to copy it and to write its upload record.

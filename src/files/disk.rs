@@ -247,11 +247,17 @@ impl Disk {
         Ok(is_removed)
     }
 
-    /// Reads a file, and sets it aside if it is damaged or unreadable, so that repair replaces it.
+    /// Reads a file, and sets it aside if it is damaged or unreadable, so that repair replaces it. Brings back one that was set
+    /// aside and now matches its hash, as after a passing read error.
     pub(crate) fn scrub(&self, hash: FileHash) -> io::Result<()> {
         let path = self.path(hash);
-        let Some(file) = found(File::open(&path))? else { return Ok(()) };
-        if content_of(&file).is_ok_and(|content| content.hash == hash) {
+        let is_intact = |file: &File| content_of(file).is_ok_and(|content| content.hash == hash);
+        let Some(file) = found(File::open(&path))? else {
+            let aside = path.with_extension(DAMAGED);
+            let is_good = found(File::open(&aside))?.as_ref().is_some_and(is_intact);
+            return if is_good { found(self.install(&aside, hash)).map(drop) } else { Ok(()) };
+        };
+        if is_intact(&file) {
             return Ok(());
         }
         let folder = File::open(&self.root)?;

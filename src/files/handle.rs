@@ -105,7 +105,7 @@ impl Files {
     }
 
     /// Moves a file from a [scratch](Self::scratch) folder into the store, and copies it to as many hosts as a post is.
-    /// Returns the number of hosts that have synced it, which is lower if some are unreachable.
+    /// Returns the number of hosts that have synced it, which is lower only if some are unreachable.
     ///
     /// The file is deleted after the grace period, unless an upload record refers to it by then.
     pub(crate) async fn store(&self, path: &Path, content_type: &str) -> Result<(FileRef, u32), FileError> {
@@ -122,7 +122,12 @@ impl Files {
             let _permit = inner.pushes.acquire().await;
             inner.peers.push(file, content, inner.copies.saturating_sub(1)).await
         });
-        let copies = 1 + pushed.await?;
+        let pushed = pushed.await?;
+        let copies = 1 + pushed.synced;
+        // A post would get its copy on such a host, so its acknowledgement would overstate the durability of its picture.
+        if copies < self.0.copies && pushed.rejected > 0 {
+            return Err(FileError::DiskFull);
+        }
         Ok((FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() }, copies))
     }
 

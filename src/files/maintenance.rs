@@ -156,7 +156,9 @@ impl FileServer {
         let disk = self.files.0.disk.clone();
         for (hash, file) in blocking(move || disk.list(shard)).await? {
             let disk = self.files.0.disk.clone();
-            blocking(move || disk.scrub(hash)).await?;
+            if let Err(error) = blocking(move || disk.scrub(hash)).await {
+                tracing::warn!(file = %hash, %error, "cannot scrub a media file");
+            }
             sleep(Duration::from_micros(file.bytes / SCRUB_RATE)).await;
         }
         Ok(())

@@ -27,6 +27,15 @@ use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
 /// How long one process of a host has to respond before the next one is tried as well.
 const NEXT_PROCESS_AFTER: Duration = Duration::from_millis(150);
 
+/// The result of a push.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Copies {
+    /// The hosts that have synced the file.
+    pub(crate) synced: u32,
+    /// The hosts that are reachable and did not store it.
+    pub(crate) rejected: u32,
+}
+
 /// A connection to one host.
 pub(super) struct Peer {
     pub(super) host: HostId,
@@ -160,15 +169,18 @@ impl Peers {
         None
     }
 
-    /// Copies a file to `wanted` hosts, or to all that take it if those are fewer. Returns the number that have synced it.
-    pub(crate) async fn push(&self, file: File, content: Content, wanted: u32) -> u32 {
-        let (file, mut tried, mut copies) = (Arc::new(file), BTreeSet::new(), 0);
-        while copies < wanted
+    /// Copies a file to `wanted` hosts, or to all that take it if those are fewer.
+    pub(crate) async fn push(&self, file: File, content: Content, wanted: u32) -> Copies {
+        let (file, mut tried, mut copies) = (Arc::new(file), BTreeSet::new(), Copies::default());
+        while copies.synced < wanted
             && let Some(peer) = self.next(&mut tried).await
         {
             match peer.put(&file, content).await {
-                Ok(()) => copies += 1,
-                Err(error) => tracing::warn!(host = %peer.host, %error, "cannot copy a file to a host"),
+                Ok(()) => copies.synced += 1,
+                Err(error) => {
+                    tracing::warn!(host = %peer.host, %error, "cannot copy a file to a host");
+                    copies.rejected += u32::from(peer.link.close_reason().is_none());
+                }
             }
         }
         copies
@@ -176,8 +188,17 @@ impl Peers {
 
     /// Fetches a file from any host into a temporary file in a folder, and verifies it.
     pub(crate) async fn fetch(&self, content: Content, folder: &Path) -> Result<NamedTempFile, FileError> {
-        let mut tried = BTreeSet::new();
-        while let Some(peer) = self.next(&mut tried).await {
+        self.fetch_from_others(&mut BTreeSet::new(), content, folder).await
+    }
+
+    /// [`Self::fetch`] from the hosts that are not in `tried`. Adds those that it reaches.
+    pub(crate) async fn fetch_from_others(
+        &self,
+        tried: &mut BTreeSet<HostId>,
+        content: Content,
+        folder: &Path,
+    ) -> Result<NamedTempFile, FileError> {
+        while let Some(peer) = self.next(tried).await {
             match peer.get(content, folder).await {
                 Err(FileError::Unavailable) => {}
                 result => return result,

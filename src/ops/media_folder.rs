@@ -83,7 +83,7 @@ impl MediaFolder {
             let message = format!("{} is damaged", self.path.join(content.hash.to_string()).display());
             return Err(Error::invalid(message).hint("export it again, or remove it to import its post without it"));
         }
-        match self.peers.push(file, content, self.copies).await {
+        match self.peers.push(file, content, self.copies).await.synced {
             0 => Err(Error::failed(format!("no host accepts the media file {}", content.hash))
                 .hint("check the hosts' versions and free space with `gaggle status`, then import again")),
             copies if copies < self.copies => Ok(Pushed::UnderReplicated),

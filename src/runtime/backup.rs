@@ -114,7 +114,7 @@ pub(crate) struct BackupContents {
     pub(crate) summary: BackupSummary,
     /// The number of media files.
     pub(crate) files: u64,
-    /// The needed files that no reachable host had. It is known only when the backup is created.
+    /// The needed files that no reachable host had when the backup was created.
     pub(crate) missing_files: u64,
 }
 
@@ -140,7 +140,7 @@ pub(crate) fn create(
     })?;
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
-    let missing_files = write(place, &store, file.as_file(), path, cancel)?;
+    write(place, &store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
     let contents = verify(file.path(), path, cancel).map_err(|error| {
@@ -153,17 +153,16 @@ pub(crate) fn create(
         false => failed(error.error),
     })?;
     sync_folder(&parent(path)).map_err(failed)?;
-    Ok(BackupContents { missing_files, ..contents })
+    Ok(contents)
 }
 
-/// Returns the number of missing media files.
 fn write(
     place: &HostPlace,
     store: &LmdbStore,
     file: &File,
     path: &Path,
     cancel: &CancellationToken,
-) -> Result<u64, BackupError> {
+) -> Result<(), BackupError> {
     let failed = |error: io::Error| BackupError::io(path, &error);
     let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
     let out = BufWriter::with_capacity(BUFFER_BYTES, out);
@@ -173,7 +172,7 @@ fn write(
     let written =
         write_backup_with_files(store, (&place.identity(), made), out, Some(&mut open), &|| cancel.is_cancelled());
     // Writing a backup also flushes it.
-    written.map(|_| media.missing).map_err(|error| match error {
+    written.map(drop).map_err(|error| match error {
         CreateError::Io(error) => failed(error),
         CreateError::Store(error) => BackupError::store(place, &error),
         CreateError::Unfinished => {
@@ -253,7 +252,7 @@ pub(crate) fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Re
         return Err(BackupError::new(Blame::Request, message, "use the version of gaggle that created it"));
     }
     let summary = BackupSummary { head: reader.head().clone(), rows: reader.rows(), bytes: reader.bytes() };
-    Ok(BackupContents { summary, files: reader.files(), missing_files: 0 })
+    Ok(BackupContents { summary, files: reader.files(), missing_files: reader.missing_files() })
 }
 
 /// Restores the store of a host that has none. If it fails, the host still has none. Blocks.

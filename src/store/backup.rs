@@ -10,7 +10,7 @@
 //! The first byte of a body is its kind. `0` is the header, a [`BackupHead`] in postcard. `1` is rows: the number of
 //! the table, then for each row the length of its key (2), the length of its value (4), key and value. `2` is the end,
 //! with the number of all rows (8). There is one header, first, and one end, last. Tables are in the order of their
-//! numbers, rows in the order of their keys. `3` is a part of a media file ([`files`]); a backup without any has version 1.
+//! numbers, rows in the order of their keys. `3` and `4` are for media files ([`files`]); a backup without any has version 1.
 //!
 //! Each checksum covers the one before it, so a frame that was changed, removed, moved or repeated does not match. A
 //! truncated file has no end. The header must agree with the rows. The tests flip every bit and truncate at every byte.
@@ -34,7 +34,7 @@ use crate::service::tables::Tables;
 use crate::service::{DigestSum, digest_of, search_index};
 use crate::social::uploads;
 use crate::time::Wall;
-use files::{FILE, FileChecker, OpenFile, VisitFile};
+use files::{FILE, FileChecker, MISSING, OpenFile, VisitFile};
 
 const MAGIC: [u8; 12] = *b"gagglebackup";
 /// The newest file format, which has media files.
@@ -310,7 +310,7 @@ pub(crate) fn write_backup_with_files<W: Write>(
             if is_cancelled() {
                 return Err(CreateError::Cancelled);
             }
-            open(hash, file.bytes)?.map_or(Ok(()), |file| files::frames(hash, &file, |body| writer.frame(body)))?;
+            files::frames(hash, open(hash, file.bytes)?.as_ref(), |body| writer.frame(body))?;
         }
     }
     Ok(writer.end()?)
@@ -447,6 +447,11 @@ impl<R: Read> BackupReader<R> {
         self.files.count
     }
 
+    /// Media files that were named as missing so far.
+    pub(crate) fn missing_files(&self) -> u64 {
+        self.files.missing
+    }
+
     /// Bytes read so far.
     pub fn bytes(&self) -> u64 {
         self.frames.at
@@ -475,6 +480,9 @@ impl<R: Read> BackupReader<R> {
             Some((&ROWS, rest)) => self.chunk(at, rest, visit).map(|()| Progress::More),
             Some((&FILE, rest)) => {
                 self.files.part(rest, visit_file).map(|()| Progress::More).map_err(|why| damaged(at, why))
+            }
+            Some((&MISSING, rest)) => {
+                self.files.note_missing(rest).map(|()| Progress::More).map_err(|why| damaged(at, why))
             }
             Some((&END, rest)) => self.end(at, rest).map(|()| Progress::Done),
             Some(_) | None => Err(damaged(at, "expected rows or the end marker")),

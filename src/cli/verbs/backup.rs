@@ -106,8 +106,7 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     };
     let contents = joined.map_err(|error| Failure::failed(format!("the backup was interrupted: {error}")))??;
     if contents.missing_files > 0 {
-        let message =
-            format!("no reachable host has {} of the media files: see `gaggle status`", contents.missing_files);
+        let message = format!("the backup lacks {} media files, which no reachable host had", contents.missing_files);
         context.output.notice("missing-media", &message);
     }
     context.output.print(work.to_json(&contents), &work.to_text(&contents))
@@ -178,7 +177,8 @@ impl Work {
         };
         json!({"backup": done, "file": file.display().to_string(), "cluster": head.cluster,
                "host": head.host.to_string(), "made": rfc3339(head.made), "entries": head.entries, "vector": vector,
-               "digest": head.digest.to_string(), "rows": rows, "bytes": bytes, "media_files": contents.files})
+               "digest": head.digest.to_string(), "rows": rows, "bytes": bytes, "media_files": contents.files,
+               "missing_media_files": contents.missing_files})
     }
 
     fn to_text(&self, contents: &BackupContents) -> String {

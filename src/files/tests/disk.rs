@@ -75,3 +75,12 @@ fn uploads_leave_the_reserve_and_crashes_leave_nothing() {
     disk.remove_leftovers().unwrap();
     assert!(!left.path().exists() && in_use.path().exists());
 }
+
+#[test]
+fn a_good_file_that_was_set_aside_comes_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let (disk, path, one) = (Disk::new(folder.path()), add(folder.path(), b"one"), content(b"one"));
+    fs::rename(&path, path.with_extension("damaged")).unwrap();
+    disk.scrub(one.hash).unwrap();
+    assert!(disk.open(one).unwrap().is_some() && !path.with_extension("damaged").exists());
+}

@@ -173,3 +173,16 @@ fn every_shard_is_scrubbed_once_in_a_period() {
     assert_eq!(plan::shards_to_scrub(period, at(0), at(1_000_000)).count(), 256);
     assert_eq!(plan::shards_to_scrub(period, at(100), at(0)).count(), 0, "the clock was set back");
 }
+
+#[test]
+fn an_upload_has_a_limit_of_writes_and_counts_while_its_file_must_stay() {
+    let world = &mut World::new(None);
+    let upload = upload(world);
+    (1..limits::UPLOAD_WRITES_MAX).for_each(|_| drop(world.request(0, world.describe(upload)).unwrap()));
+    assert!(world.request(0, world.describe(upload)).unwrap_err().message.contains("changed too often"));
+    world.request(0, world.end(upload)).unwrap();
+    let usage = |world: &World| uploads::usage(&world.hosts[0].rows, owner(), world.clock(0));
+    assert_eq!(usage(world), BYTES);
+    world.wait(2 * HOUR);
+    assert_eq!(usage(world), 0);
+}

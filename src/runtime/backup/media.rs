@@ -1,5 +1,6 @@
 //! Finds the media files for a backup, and restores them from one.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ use crate::runtime::place::HostPlace;
 use crate::social::model::files::FileHash;
 use crate::store::{BackupReader, Progress};
 
-/// After so many failed fetches in a row, the other hosts are taken to be down. Each attempt waits for a timeout.
+/// After so many fetches in a row that reached no host, the other hosts are taken to be down. Each attempt waits for a timeout.
 const FAILED_FETCHES_MAX: u32 = 5;
 
 /// Where a backup gets its files: from the host's disk, or from another host if repair has not brought one yet.
@@ -24,8 +25,6 @@ pub(super) struct MediaSource {
     /// The folder of the backup, for fetched files.
     folder: PathBuf,
     failed_fetches: u32,
-    /// The needed files of which no good copy was found.
-    pub(super) missing: u64,
     /// A file that is released after the rows were read must stay until it is copied.
     _lock: Option<File>,
 }
@@ -38,15 +37,13 @@ impl MediaSource {
         let key = own.map(|process| Keyring::private_key(&certs, process.id)).find(|key| key.exists());
         let others = place.topology.hosts.iter().filter(|host| host.id != place.host).cloned().collect();
         let peers = key.map(|key| Arc::new(Peers::new(others, certs, key)));
-        Ok(Self { _lock: disk.prevent_removal()?, disk, peers, folder, failed_fetches: 0, missing: 0 })
+        Ok(Self { _lock: disk.prevent_removal()?, disk, peers, folder, failed_fetches: 0 })
     }
 
     /// A verified copy of a file, positioned at its start.
     pub(super) fn open(&mut self, content: Content) -> io::Result<Option<File>> {
         let own = self.disk.open(content)?.filter(|file| disk::content_of(file).is_ok_and(|found| found == content));
-        let file = if own.is_some() { own } else { self.fetch(content)? };
-        self.missing += u64::from(file.is_none());
-        Ok(file)
+        if own.is_some() { Ok(own) } else { self.fetch(content) }
     }
 
     fn fetch(&mut self, content: Content) -> io::Result<Option<File>> {
@@ -54,14 +51,17 @@ impl MediaSource {
             return Ok(None);
         };
         let folder = self.folder.clone();
-        let fetched = match block_on_transfer_thread(async move { peers.fetch(content, &folder).await })? {
-            Ok(file) => Some(file.into_file()),
-            Err(FileError::Unavailable) => None,
-            Err(FileError::DiskFull) => return Err(io::ErrorKind::StorageFull.into()),
-            Err(FileError::Io(error)) => return Err(error),
-        };
-        self.failed_fetches = if fetched.is_some() { 0 } else { self.failed_fetches + 1 };
-        Ok(fetched)
+        let (fetched, reached) = block_on_transfer_thread(async move {
+            let mut reached = BTreeSet::new();
+            (peers.fetch_from_others(&mut reached, content, &folder).await, reached)
+        })?;
+        self.failed_fetches = if reached.is_empty() { self.failed_fetches + 1 } else { 0 };
+        match fetched {
+            Ok(file) => Ok(Some(file.into_file())),
+            Err(FileError::Unavailable) => Ok(None),
+            Err(FileError::DiskFull) => Err(io::ErrorKind::StorageFull.into()),
+            Err(FileError::Io(error)) => Err(error),
+        }
     }
 }
 

@@ -221,7 +221,8 @@ pub struct NewPost {
     /// The names of recipients besides the accounts that the text mentions. Only restricted posts have recipients.
     #[n(4)]
     pub to: Vec<String>,
-    /// The caller's uploads to attach, as their records hold them.
+    /// The caller's uploads to attach, as their records hold them. End each upload once the post is acknowledged, or its URL
+    /// works for up to a day even if the post is deleted.
     #[n(5)]
     pub attachments: Option<Vec<Attachment>>,
 }

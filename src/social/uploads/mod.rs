@@ -91,8 +91,14 @@ pub(crate) fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refus
     }
     let id = attachment.files.id;
     let is_new = records::last(cx.rows, cx.user, Collection::Upload, &record.key).is_none();
-    let is_live = |known: &Reference| known.is_upload() && known.is_usable(cx.rows, cx.wall);
-    if is_new || references(cx.rows, cx.user, id).iter().any(is_live) { Ok(()) } else { Err(unknown_upload(id)) }
+    let writes: Vec<Reference> = references(cx.rows, cx.user, id).into_iter().filter(Reference::is_upload).collect();
+    if !is_new && !writes.last().is_some_and(|last| last.is_usable(cx.rows, cx.wall)) {
+        return Err(unknown_upload(id));
+    }
+    if writes.len() >= limits::UPLOAD_WRITES_MAX {
+        return Err(bad_request(format!("the upload {id} was changed too often: attach it, or upload the file again")));
+    }
+    Ok(())
 }
 
 /// The files that an upload's URL serves. Once the upload is attached, only what it is attached to decides.
@@ -108,10 +114,13 @@ pub(crate) fn served(rows: &dyn Rows, owner: UserId, id: MediaId, now: Wall) -> 
 }
 
 /// The bytes of the files that an account's posts, records and uploads use. A file counts once.
+///
+/// An ended upload counts until its grace period is over, because its files stay on the disks until then.
 pub(crate) fn usage(rows: &dyn Rows, owner: UserId, now: Wall) -> u64 {
     let mut sizes = BTreeMap::new();
     files::each_by_upload(rows, owner, None, &mut |reference| {
-        if reference.is_usable(rows, now) {
+        let is_recent = now.0 < reference.at.hlc.wall().0.saturating_add(micros(limits::FILE_GRACE));
+        if (reference.is_upload() && is_recent) || reference.is_usable(rows, now) {
             sizes.extend(reference.files.iter().map(|file| (file.hash, file.bytes)));
         }
     });

@@ -275,7 +275,8 @@ proptest! {
     }
 }
 
-/// The rows of a small store, and files with these contents, each under the hash of its pair's first part.
+/// The rows of a small store, and files with these contents, each under the hash of its pair's first part. One
+/// more file is missing.
 fn with_files(files: &[(&[u8], &[u8])]) -> Vec<u8> {
     let store = store(1, 3);
     let mut writer = Writer::begin(Vec::new(), &read(&backup(&store)).unwrap().0, VERSION).unwrap();
@@ -284,8 +285,9 @@ fn with_files(files: &[(&[u8], &[u8])]) -> Vec<u8> {
     for (named, content) in files {
         let mut file = tempfile::NamedTempFile::new().unwrap();
         file.write_all(content).unwrap();
-        files::frames(blake3::hash(named).into(), &file.reopen().unwrap(), |body| writer.frame(body)).unwrap();
+        files::frames(blake3::hash(named).into(), Some(&file.reopen().unwrap()), |body| writer.frame(body)).unwrap();
     }
+    files::frames(blake3::Hash::from_bytes([0xff; 32]).into(), None, |body| writer.frame(body)).unwrap();
     writer.end().unwrap()
 }
 
@@ -305,7 +307,7 @@ fn files_come_back_whole_or_the_backup_is_invalid() {
     let (mut reader, mut found) = (BackupReader::open(&bytes[..]).unwrap(), BTreeMap::<_, Vec<u8>>::new());
     let mut visit = |hash, part: &[u8]| found.entry(hash).or_default().extend(part);
     while reader.step_with_files(&mut |_, _, _| {}, &mut visit).unwrap() == Progress::More {}
-    assert!(found.values().eq(contents) && reader.files() == 3);
+    assert!(found.values().eq(contents) && (reader.files(), reader.missing_files()) == (3, 1));
     let [first, second, _] = contents;
     for files in
         [[(first, first), (second, first)], [(first, second), (second, second)], [(second, second), (first, first)]]

@@ -151,6 +151,16 @@ async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete()
     assert_eq!(block_in_place(|| fetch(&lost.url, &[])).status(), 503);
     assert!(gauge(&cluster, 2, "media_bytes").await >= Some(damaged.content.len() as u64));
     assert!(cluster.gaggle(&["status"]).await.out.contains("MISSING"));
+    cluster.gaggle(&["backup", "create", "file", "--host", "lenss4", "--json"]).await.json();
+    assert_eq!(cluster.gaggle(&["backup", "verify", "file", "--json"]).await.json()["missing_media_files"], 1);
+
+    // Hosts that take posts but no files must not let an upload pass with one copy.
+    for host in ["lenss3", "lenss4"] {
+        let temporary = cluster.path(&format!("data/{host}/media/tmp"));
+        let block = || fs::remove_dir_all(&temporary).and_then(|()| fs::write(&temporary, ""));
+        until("blocked", async || block().is_ok()).await;
+    }
+    assert_eq!(block_in_place(|| send_form(&app, "POST", "/api/v1/media", &[("file", &samples::photo())], &[])).0, 507);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -189,4 +199,9 @@ async fn backups_and_exports_include_files() {
     assert!(with.status == Some(0) && !with.err.contains("not imported"), "{with:?}");
     cluster.wait("complete", |status| status.is_healthy() && status.is_converged()).await;
     assert_eq!(block_in_place(|| [download(&post.url), download(&avatar.0)]), [post.content, avatar.1]);
+
+    let recorded = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/export-3.txt");
+    assert_eq!(cluster.gaggle(&["import", recorded, "--json"]).await.json()["imported"], 3);
+    let post = cluster.gaggle(&["timeline", "--user", "recorded", "--json"]).await.json();
+    assert_eq!([&post["text"], &post["attachments"][0]["alt"]], ["A picture", "A grey square"]);
 }
