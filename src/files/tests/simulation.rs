@@ -95,7 +95,8 @@ impl Run {
                 return self.recorded.extend(written.map(|_| upload));
             }
             (7..10, Some(upload), _) => return self.posts.extend(self.world.request(host, self.world.post(upload))),
-            (10, Some(upload), _) => self.world.describe(upload),
+            // A gateway reads an upload's record before it changes it.
+            (10, Some(upload), _) if self.world.has_record(host, upload) => self.world.describe(upload),
             (11..14, Some(upload), _) => self.world.end(upload),
             (14, Some(upload), Some(post)) => self.world.edit(post, upload),
             (15, Some(upload), _) => self.world.avatar(upload),

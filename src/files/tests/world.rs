@@ -20,6 +20,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::post::{NewPost, PostId};
 use crate::social::model::query::Scope;
 use crate::social::model::record::Value;
+use crate::social::tables::records;
 use crate::social::uploads;
 use crate::time::{Wall, micros};
 use crate::wire::files::Proposal;
@@ -191,6 +192,12 @@ impl World {
     pub(super) fn describe(&self, upload: usize) -> Operation {
         let attachment = &self.uploads[upload].attachment;
         Operation::set(Collection::Upload, attachment.files.id.key(), Value::of(attachment))
+    }
+
+    /// Whether a host has any write of an upload's record.
+    pub(super) fn has_record(&self, host: usize, upload: usize) -> bool {
+        let key = self.uploads[upload].attachment.files.id.key();
+        records::last(&self.hosts[host].rows, owner(), Collection::Upload, &key).is_some()
     }
 
     /// The tombstone of an upload.

@@ -202,6 +202,7 @@ async fn backups_and_exports_include_files() {
 
     let recorded = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/export-3.txt");
     assert_eq!(cluster.gaggle(&["import", recorded, "--json"]).await.json()["imported"], 3);
+    cluster.gaggle(&["login", "reader", "--json"]).await.json();
     let post = cluster.gaggle(&["timeline", "--user", "recorded", "--json"]).await.json();
     assert_eq!([&post["text"], &post["attachments"][0]["alt"]], ["A picture", "A grey square"]);
 }
