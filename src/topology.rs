@@ -6,6 +6,7 @@
 mod acme;
 mod address;
 mod dns;
+mod media;
 mod model;
 mod parse;
 mod settings;
@@ -13,6 +14,7 @@ mod source;
 
 pub(crate) use acme::Acme;
 pub(crate) use address::is_dns_name;
+pub(crate) use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;
 pub use source::TopologyError;

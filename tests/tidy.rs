@@ -35,11 +35,13 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("core", &["social", "service", "wire"]),
     ("store", &["social", "service"]),
     ("net", &["wire"]),
-    ("runtime", &["social", "service", "wire", "core", "store", "net"]),
+    ("files", &["replica", "social", "wire", "service", "store", "net"]),
+    ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
     ("client", &["replica", "social", "service", "wire", "net"]),
-    ("web", &["client"]),
-    ("ops", &["client", "runtime", "web"]),
-    ("cli", &["client", "ops", "runtime", "web"]),
+    ("media", &[]),
+    ("web", &["files", "client", "media"]),
+    ("ops", &["files", "client", "runtime", "web"]),
+    ("cli", &["media", "client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
 

@@ -12,6 +12,7 @@ use crate::cli::profile::{ProcessRow, Profile, Profiles};
 use crate::client::{Identity, IdentityError, Keyring};
 use crate::id::{HostId, ProcessId, PublicKey, UserName};
 use crate::ops::hosts::write_file;
+use crate::ops::media_folder::MediaFolder;
 pub(crate) use crate::ops::topology_file::TopologyFile;
 use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY, SYSTEM_TOPOLOGY, may_use_package, shown};
 use crate::topology::ProcessSpec;
@@ -106,6 +107,15 @@ pub(crate) struct Target {
 }
 
 impl Target {
+    /// The base URLs of the gateways: the cluster's URL, or else one gateway of each host.
+    pub(crate) fn gateways(&self) -> Vec<String> {
+        let Some(file) = &self.file else { return Vec::new() };
+        let mut urls: Vec<String> =
+            file.topology.hosts.iter().filter_map(|host| file.page_url(|id| id == host.id)).collect();
+        urls.dedup();
+        urls
+    }
+
     /// The cluster, and what names its processes.
     pub(crate) fn shown(&self) -> String {
         self.file.as_ref().map_or_else(|| format!("{} (as of the last login)", self.cluster), TopologyFile::cluster)
@@ -154,6 +164,11 @@ fn remembered_file(profile: &Profile) -> Option<PathBuf> {
 }
 
 impl Context {
+    /// A folder of media files, to exchange with the cluster of the topology file.
+    pub(crate) fn media_folder(&self, path: PathBuf) -> Result<MediaFolder, Failure> {
+        Ok(MediaFolder::new(&self.topology()?, path)?)
+    }
+
     /// The file that was named, the one that `gaggle init` wrote, or the one in this folder. For people,
     /// [`Self::target_of_profile`] says how far that counts.
     fn topology_path(&self) -> Result<Option<PathBuf>, Failure> {

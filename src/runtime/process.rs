@@ -26,6 +26,7 @@ use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::core::io::Input;
 use crate::core::node::{NodeConfig, too_old};
+use crate::files::{FileServer, Files};
 use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
@@ -56,6 +57,10 @@ pub struct NodeOptions {
 }
 
 impl NodeOptions {
+    fn file_server(&self, settings: &Settings, store: &Arc<dyn Store>) -> Option<FileServer> {
+        Files::new(&self.topology, &self.base, self.id, settings.media).map(|files| FileServer::new(files, store))
+    }
+
     fn place(&self) -> Result<HostPlace, RunError> {
         let process = self.topology.process(self.id).ok_or(RunError::UnknownProcess(self.id))?;
         Ok(HostPlace { topology: self.topology.clone(), base: self.base.clone(), host: process.host })
@@ -226,6 +231,7 @@ async fn run(
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
+        files: options.file_server(&settings, &store),
         store,
         keyring,
         clock,

@@ -16,6 +16,7 @@ use crate::client::v2::Client;
 use crate::client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
 };
+use crate::files::Files;
 use crate::id::ProcessId;
 use crate::topology::{Settings, Topology};
 use crate::web::acme::{self, AcmeService};
@@ -142,7 +143,9 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
     let all = options.topology.processes().count();
-    let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, addr));
+    let files = Files::new(&options.topology, options.base(), options.id, settings.media);
+    let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
+    let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {

@@ -28,6 +28,7 @@ mod error;
 mod floating;
 mod gateway;
 mod ids;
+mod media;
 mod oauth;
 mod params;
 mod readiness;
@@ -37,6 +38,7 @@ mod token;
 mod ui;
 
 pub(crate) use dns::delegation;
+pub(crate) use entities::attachment::original_url;
 pub(crate) use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;

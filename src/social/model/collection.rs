@@ -57,6 +57,8 @@ pub(crate) enum ValueType {
     Text(usize),
     /// A struct with tagged fields, of at most `RECORD_BYTES_MAX`. The function checks its bytes.
     Typed(fn(&[u8]) -> bool),
+    /// An attachment. The record keeps its files until it is overwritten.
+    Media,
 }
 
 /// The value type `T`.
@@ -116,7 +118,7 @@ macro_rules! collections {
 
             /// The declaration of this collection.
             pub(crate) fn schema(self) -> Schema {
-                use ValueType::{Text, Toggle};
+                use ValueType::{Media, Text, Toggle};
                 use Writers::{Operators, Owner};
                 match self {
                     $(Self::$name => Schema {
@@ -211,6 +213,12 @@ collections! {
     HostRemoval: Id, typed::<host::Removal>(), Operators, Cluster, ("remove", "removed"), limits::VERSION_5;
     /// A piece of the configuration for new machines.
     HostConfiguration: Id, typed::<host::ConfigurationPart>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
+    /// An upload that is not attached yet, by its id. It expires a day after its last write, and a tombstone ends it for good.
+    Upload: Id, Media, Owner(ANY), Local, ("upload", "uploaded"), limits::VERSION_5;
+    /// The profile picture.
+    Avatar: Own, Media, Owner(ANY), Public, ("set a picture for", "set a picture for"), limits::VERSION_5;
+    /// The banner of the profile.
+    Header: Own, Media, Owner(ANY), Public, ("set a header for", "set a header for"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -269,6 +277,11 @@ impl Collection {
     /// Whether only operators write it.
     pub(crate) fn is_for_operators(self) -> bool {
         self.schema().writers == Writers::Operators
+    }
+
+    /// Whether its values are attachments.
+    pub(crate) fn holds_media(self) -> bool {
+        matches!(self.schema().value, ValueType::Media)
     }
 
     /// Whether everybody may read it.

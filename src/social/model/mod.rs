@@ -5,8 +5,10 @@
 
 pub(crate) mod account;
 pub(crate) mod acme;
+pub(crate) mod attachment;
 pub(crate) mod collection;
 pub(crate) mod export;
+pub(crate) mod files;
 pub(crate) mod host;
 pub(crate) mod operation;
 pub(crate) mod payload;

@@ -7,8 +7,10 @@ use std::fmt;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::attachment::Attachment;
 pub(crate) use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
+use super::files::MediaId;
 use super::post::PostId;
 use super::tagged::{self, positional};
 use crate::id::{Hashtag, PostText, PublicKey, UserId};
@@ -90,6 +92,13 @@ impl RecordKey {
     }
 }
 
+impl MediaId {
+    /// The key of the upload's record.
+    pub(crate) fn key<A>(self) -> RecordKey<A> {
+        RecordKey::Id(self.0)
+    }
+}
+
 /// The value of a record.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -147,6 +156,13 @@ pub struct Record<A = UserId> {
 
 positional!(Record<String>, RecordKey<String>, Value);
 
+impl<A> Record<A> {
+    /// Its value, if that is an attachment.
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
+        self.collection.holds_media().then(|| self.value.get()).flatten()
+    }
+}
+
 impl Record {
     /// Whether writing this record deletes its owner's account.
     pub(crate) fn deletes_account_of(&self, owner: UserId) -> bool {
@@ -187,6 +203,9 @@ impl Record {
             (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
             (Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() <= max,
             (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
+            (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
+                found.check().is_ok() && (self.collection != Collection::Upload || self.key == found.files.id.key())
+            }),
             (Value::On | Value::Text(_) | Value::Typed(_), _) => false,
         };
         match (key_fits, value_fits) {

@@ -8,7 +8,7 @@ use crate::replica::trim::Trim;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{item, names, posts, records, topic};
+use crate::social::tables::{files, item, names, posts, records, topic};
 use crate::time::Hlc;
 
 impl Payload {
@@ -68,12 +68,15 @@ impl payload::Payload for Payload {
             Self::Register(register) => {
                 require(UserId::of(&register.key) == user, "a registration for another account's key")
             }
-            Self::Post(post) => post.check(user),
+            Self::Post(post) => {
+                require(post.extension.replaced.is_none(), "a new post with replaced files").and(post.check(user))
+            }
             Self::Record(record) => record.check(user),
             Self::Trim(trim) => {
                 require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
             }
-            Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post"),
+            Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
+                .and(revision.change.check()),
         }
     }
 
@@ -82,7 +85,8 @@ impl payload::Payload for Payload {
             Self::Register(_) => 0,
             Self::Post(post) => post.extension.since(),
             Self::Record(record) => record.since(),
-            Self::Trim(_) | Self::Revision(_) => 1,
+            Self::Trim(_) => 1,
+            Self::Revision(revision) => revision.change.since(),
         }
     }
 
@@ -107,7 +111,7 @@ impl payload::Payload for Payload {
     fn lifetime(kind: Kind, subject: &[u8]) -> Lifetime {
         match kind {
             Kind::Post | Kind::Revision => Lifetime::Expiring,
-            Kind::Record if records::is_about_post(subject) => Lifetime::Dependent,
+            Kind::Record if records::is_dependent(subject) => Lifetime::Dependent,
             Kind::Register | Kind::Record | Kind::Trim => Lifetime::Permanent,
         }
     }
@@ -142,6 +146,7 @@ impl payload::Payload for Payload {
         if let Some(old) = old {
             topic::remove(rows, effect, &old.topics(effect.user));
             posts::count_restricted(rows, effect, -1);
+            files::remove(rows, effect, old);
         }
     }
 
@@ -149,6 +154,7 @@ impl payload::Payload for Payload {
         if let Some((cause, new)) = new {
             topic::add(rows, effect, &cause.entries, &new.topics(effect.user));
             posts::count_restricted(rows, effect, 1);
+            files::add(rows, effect, cause, new);
         }
         match effect.kind {
             Kind::Register => names::index(rows, effect.user),

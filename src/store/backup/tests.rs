@@ -73,11 +73,9 @@ fn all(store: &dyn Store) -> Vec<(Table, Vec<u8>, Vec<u8>)> {
     found
 }
 
-#[test]
-fn a_backup_has_these_bytes() {
-    let bytes = backup(&store(1, 3));
-    let places = frames(&bytes);
-    // The start, and then a line for each frame, with its length, body and checksum.
+/// The start, and then a line for each frame, with its length, body and checksum.
+fn as_text(bytes: &[u8]) -> String {
+    let places = frames(bytes);
     let mut text = format!("{}\n", HEXLOWER.encode(&bytes[..places[0]]));
     for frame in places.windows(2) {
         let (body, sum) = (frame[0] + 4, frame[1] - SUM_BYTES);
@@ -85,6 +83,12 @@ fn a_backup_has_these_bytes() {
             [&bytes[frame[0]..body], &bytes[body..sum], &bytes[sum..frame[1]]].map(|part| HEXLOWER.encode(part));
         text += &format!("{}\n", parts.join(" "));
     }
+    text
+}
+
+#[test]
+fn a_backup_has_these_bytes() {
+    let text = as_text(&backup(&store(1, 3)));
     assert_eq!(std::fs::read_to_string(GOLDEN).unwrap(), text, "the format has changed, so it needs a new version");
 }
 
@@ -148,12 +152,12 @@ fn removed_moved_and_repeated_frames_are_found() {
 #[test]
 fn other_files_and_newer_formats_are_refused() {
     let bytes = backup(&store(1, 3));
-    let newer = [&MAGIC[..], &2_u32.to_be_bytes(), &bytes[16..]].concat();
+    let newer = [&MAGIC[..], &3_u32.to_be_bytes(), &bytes[16..]].concat();
     let fault = read(&newer).unwrap_err();
-    assert!(matches!(fault, InvalidBackup::Newer { what: "backup format", found: 2, newest: 1 }), "{fault}");
+    assert!(matches!(fault, InvalidBackup::Newer { what: "backup format", found: 3, newest: 2 }), "{fault}");
     assert!(matches!(read(b"a file that is something else"), Err(InvalidBackup::OtherFile)));
     let head = BackupHead { disk_format: FORMAT + 1, ..read(&bytes).unwrap().0 };
-    let fault = read(&Writer::begin(Vec::new(), &head).unwrap().end().unwrap()).unwrap_err();
+    let fault = read(&Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap().end().unwrap()).unwrap_err();
     assert!(matches!(fault, InvalidBackup::Newer { what: "disk format", .. }), "{fault}");
 }
 
@@ -167,7 +171,7 @@ fn a_length_over_the_limit_is_refused() {
 
 /// The error for a file with these rows and valid checksums.
 fn fault_of(head: &BackupHead, rows: &[(Table, &[u8], &[u8])]) -> String {
-    let mut writer = Writer::begin(Vec::new(), head).unwrap();
+    let mut writer = Writer::begin(Vec::new(), head, VERSION_ROWS_ONLY).unwrap();
     rows.iter().for_each(|(table, key, value)| writer.row(*table, key, value).unwrap());
     read(&writer.end().unwrap()).unwrap_err().to_string()
 }
@@ -189,7 +193,7 @@ fn unordered_rows_and_wrong_headers_are_found() {
     assert!(fault_of(&BackupHead { entries: 9, ..head.clone() }, &rows).contains("the header"));
     let mut unknown = vec![ROWS, 99];
     unknown.extend([0, 1, 0, 0, 0, 0, b'k']);
-    let mut writer = Writer::begin(Vec::new(), &head).unwrap();
+    let mut writer = Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap();
     writer.frame(&unknown).unwrap();
     assert!(read(&writer.out).unwrap_err().to_string().contains("no table 99"));
 }
@@ -202,7 +206,7 @@ fn wrong_bytes_with_valid_checksums_do_no_harm() {
     for (number, frame) in places.windows(2).enumerate() {
         for at in frame[0] + 4..frame[1] - SUM_BYTES {
             for change in [1, 0x80, 0xff] {
-                let (mut file, mut sum) = (start().to_vec(), start());
+                let (mut file, mut sum) = (start(VERSION_ROWS_ONLY).to_vec(), start(VERSION_ROWS_ONLY));
                 for (other, frame) in places.windows(2).enumerate() {
                     let (length, mut body) = (&bytes[frame[0]..frame[0] + 4], bytes[frame[0] + 4..frame[1]].to_vec());
                     body.truncate(body.len() - SUM_BYTES);
@@ -264,9 +268,50 @@ proptest! {
     #[test]
     fn arbitrary_bodies_do_no_harm(kind in 0_u8..4, body in proptest::collection::vec(0_u8.., 0..60)) {
         let head = read(&backup(&store(0, 1))).unwrap().0;
-        let mut writer = Writer::begin(Vec::new(), &head).unwrap();
+        let mut writer = Writer::begin(Vec::new(), &head, VERSION_ROWS_ONLY).unwrap();
         writer.frame(&[&[kind][..], &body].concat()).unwrap();
         let _ = read(&writer.out);
-        let _ = read(&[&start()[..], &body].concat());
+        let _ = read(&[&start(VERSION_ROWS_ONLY)[..], &body].concat());
+    }
+}
+
+/// The rows of a small store, and files with these contents, each under the hash of its pair's first part. One
+/// more file is missing.
+fn with_files(files: &[(&[u8], &[u8])]) -> Vec<u8> {
+    let store = store(1, 3);
+    let mut writer = Writer::begin(Vec::new(), &read(&backup(&store)).unwrap().0, VERSION).unwrap();
+    all(&store).iter().for_each(|(table, key, value)| writer.row(*table, key, value).unwrap());
+    writer.flush().unwrap();
+    for (named, content) in files {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        file.write_all(content).unwrap();
+        files::frames(blake3::hash(named).into(), Some(&file.reopen().unwrap()), |body| writer.frame(body)).unwrap();
+    }
+    files::frames(blake3::Hash::from_bytes([0xff; 32]).into(), None, |body| writer.frame(body)).unwrap();
+    writer.end().unwrap()
+}
+
+#[test]
+fn a_backup_with_a_file_has_these_bytes() {
+    let recorded = std::fs::read_to_string(GOLDEN.replace("backup-1", "backup-2")).unwrap();
+    let text = as_text(&with_files(&[(b"picture", b"picture")]));
+    assert_eq!(recorded, text, "the format has changed, so it needs a new version");
+}
+
+#[test]
+fn files_come_back_whole_or_the_backup_is_invalid() {
+    let long = vec![7; 2 * limits::BACKUP_CHUNK_BYTES];
+    let mut contents: [&[u8]; 3] = [b"", b"short", &long];
+    contents.sort_by_key(|content| *blake3::hash(content).as_bytes());
+    let bytes = with_files(&contents.map(|content| (content, content)));
+    let (mut reader, mut found) = (BackupReader::open(&bytes[..]).unwrap(), BTreeMap::<_, Vec<u8>>::new());
+    let mut visit = |hash, part: &[u8]| found.entry(hash).or_default().extend(part);
+    while reader.step_with_files(&mut |_, _, _| {}, &mut visit).unwrap() == Progress::More {}
+    assert!(found.values().eq(contents) && (reader.files(), reader.missing_files()) == (3, 1));
+    let [first, second, _] = contents;
+    for files in
+        [[(first, first), (second, first)], [(first, second), (second, second)], [(second, second), (first, first)]]
+    {
+        assert!(matches!(read(&with_files(&files)), Err(InvalidBackup::Damaged { .. })));
     }
 }

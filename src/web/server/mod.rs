@@ -10,3 +10,4 @@ pub(crate) mod rate_limits;
 pub(crate) mod restart;
 pub(crate) mod state;
 pub(crate) mod tls;
+pub(crate) mod upload_slots;

@@ -13,12 +13,14 @@ use tokio_util::task::TaskTracker;
 
 use crate::client::v2::{Client, Profile};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
+use crate::files::Files;
 use crate::id::PublicKey;
 use crate::topology::{Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::account_cache::AccountCache;
 use crate::web::server::passwords::PasswordHasher;
 use crate::web::server::rate_limits::{Principal, RateLimits};
+use crate::web::server::upload_slots::UploadSlots;
 use crate::web::token::Token;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
@@ -36,6 +38,7 @@ pub(crate) type Routes = Router<Arc<Gateway>>;
 pub(crate) struct Gateway {
     client: Client,
     pub(crate) topology: Topology,
+    pub(crate) files: Files,
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
@@ -45,10 +48,11 @@ pub(crate) struct Gateway {
     pub(crate) tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub(crate) passwords: PasswordHasher,
+    pub(crate) upload_slots: UploadSlots,
 }
 
 impl Gateway {
-    pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, addr: SocketAddr) -> Self {
+    pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, files: Files, addr: SocketAddr) -> Self {
         let scheme = if settings.is_https(&topology) { "https" } else { "http" };
         let mut names = vec![format!("{scheme}://{addr}").into()];
         if addr.ip().is_loopback() {
@@ -61,6 +65,8 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
+            upload_slots: UploadSlots::new(files.config()),
+            files,
             started: Instant::now(),
             names,
             accounts: AccountCache::default(),

@@ -22,11 +22,11 @@ use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response};
 
 const NAME: &str = "ann";
 
-fn text() -> PostText {
+pub(super) fn text() -> PostText {
     "hé".parse().unwrap()
 }
 
-fn post_id() -> PostId {
+pub(super) fn post_id() -> PostId {
     PostId { author: user(), request: "r1".parse().unwrap() }
 }
 
@@ -59,6 +59,7 @@ fn operations() -> Vec<Operation> {
         presentation: Some(presentation()),
         visibility: Some(Visibility::Private),
         to: vec![NAME.into()],
+        attachments: None,
     };
     vec![
         Operation::register_with(NAME.parse().unwrap(), Some(text())),
@@ -115,7 +116,7 @@ fn queries() -> Vec<Query> {
     queries
 }
 
-fn post_view() -> PostView {
+pub(super) fn post_view() -> PostView {
     let details = PostDetails {
         user: user(),
         created: Hlc(400),
@@ -130,6 +131,7 @@ fn post_view() -> PostView {
         presentation: Some(presentation()),
         audience: Some(audience()),
         recipient_names: vec!["cat".into()],
+        attachments: None,
     };
     let (id, author, text) = (post_id().request, NAME.into(), "hé".into());
     PostView { id, author, timestamp: timestamp(), seq: Seq(300), text, cursor: vector(), details }
@@ -141,7 +143,7 @@ fn notification() -> Notification {
 }
 
 fn restricted_post() -> Payload {
-    let extension = PostExtension { audience: Some(audience()), has_restricted_parent: None };
+    let extension = PostExtension { audience: Some(audience()), ..PostExtension::default() };
     Payload::Post(Post { text: text(), reply_to: Some(post_id()), presentation: Some(presentation()), extension })
 }
 
@@ -160,6 +162,8 @@ fn responses() -> Vec<QueryResponse> {
         locked: true,
         default_visibility: Some(Visibility::Private),
         follow_requests: 4,
+        avatar: None,
+        header: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {

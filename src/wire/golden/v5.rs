@@ -1,16 +1,24 @@
 //! The messages and entries that wire version 5 adds. New samples go to the end of a list.
 
-use super::{Sample, host, process, sample, status, unhex, user};
+use super::tagged::{post_id, post_view, text};
+use super::{Sample, host, process, sample, status, unhex, user, vector};
 use crate::id::PublicKey;
+use crate::social::model::account::Profile;
 use crate::social::model::acme;
+use crate::social::model::attachment::{Attachment, Processing};
 use crate::social::model::collection::Collection;
+use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, Removal};
+use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
 use crate::social::model::query::Query;
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
-use crate::time::Hlc;
+use crate::social::model::tagged;
+use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
 
@@ -77,6 +85,73 @@ fn health() -> Vec<Sample> {
     ]
 }
 
+fn attachments() -> Vec<Sample> {
+    let file = FileRef { hash: FileHash([7; 32]), bytes: 300, content_type: "image/png".into() };
+    let files = MediaFiles { id: MediaId(user()), original: Some(file.clone()), preview: Some(file) };
+    let attachments = Some(vec![Attachment {
+        files: files.clone(),
+        size: Some((400, 300)),
+        preview_size: Some((40, 30)),
+        duration_ms: Some(500),
+        blurhash: Some("00TI:j".into()),
+        description: Some("hé".into()),
+        focus: Some((-50, 25)),
+        processing: Some(Processing { deadline: 500, failure: Some("e".into()) }),
+    }]);
+    let replaced = Some(vec![files.clone()]);
+    let extension = PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() };
+    let new = NewPost { attachments: attachments.clone(), ..NewPost::new(text()) };
+    let revision = Revision { post: post_id(), change: Change { text: Some(text()), presentation: None, attachments } };
+    let execute = |op| RequestBody::Execute { id: post_id().request, op, ack: None };
+    let profile = Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() };
+    let mut post = post_view();
+    post.details.attachments.clone_from(&new.attachments);
+    vec![
+        sample("Post.attachments", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample("Revision.attachments", Payload::Revision(revision.clone())),
+        sample("Execute.Post.attachments", execute(Operation::Post(new))),
+        sample("Execute.Revision.attachments", execute(Operation::Revision(revision))),
+        sample(
+            "Queried.Posts.attachments",
+            Response::Queried(QueryResponse::Posts { posts: vec![post], more: false, cursor: vector() }),
+        ),
+        sample(
+            "Queried.Profiles.pictures",
+            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
+        ),
+    ]
+}
+
+fn files() -> Vec<Sample> {
+    /// A message of the file protocol, whose body is tagged.
+    #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+    #[serde(bound = "T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()>")]
+    struct Body<T>(#[serde(with = "tagged::exact")] T);
+
+    let (hash, id) = (FileHash([7; 32]), MediaId(user()));
+    let content = Content { hash, bytes: 300 };
+    let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
+    let value = Value::of(&Attachment::new(MediaFiles { id, original, preview: None }));
+    let record = |collection: Collection, key| {
+        sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
+    };
+    let proposal = Proposal { hosts: vec![host().to_string()], held: vector(), files: vec![(hash, 500)] };
+    vec![
+        record(Collection::Upload, id.key()),
+        record(Collection::Avatar, RecordKey::Own),
+        record(Collection::Header, RecordKey::Own),
+        sample("Query.MediaFiles", RequestBody::Query(Query::MediaFiles(user(), id, Wall(400)))),
+        sample("Query.MediaUsage", RequestBody::Query(Query::MediaUsage(Wall(400)))),
+        sample("File.Put", Body(FileRequest::Put(content))),
+        sample("File.Get", Body(FileRequest::Get(content))),
+        sample("File.Collect", Body(FileRequest::Collect(proposal))),
+        sample("File.Stored", Body(FileResponse::Stored)),
+        sample("File.Found", Body(FileResponse::Found)),
+        sample("File.Consent", Body(FileResponse::Consent(vec![hash]))),
+        sample("File.Failed", Body(FileResponse::Failed("why".into()))),
+    ]
+}
+
 #[test]
 fn every_version_5_message_is_read_from_its_bytes() {
     let samples = [
@@ -84,6 +159,8 @@ fn every_version_5_message_is_read_from_its_bytes() {
         cluster_records(),
         health(),
         membership(),
+        attachments(),
+        files(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);
