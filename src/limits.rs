@@ -448,6 +448,12 @@ pub(crate) const FILE_TRANSFERS_MAX: usize = 8;
 pub(crate) const FILE_WINDOW_BYTES: u64 = 256 << 10;
 /// A file transfer fails if it makes no progress for this long, although the other process responds.
 pub(crate) const FILE_STALL_MAX: Duration = Duration::from_secs(30);
+/// How long a bucket may take to respond. It is shorter, so that a host can report an outage to the host that asked it.
+pub(crate) const BUCKET_WAIT: Duration = Duration::from_secs(15);
+/// The further time for moving bytes to or from a bucket, at 250 kB/s.
+pub(crate) const fn bucket_transfer_time(bytes: u64) -> Duration {
+    Duration::from_micros(bytes.saturating_mul(4))
+}
 /// A disk with less free space than this, and than a hundredth of its size, is full.
 pub const DISK_FULL_BYTES: u64 = 1 << 20;
 /// After a write that found no room, a disk counts as full for this long: the next small one may find some.

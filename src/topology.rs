@@ -5,6 +5,7 @@
 
 mod acme;
 mod address;
+mod bucket;
 mod dns;
 mod media;
 mod model;
@@ -14,6 +15,7 @@ mod source;
 
 pub(crate) use acme::Acme;
 pub(crate) use address::is_dns_name;
+pub(crate) use bucket::BucketConfig;
 pub(crate) use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 pub(crate) use settings::Settings;

@@ -130,12 +130,18 @@ fn media_row(host: &HostStatus, health: &ClusterHealth) -> Option<Value> {
     let reports = health.processes.iter().filter(|report| host.processes.iter().any(|own| own.id == report.process));
     let gauges = reports.flat_map(|report| &report.gauges);
     let gauge = |name: &str| gauges.clone().find(|gauge| gauge.name == name).map(|gauge| gauge.value);
-    Some(json!({
+    let mut row = json!({
         "host": host.name.to_string(),
         "media_bytes": gauge("media_bytes")?,
         "files": gauge("media_files"),
         "missing": gauge("media_missing_files"),
-    }))
+    });
+    // All rows of a table have the same columns.
+    if health.processes.iter().flat_map(|report| &report.gauges).any(|gauge| gauge.name == "media_cache_bytes") {
+        row["cache_bytes"] = json!(gauge("media_cache_bytes"));
+        row["bucket_bytes"] = json!(gauge("media_bucket_bytes"));
+    }
+    Some(row)
 }
 
 fn gateway_row(gateway: &GatewayStatus) -> Value {

@@ -22,6 +22,10 @@ use crate::wire::files::Content;
 
 /// The name of the folder in a host's data folder.
 const FOLDER: &str = "media";
+/// The name of the cache of a bucket, in the media folder. It has the same layout.
+const CACHE: &str = "cache";
+/// A cached file's time of last use is this precise, so that most reads write nothing.
+const USE_PRECISION: Duration = Duration::from_secs(60);
 /// The extension of a file whose content does not match its name. It is kept until a good copy replaces it.
 const DAMAGED: &str = "damaged";
 /// Bytes that are read at once to hash a file.
@@ -81,6 +85,15 @@ fn check_space(folder: &Path, bytes: u64) -> io::Result<()> {
         return Err(io::Error::new(ErrorKind::StorageFull, message));
     }
     Ok(())
+}
+
+/// Dates a cached file by its use, which decides the order of eviction.
+pub(super) fn mark_used(file: &File) {
+    let used = file.metadata().and_then(|metadata| metadata.modified());
+    if used.is_ok_and(|used| used + USE_PRECISION < system_now()) {
+        // At worst the file is evicted early.
+        let _ = file.set_modified(system_now());
+    }
 }
 
 /// The hash and size of a whole file. Leaves its position at the start.
@@ -147,6 +160,16 @@ impl Disk {
         Self { root: host_folder.join(FOLDER) }
     }
 
+    /// The cache in this media folder.
+    pub(super) fn cache(&self) -> Self {
+        Self { root: self.root.join(CACHE) }
+    }
+
+    /// The free bytes of the folder's disk.
+    pub(super) fn free_bytes(&self) -> io::Result<u64> {
+        Ok(disk_bytes(&self.root)?.0)
+    }
+
     /// Whether the folder exists.
     pub(crate) fn exists(&self) -> bool {
         self.root.exists()
@@ -162,10 +185,16 @@ impl Disk {
 
     /// The folder for temporary files, if the disk has space for so many bytes.
     pub(crate) fn temporary(&self, bytes: u64) -> io::Result<PathBuf> {
+        let folder = self.temporary_in_reserve()?;
+        check_space(&folder, bytes)?;
+        Ok(folder)
+    }
+
+    /// The folder for temporary files.
+    pub(super) fn temporary_in_reserve(&self) -> io::Result<PathBuf> {
         let folder = self.root.join("tmp");
         create_folder(&self.root)?;
         create_folder(&folder)?;
-        check_space(&folder, bytes)?;
         Ok(folder)
     }
 
@@ -181,6 +210,11 @@ impl Disk {
         Ok(Some(folder))
     }
 
+    /// Whether a backup is running, or a file is being added just now.
+    pub(super) fn is_removal_prevented(&self) -> io::Result<bool> {
+        found(File::open(&self.root))?.map_or(Ok(false), |folder| Ok(try_lock(folder)?.is_none()))
+    }
+
     /// Makes this process the host's maintainer until the result is dropped, unless another process is.
     pub(crate) fn try_maintain(&self) -> io::Result<Option<File>> {
         create_folder(&self.root)?;
@@ -188,24 +222,20 @@ impl Disk {
     }
 
     /// Moves a temporary file with this hash into place, durably. It replaces an older copy, whose grace period so begins
-    /// again.
-    pub(crate) fn install(&self, temporary: &Path, hash: FileHash) -> io::Result<()> {
+    /// again. Returns the open file.
+    pub(crate) fn install(&self, temporary: &Path, hash: FileHash) -> io::Result<File> {
         let (file, path) = (File::open(temporary)?, self.path(hash));
         file.set_modified(system_now())?;
         file.sync_all()?;
+        create_folder(&self.root)?;
         create_folder(&self.shard(hash.0[0]))?;
         let lock = self.prevent_removal()?;
         fs::rename(temporary, &path)?;
         found(fs::remove_file(path.with_extension(DAMAGED)))?;
         drop(lock);
         // Another process may have created the shard or the media folder, and not synced its parent yet.
-        path.ancestors().skip(1).take(3).try_for_each(|folder| File::open(folder)?.sync_all())
-    }
-
-    /// [`Self::install`] for a finished draft. Returns the open file.
-    pub(crate) fn install_received(&self, received: NamedTempFile, hash: FileHash) -> io::Result<File> {
-        self.install(received.path(), hash)?;
-        Ok(received.keep()?.0)
+        path.ancestors().skip(1).take(3).try_for_each(|folder| File::open(folder)?.sync_all())?;
+        Ok(file)
     }
 
     /// Opens a file, unless it is missing or has the wrong size.
@@ -235,10 +265,22 @@ impl Disk {
     /// Removes a file, unless it was stored within the grace period or a backup is running. Returns whether it did.
     pub(crate) fn remove(&self, hash: FileHash) -> io::Result<bool> {
         let Some(_lock) = try_lock(File::open(&self.root)?)? else { return Ok(false) };
+        self.remove_if(hash, |file| file.is_past(limits::FILE_GRACE, now()))
+    }
+
+    /// Removes a copy that the bucket makes redundant, unless it was stored or used after a time. Waits for a backup.
+    pub(super) fn discard(&self, hash: FileHash, stored_by: Wall) -> io::Result<()> {
+        let folder = File::open(&self.root)?;
+        folder.lock()?;
+        self.remove_if(hash, |file| file.stored <= stored_by).map(drop)
+    }
+
+    /// The caller holds the exclusive lock.
+    fn remove_if(&self, hash: FileHash, is_old: impl Fn(Listed) -> bool) -> io::Result<bool> {
         let mut is_removed = false;
         for path in [self.path(hash), self.path(hash).with_extension(DAMAGED)] {
             if let Some(metadata) = found(path.metadata())?
-                && listed(&metadata, &path)?.is_past(limits::FILE_GRACE, now())
+                && is_old(listed(&metadata, &path)?)
             {
                 fs::remove_file(&path)?;
                 is_removed = true;

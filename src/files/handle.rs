@@ -1,52 +1,27 @@
-//! [`Files`]: stores and opens files by content, wherever they are. Gateways use nothing else of this module, so another
-//! kind of storage would replace only what is behind `store` and `open`.
+//! [`Files`]: stores and opens files by content, wherever they are. Gateways use nothing else of this module.
+//!
+//! A host's connector does the transfers to and from other hosts. While it does not respond, a gateway does them itself.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::path::Path;
+use std::sync::Arc;
 
-use tempfile::{NamedTempFile, TempDir};
-use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{Mutex as AsyncMutex, Semaphore};
-use tokio_util::task::AbortOnDropHandle;
+use tempfile::TempDir;
+use tokio::sync::Semaphore;
 
-use super::disk::{self, Disk};
+use super::disk;
 use super::error::FileError;
 use super::peers::Peers;
-use super::transfer::blocking;
+use super::storage::Storage;
+use super::transfer::{Fetches, blocking, on_transfer_thread};
 use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::net::Keyring;
-use crate::social::model::files::{FileHash, FileRef};
-use crate::topology::{MediaConfig, Topology};
-use crate::wire::files::Content;
-
-/// Runs the connections that this process opens for files, so that their encryption delays neither the node nor the
-/// gateway. Its thread starts with the first transfer.
-static TRANSFERS: LazyLock<io::Result<Runtime>> =
-    LazyLock::new(|| Builder::new_multi_thread().worker_threads(1).thread_name("files").enable_all().build());
-
-/// Runs work on the thread for transfers. Dropping the future cancels it.
-pub(super) async fn on_transfer_thread<T: Send + 'static>(
-    work: impl Future<Output = T> + Send + 'static,
-) -> io::Result<T> {
-    Ok(AbortOnDropHandle::new(transfers()?.spawn(work)).await?)
-}
-
-/// Runs work on the thread for transfers, and blocks until it is done.
-pub(crate) fn block_on_transfer_thread<T: Send + 'static>(
-    work: impl Future<Output = T> + Send + 'static,
-) -> io::Result<T> {
-    let (done, result) = std::sync::mpsc::sync_channel(1);
-    transfers()?.spawn(async move { done.send(work.await).is_ok() });
-    result.recv().map_err(io::Error::other)
-}
-
-fn transfers() -> io::Result<&'static Runtime> {
-    TRANSFERS.as_ref().map_err(|error| io::Error::other(error.to_string()))
-}
+use crate::social::model::files::FileRef;
+use crate::topology::{MediaConfig, Role, Settings, Topology};
+use crate::wire::files::{Content, Copies, FileRequest, FileResponse};
 
 impl From<&FileRef> for Content {
     fn from(file: &FileRef) -> Self {
@@ -64,33 +39,40 @@ pub(super) struct Inner {
     pub(super) host: HostId,
     /// All hosts, this one included.
     pub(super) hosts: BTreeSet<HostId>,
-    pub(super) disk: Disk,
+    pub(super) role: Role,
+    pub(super) storage: Storage,
     /// The other hosts. Use them only on the thread for transfers.
     pub(super) peers: Peers,
-    /// The copies that an acknowledgement waits for.
+    /// This host's connectors, unless this process is one.
+    connectors: Peers,
+    /// The copies that an acknowledgement waits for, without a bucket.
     copies: u32,
     pushes: Semaphore,
-    fetches: Semaphore,
-    /// A lock for each file that is being fetched, so that many requests cause one transfer.
-    fetching: Mutex<BTreeMap<FileHash, Weak<AsyncMutex<()>>>>,
+    fetches: Fetches,
 }
 
 impl Files {
     /// The files as a process sees them; `None` if the topology lacks the process. `base` is the folder of the topology
     /// file. Opens nothing yet.
-    pub(crate) fn new(topology: &Topology, base: &Path, process: ProcessId, config: MediaConfig) -> Option<Self> {
-        let (host, certs) = (topology.process(process)?.host, base.join(&topology.certs));
-        let others = topology.hosts.iter().filter(|other| other.id != host).cloned().collect();
+    pub(crate) fn new(topology: &Topology, base: &Path, process: ProcessId, settings: &Settings) -> Option<Self> {
+        let (own, certs) = (topology.process(process)?, base.join(&topology.certs));
+        let key = Keyring::private_key(&certs, process);
+        let (mut here, others): (Vec<_>, Vec<_>) = topology.hosts.iter().cloned().partition(|host| host.id == own.host);
+        for host in &mut here {
+            host.processes.retain(|other| other.role == Role::Connector && own.role != Role::Connector);
+        }
+        here.retain(|host| !host.processes.is_empty() && !others.is_empty());
         Some(Self(Arc::new(Inner {
-            config,
-            host,
+            config: settings.media,
+            host: own.host,
             hosts: topology.hosts.iter().map(|host| host.id).collect(),
-            disk: Disk::new(&base.join(&topology.data).join(host.to_string())),
-            peers: Peers::new(others, certs.clone(), Keyring::private_key(&certs, process)),
+            role: own.role,
+            storage: Storage::new(topology, base, own.host, settings.bucket.as_ref()),
+            peers: Peers::new(others, certs.clone(), key.clone()),
+            connectors: Peers::new(here, certs, key),
             copies: topology.ack.copies(u32::try_from(topology.hosts.len()).unwrap_or(u32::MAX)),
             pushes: Semaphore::new(limits::FILE_TRANSFERS_MAX),
-            fetches: Semaphore::new(limits::FILE_TRANSFERS_MAX),
-            fetching: Mutex::default(),
+            fetches: Fetches::default(),
         })))
     }
 
@@ -101,82 +83,78 @@ impl Files {
 
     /// A temporary folder on the data disk, if that has space for so many bytes above its reserve.
     pub(crate) fn scratch(&self, bytes: u64) -> Result<TempDir, FileError> {
-        Ok(self.0.disk.scratch(bytes)?)
+        Ok(self.0.storage.disk.scratch(bytes)?)
     }
 
-    /// Moves a file from a [scratch](Self::scratch) folder into the store, and copies it to as many hosts as a post is.
-    /// Returns the number of hosts that have synced it, which is lower only if some are unreachable.
+    /// Moves a file from a [scratch](Self::scratch) folder into the bucket, or onto as many hosts as a post is on. Returns the
+    /// number of copies, which is lower only if hosts are unreachable. A bucket counts as one.
     ///
     /// The file is deleted after the grace period, unless an upload record refers to it by then.
     pub(crate) async fn store(&self, path: &Path, content_type: &str) -> Result<(FileRef, u32), FileError> {
-        let (disk, path) = (self.0.disk.clone(), path.to_owned());
-        let (file, content) = blocking(move || {
-            let file = File::open(&path)?;
-            let content = disk::content_of(&file)?;
-            disk.install(&path, content.hash)?;
-            Ok((file, content))
-        })
-        .await?;
-        let inner = Arc::clone(&self.0);
-        let pushed = on_transfer_thread(async move {
-            let _permit = inner.pushes.acquire().await;
-            inner.peers.push(file, content, inner.copies.saturating_sub(1)).await
-        });
-        let pushed = pushed.await?;
-        let copies = 1 + pushed.synced;
+        let (inner, owned) = (Arc::clone(&self.0), path.to_owned());
+        let content = blocking(move || disk::content_of(&File::open(owned)?)).await?;
+        let _permit = self.0.pushes.acquire().await;
+        let file = inner.storage.keep(path, content).await.inspect_err(log_bucket_failure)?;
+        let wanted = if inner.storage.bucket.is_some() { 0 } else { inner.copies.saturating_sub(1) };
+        let mut pushed = Copies::default();
+        if wanted > 0 {
+            pushed = on_transfer_thread(async move {
+                if let Some(FileResponse::Pushed(pushed)) = inner.connectors.delegate(&FileRequest::Push(content)).await
+                {
+                    return pushed;
+                }
+                inner.peers.push(file, content, wanted).await
+            })
+            .await?;
+        }
         // A post would get its copy on such a host, so its acknowledgement would overstate the durability of its picture.
-        if copies < self.0.copies && pushed.rejected > 0 {
+        if pushed.synced < wanted && pushed.rejected > 0 {
             return Err(FileError::DiskFull);
         }
-        Ok((FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() }, copies))
+        Ok((
+            FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() },
+            1 + pushed.synced,
+        ))
     }
 
-    /// Opens a file. If this host lacks it, fetches and verifies it first.
+    /// Opens a file. If this host lacks it, fetches and verifies it first: from the bucket, or else from another host.
     pub(crate) async fn open(&self, file: &FileRef) -> Result<File, FileError> {
         let content = Content::from(file);
-        if let Some(file) = self.0.open_here(content).await? {
-            return Ok(file);
+        match self.0.storage.open(content).await {
+            Err(FileError::Unavailable) => self.pull(content).await,
+            Err(outage @ FileError::Bucket(_)) => self.pull(content).await.map_err(|_| outage),
+            result => result,
         }
+    }
+
+    /// Fetches a file from another host, and stores it.
+    pub(super) async fn pull(&self, content: Content) -> Result<File, FileError> {
         let inner = Arc::clone(&self.0);
-        on_transfer_thread(async move { inner.fetch(content).await }).await?
+        on_transfer_thread(async move {
+            let (storage, _turn) = (&inner.storage, inner.fetches.turn(content.hash).await);
+            if storage.open_here(content).await?.is_none()
+                && inner.connectors.delegate(&FileRequest::Pull(content)).await == Some(FileResponse::Unavailable)
+            {
+                return Err(FileError::Unavailable);
+            }
+            if let Some(file) = storage.open_here(content).await? {
+                return Ok(file);
+            }
+            let fetched = inner.peers.fetch(content, &storage.temporary(content).await?).await?;
+            storage.keep_fetched(fetched, content).await
+        })
+        .await?
+    }
+
+    /// Copies a file that another process of this host has stored to other hosts.
+    pub(super) async fn push(&self, content: Content) -> io::Result<Copies> {
+        let (inner, file) = (Arc::clone(&self.0), self.0.storage.open(content).await?);
+        on_transfer_thread(async move { inner.peers.push(file, content, inner.copies.saturating_sub(1)).await }).await
     }
 }
 
-impl Inner {
-    /// Opens a file if this host has it.
-    pub(super) async fn open_here(&self, content: Content) -> io::Result<Option<File>> {
-        let disk = self.disk.clone();
-        blocking(move || disk.open(content)).await
-    }
-
-    fn fetch_lock(&self, hash: FileHash) -> Arc<AsyncMutex<()>> {
-        let mut locks = self.fetching.lock().unwrap_or_else(PoisonError::into_inner);
-        locks.retain(|_, lock| lock.strong_count() > 0);
-        let lock = locks.get(&hash).and_then(Weak::upgrade).unwrap_or_default();
-        locks.insert(hash, Arc::downgrade(&lock));
-        lock
-    }
-
-    async fn fetch(&self, content: Content) -> Result<File, FileError> {
-        let lock = self.fetch_lock(content.hash);
-        let _only_fetch = lock.lock().await;
-        let _permit = self.fetches.acquire().await;
-        if let Some(file) = self.open_here(content).await? {
-            return Ok(file);
-        }
-        let fetched = self.peers.fetch(content, &self.temporary(content).await?).await?;
-        Ok(self.install(fetched, content.hash).await?)
-    }
-
-    /// The folder in which to receive a file, if the disk has space for it.
-    pub(super) async fn temporary(&self, content: Content) -> io::Result<PathBuf> {
-        let disk = self.disk.clone();
-        blocking(move || disk.temporary(content.bytes)).await
-    }
-
-    /// Moves a received file into place, and returns it open.
-    pub(super) async fn install(&self, received: NamedTempFile, hash: FileHash) -> io::Result<File> {
-        let disk = self.disk.clone();
-        blocking(move || disk.install_received(received, hash)).await
+fn log_bucket_failure(error: &FileError) {
+    if let FileError::Bucket(reason) = error {
+        tracing::warn!(reason, "cannot store an upload in the media bucket");
     }
 }

@@ -1,15 +1,17 @@
-//! Media files: immutable, named by their BLAKE3 hash, and kept on every host outside the log.
+//! Media files: immutable, named by their BLAKE3 hash, and kept outside the log, on every host or in a bucket.
 //!
 //! | module | job |
 //! |---|---|
 //! | [`plan`] | decides what to fetch, delete and scrub; pure |
-//! | [`disk`] | the folder of one host |
+//! | [`disk`], [`bucket`] | the folder of one host, and an S3-compatible store |
+//! | [`storage`] | keeps and opens a host's files in either |
 //! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
-//! | [`maintenance`], [`report`] | repair, collection and the scrub, and what `status` shows of them |
+//! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
 //!
 //! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
 
+mod bucket;
 pub(crate) mod disk;
 mod error;
 mod handle;
@@ -18,13 +20,16 @@ mod peers;
 pub(crate) mod plan;
 mod report;
 mod server;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod transfer;
 
 pub(crate) use error::FileError;
-pub(crate) use handle::{Files, block_on_transfer_thread};
+pub(crate) use handle::Files;
 pub(crate) use peers::Peers;
 pub(crate) use server::FileServer;
+pub(crate) use storage::Storage;
+pub(crate) use transfer::block_on_transfer_thread;
 
 pub(crate) use crate::wire::files::Content;

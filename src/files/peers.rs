@@ -22,19 +22,12 @@ use crate::limits;
 use crate::net::{ClientEndpoint, Identity, Keyring, Link, RecvStream, SendStream};
 use crate::social::model::files::FileHash;
 use crate::topology::{HostSpec, Role};
-use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
+use crate::wire::files::{Content, Copies, FileRequest, FileResponse, Proposal};
 
 /// How long one process of a host has to respond before the next one is tried as well.
 const NEXT_PROCESS_AFTER: Duration = Duration::from_millis(150);
-
-/// The result of a push.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Copies {
-    /// The hosts that have synced the file.
-    pub(crate) synced: u32,
-    /// The hosts that are reachable and did not store it.
-    pub(crate) rejected: u32,
-}
+/// How long a connector may work on a transfer. The connection fails much sooner if the connector dies or stops.
+const RELAY_TIME_MAX: Duration = Duration::from_secs(1_800);
 
 /// A connection to one host.
 pub(super) struct Peer {
@@ -61,7 +54,7 @@ impl Peer {
     async fn put(&self, file: &Arc<File>, content: Content) -> io::Result<()> {
         let (mut out, mut input) = self.request(&FileRequest::Put(content)).await?;
         transfer::send_file(&mut out, file, content).await?;
-        let response = transfer::receive(&mut input).await?;
+        let response = transfer::receive_after(&mut input, limits::bucket_transfer_time(content.bytes)).await?;
         if response == FileResponse::Stored { Ok(()) } else { Err(unexpected(response)) }
     }
 
@@ -69,7 +62,7 @@ impl Peer {
     pub(super) async fn get(&self, content: Content, folder: &Path) -> Result<NamedTempFile, FileError> {
         let fetch = async {
             let (_out, mut input) = self.request(&FileRequest::Get(content)).await?;
-            let response = transfer::receive(&mut input).await?;
+            let response = transfer::receive_after(&mut input, limits::bucket_transfer_time(content.bytes)).await?;
             if response != FileResponse::Found {
                 return Err(unexpected(response));
             }
@@ -167,6 +160,13 @@ impl Peers {
             }
         }
         None
+    }
+
+    /// Has one of these processes do a transfer. `None` if none responds quickly, or if it fails on the way.
+    pub(super) async fn delegate(&self, request: &FileRequest) -> Option<FileResponse> {
+        let peer = tokio::time::timeout(NEXT_PROCESS_AFTER, self.next(&mut BTreeSet::new())).await.ok()??;
+        let (_out, mut input) = peer.request(request).await.ok()?;
+        transfer::receive_after(&mut input, RELAY_TIME_MAX).await.ok()
     }
 
     /// Copies a file to `wanted` hosts, or to all that take it if those are fewer.

@@ -7,6 +7,7 @@
 //!
 //! Released references stay released, so after that only a new upload can refer to the file. That stores the file again
 //! before it writes its record, and a copy that is younger than the grace period is never deleted.
+//! A bucket's objects need the same consent. A new upload creates a new object, so only the listed ones are deleted.
 //! The tests simulate this under faults, and show that each condition is necessary.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +25,7 @@ use crate::wire::files::Proposal;
 /// The number of shards. A file's shard is the first byte of its hash.
 const SHARDS: u64 = 256;
 
-/// A file on this host's disk.
+/// A file on this host's disk, or its newest object in a bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Listed {
     pub(crate) bytes: u64,
@@ -41,10 +42,27 @@ impl Listed {
     }
 }
 
-/// How a disk differs from the tables.
+/// One copy of a file in a bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Object {
+    pub(crate) hash: FileHash,
+    /// When its upload began. It is part of its key.
+    pub(crate) stored: Wall,
+    pub(crate) bytes: u64,
+}
+
+impl Object {
+    /// Whether it makes a copy on a disk redundant. An older object may be about to be collected, while the copy belongs to
+    /// a later upload.
+    pub(crate) fn replaces(&self, copy: &Listed) -> bool {
+        self.stored >= copy.stored
+    }
+}
+
+/// How a disk or a bucket differs from the tables.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Survey {
-    /// The number of files on the disk.
+    /// The number of files in it.
     pub(crate) files: u64,
     /// Their total size.
     pub(crate) bytes: u64,
@@ -52,6 +70,10 @@ pub(crate) struct Survey {
     pub(crate) missing: Vec<(FileHash, Needed)>,
     /// The files to propose for deletion.
     pub(crate) unused: Vec<FileHash>,
+    /// In a bucket, the objects of the unused files.
+    pub(crate) unused_objects: BTreeMap<FileHash, Object>,
+    /// In a bucket, the objects that have a newer one. They may be deleted without consent.
+    pub(crate) superseded: Vec<Object>,
 }
 
 impl Survey {
@@ -71,6 +93,43 @@ impl Survey {
         let unused = listed.iter().filter(|(hash, file)| !needed.contains_key(hash) && file.is_past(grace, now));
         self.unused.extend(unused.map(|(hash, _)| *hash));
     }
+
+    /// [`Self::add`] for one shard of a bucket.
+    pub(crate) fn add_objects(
+        &mut self,
+        needed: &BTreeMap<FileHash, Needed>,
+        mut objects: Vec<Object>,
+        grace: Duration,
+        now: Wall,
+    ) {
+        objects.sort_unstable();
+        let (mut listed, known) = (BTreeMap::new(), self.unused.len());
+        for copies in objects.chunk_by(|one, other| one.hash == other.hash) {
+            let [older @ .., newest] = copies else { continue };
+            listed.insert(newest.hash, Listed { bytes: newest.bytes, stored: newest.stored, is_damaged: false });
+            if needed.get(&newest.hash).is_none_or(|file| file.bytes == newest.bytes) {
+                self.superseded.extend(older);
+            }
+        }
+        self.add(needed, &listed, grace, now);
+        for hash in &self.unused[known..] {
+            let object = listed.get(hash).map(|file| Object { hash: *hash, stored: file.stored, bytes: file.bytes });
+            self.unused_objects.extend(object.map(|object| (*hash, object)));
+        }
+    }
+}
+
+/// The files to evict so that a cache has at most `limit` bytes: the least recently used.
+pub(crate) fn evictions(mut cached: Vec<(FileHash, Listed)>, limit: u64) -> Vec<(FileHash, Listed)> {
+    cached.sort_unstable_by_key(|(hash, file)| (std::cmp::Reverse(file.stored), *hash));
+    let mut kept = 0;
+    // A file that does not fit must not push out all older ones.
+    cached.retain(|(_, file)| {
+        let fits = kept + file.bytes <= limit;
+        kept += if fits { file.bytes } else { 0 };
+        !fits
+    });
+    cached
 }
 
 fn names(hosts: &BTreeSet<HostId>) -> Vec<String> {

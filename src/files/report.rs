@@ -8,8 +8,10 @@ use crate::id::HostId;
 use crate::net::LocalStatus;
 use crate::wire::health::Alarm;
 
-/// The source of the alarms.
-const SOURCE: &str = "files";
+/// The sources of the alarms, which begin and end independently.
+const MISSING_SOURCE: &str = "missing files";
+const DISK_SOURCE: &str = "media folder";
+const BUCKET_SOURCE: &str = "bucket";
 
 /// Reports what is on the disk.
 pub(super) fn usage(survey: &Survey) {
@@ -18,25 +20,49 @@ pub(super) fn usage(survey: &Survey) {
     status.set_gauge("media_bytes", survey.bytes);
 }
 
-/// Reports the missing files. `cause` is why their repair failed, or `None` while it runs.
-pub(super) fn missing(host: HostId, count: usize, cause: Option<&FileError>) {
+/// Reports what is in the bucket.
+pub(super) fn bucket_usage(survey: &Survey) {
+    let status = LocalStatus::get();
+    status.set_gauge("media_bucket_files", survey.files);
+    status.set_gauge("media_bucket_bytes", survey.bytes);
+}
+
+/// Reports the size of the cache.
+pub(super) fn cache_usage(bytes: u64) {
+    LocalStatus::get().set_gauge("media_cache_bytes", bytes);
+}
+
+/// Reports whether the bucket works.
+pub(super) fn bucket(host: HostId, failure: Option<FileError>) {
+    let next_step = "uploads and uncached files fail; check the store, and `s3` and the credentials under [media]";
+    let alarm =
+        failure.map(|error| Alarm::new("media_bucket", format!("{host} {}", io::Error::from(error)), next_step));
+    LocalStatus::get().set_alarms(BUCKET_SOURCE, alarm.into_iter().collect());
+}
+
+/// Reports the files that a host or the bucket lacks. `cause` is why their repair failed, or `None` while it runs.
+pub(super) fn missing(holder: &str, count: usize, cause: Option<&FileError>) {
     let next_step = match cause {
-        None => "it is fetching them; do not remove data from another host until it has finished".to_owned(),
+        None => "they are being copied; do not remove data from any host until that has finished".to_owned(),
         Some(FileError::Unavailable) => {
             "no reachable host has them; start all hosts, or delete the posts that use them".to_owned()
         }
-        Some(FileError::DiskFull) => "free space on its disk".to_owned(),
-        Some(FileError::Io(error)) => format!("check its disk ({error})"),
+        Some(FileError::DiskFull) => "free space on the host's disk".to_owned(),
+        Some(FileError::Bucket(reason)) => format!("check the bucket ({reason})"),
+        Some(FileError::Io(error)) => format!("check the host's disk ({error})"),
     };
-    let problem = format!("{host} lacks {count} media {}", if count == 1 { "file" } else { "files" });
+    let problem = format!("{holder} lacks {count} media {}", if count == 1 { "file" } else { "files" });
     let status = LocalStatus::get();
     status.set_gauge("media_missing_files", count as u64);
-    status
-        .set_alarms(SOURCE, (count > 0).then(|| Alarm::new("media_missing", problem, next_step)).into_iter().collect());
+    status.set_alarms(
+        MISSING_SOURCE,
+        (count > 0).then(|| Alarm::new("media_missing", problem, next_step)).into_iter().collect(),
+    );
 }
 
-/// Reports that the files could not be checked.
-pub(super) fn failure(host: HostId, error: &io::Error) {
-    let problem = format!("{host} cannot check its media files ({error})");
-    LocalStatus::get().set_alarms(SOURCE, vec![Alarm::new("media_failed", problem, "check its disk and data folder")]);
+/// Reports whether the disk could be checked.
+pub(super) fn failure(host: HostId, error: Option<&io::Error>) {
+    let problem = error.map(|error| format!("{host} cannot check its media files ({error})"));
+    let alarm = problem.map(|problem| Alarm::new("media_failed", problem, "check its disk and data folder"));
+    LocalStatus::get().set_alarms(DISK_SOURCE, alarm.into_iter().collect());
 }

@@ -1,18 +1,20 @@
-//! The server of the file protocol. Every process runs one, on its host's folder.
+//! The server of the file protocol. Every process runs one, on its host's storage.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
+use super::error::FileError;
 use super::handle::Files;
 use super::transfer::{self, blocking};
 use super::{disk, plan};
 use crate::limits;
 use crate::net::{Link, RecvStream, SendStream};
 use crate::replica::rows::Rows;
+use crate::social::model::files::FileHash;
 use crate::store::Store;
-use crate::wire::files::{Content, FileRequest, FileResponse};
+use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
 
 /// A host's files together with its tables.
 #[derive(Clone)]
@@ -52,32 +54,44 @@ impl FileServer {
     }
 
     async fn respond(&self, out: &mut SendStream, input: &mut RecvStream) -> io::Result<()> {
-        let inner = &self.files.0;
+        let storage = &self.files.0.storage;
         let response = match transfer::receive(input).await? {
             FileRequest::Get(content) => return self.send_file(out, content).await,
             FileRequest::Put(content) => {
-                let received = transfer::receive_file(input, inner.temporary(content).await?, content).await?;
-                inner.install(received, content.hash).await?;
+                let received = transfer::receive_file(input, storage.temporary(content).await?, content).await?;
+                storage.keep(received.path(), content).await?;
                 FileResponse::Stored
             }
             FileRequest::Collect(proposal) => {
-                let (store, hosts) = (Arc::clone(&self.store), inner.hosts.clone());
-                let consent = move || read(&*store, |rows| plan::consent(rows, &hosts, &proposal, disk::now()));
-                FileResponse::Consent(blocking(consent).await?)
+                let server = self.clone();
+                FileResponse::Consent(blocking(move || server.consent(&proposal)).await?)
             }
+            FileRequest::Push(content) => FileResponse::Pushed(self.files.push(content).await?),
+            FileRequest::Pull(content) => match self.files.pull(content).await {
+                Err(FileError::Unavailable) => FileResponse::Unavailable,
+                result => result.map(|_| FileResponse::Stored)?,
+            },
         };
         transfer::send(out, &response).await
     }
 
+    /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one. Blocks.
+    pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Vec<FileHash>> {
+        let inner = &self.files.0;
+        let agreed = read(&*self.store, |rows| plan::consent(rows, &inner.hosts, proposal, disk::now()))?;
+        // A backup that starts later reads rows that have released the files.
+        Ok(if inner.storage.disk.is_removal_prevented()? { Vec::new() } else { agreed })
+    }
+
     async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {
-        let (opened, disk) = (self.files.0.open_here(content).await?, self.files.0.disk.clone());
-        let file = opened.ok_or_else(|| io::Error::other("the host does not have the file"))?;
+        let storage = &self.files.0.storage;
+        let file = storage.open(content).await?;
         transfer::send(out, &FileResponse::Found).await?;
         let Err(error) = transfer::send_file(out, &Arc::new(file), content).await else { return Ok(()) };
         // No message may follow a part of a file. A stream that is closed already needs no reset.
         let _ = out.reset(0_u32.into());
         if error.kind() == ErrorKind::InvalidData {
-            blocking(move || disk.scrub(content.hash)).await?;
+            storage.scrub(content.hash).await?;
         }
         Err(error)
     }

@@ -1,25 +1,84 @@
-//! Messages and file contents on a QUIC stream. Every step has a deadline, and only one chunk is in memory at a time.
+//! The thread for transfers, and messages and file contents on a QUIC stream. Every step has a deadline, and only one chunk
+//! is in memory at a time.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use minicbor::{Decode, Encode};
 use tempfile::NamedTempFile;
 use tokio::io::AsyncReadExt;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard, Semaphore, SemaphorePermit};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::disk::Draft;
 use crate::convert::to_usize;
 use crate::limits;
 use crate::net::{RecvStream, SendStream};
+use crate::social::model::files::FileHash;
 use crate::social::model::tagged;
 use crate::wire::files::Content;
 use crate::wire::frame;
 
 /// Bytes that are read or written at once.
 const CHUNK_BYTES: u64 = 128 << 10;
+
+/// Runs the connections that this process opens for files, so that their encryption delays neither the node nor the
+/// gateway. Its thread starts with the first transfer.
+static TRANSFERS: LazyLock<io::Result<Runtime>> =
+    LazyLock::new(|| Builder::new_multi_thread().worker_threads(1).thread_name("files").enable_all().build());
+
+/// Runs work on the thread for transfers. Dropping the future cancels it.
+pub(super) async fn on_transfer_thread<T: Send + 'static>(
+    work: impl Future<Output = T> + Send + 'static,
+) -> io::Result<T> {
+    Ok(AbortOnDropHandle::new(transfers()?.spawn(work)).await?)
+}
+
+/// Runs work on the thread for transfers, and blocks until it is done.
+pub(crate) fn block_on_transfer_thread<T: Send + 'static>(
+    work: impl Future<Output = T> + Send + 'static,
+) -> io::Result<T> {
+    let (done, result) = std::sync::mpsc::sync_channel(1);
+    transfers()?.spawn(async move { done.send(work.await).is_ok() });
+    result.recv().map_err(io::Error::other)
+}
+
+fn transfers() -> io::Result<&'static Runtime> {
+    TRANSFERS.as_ref().map_err(|error| io::Error::other(error.to_string()))
+}
+
+/// Limits the fetches from one kind of source: a few at once, and one for each file, so that many requests for a file cause
+/// one transfer.
+pub(super) struct Fetches {
+    files: Mutex<BTreeMap<FileHash, Weak<AsyncMutex<()>>>>,
+    permits: Semaphore,
+}
+
+impl Default for Fetches {
+    fn default() -> Self {
+        Self { files: Mutex::default(), permits: Semaphore::new(limits::FILE_TRANSFERS_MAX) }
+    }
+}
+
+impl Fetches {
+    /// Waits until the file may be fetched. The turn lasts until the result is dropped.
+    pub(super) async fn turn(&self, hash: FileHash) -> (OwnedMutexGuard<()>, Option<SemaphorePermit<'_>>) {
+        let lock = {
+            let mut locks = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+            locks.retain(|_, lock| lock.strong_count() > 0);
+            let lock = locks.get(&hash).and_then(Weak::upgrade).unwrap_or_default();
+            locks.insert(hash, Arc::downgrade(&lock));
+            lock
+        };
+        (lock.lock_owned().await, self.permits.acquire().await.ok())
+    }
+}
 
 /// Runs disk work off the async threads.
 pub(super) async fn blocking<T: Send + 'static>(
@@ -34,9 +93,40 @@ async fn step<T, E: std::fmt::Display>(work: impl Future<Output = Result<T, E>>)
     result.map_err(|error| io::Error::other(error.to_string()))
 }
 
-/// The sizes of the chunks of a file, each with its offset.
-fn chunks(bytes: u64) -> impl Iterator<Item = (u64, usize)> {
-    (0..bytes).step_by(to_usize(CHUNK_BYTES)).map(move |at| (at, to_usize((bytes - at).min(CHUNK_BYTES))))
+/// Reads a file in chunks, and verifies it.
+pub(super) struct Chunks {
+    file: Arc<File>,
+    content: Content,
+    chunk_bytes: u64,
+    hasher: Box<blake3::Hasher>,
+}
+
+impl Chunks {
+    pub(super) fn new(file: &Arc<File>, content: Content, chunk_bytes: u64) -> Self {
+        Self { file: Arc::clone(file), content, chunk_bytes, hasher: Box::default() }
+    }
+
+    /// The next chunk. Fails with `InvalidData` in place of the last one if the file does not match the hash.
+    pub(super) async fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let (file, content, mut hasher) = (Arc::clone(&self.file), self.content, self.hasher.clone());
+        let size = (content.bytes - hasher.count()).min(self.chunk_bytes);
+        if size == 0 {
+            return Ok(None);
+        }
+        let chunk;
+        (self.hasher, chunk) = blocking(move || {
+            let mut chunk = vec![0; to_usize(size)];
+            let read = file.read_exact_at(&mut chunk, hasher.count());
+            read.map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
+            hasher.update(&chunk);
+            Ok((hasher, chunk))
+        })
+        .await?;
+        if self.hasher.count() == content.bytes && content.hash != FileHash::from(self.hasher.finalize()) {
+            return Err(io::Error::new(ErrorKind::InvalidData, format!("the file {} is damaged", content.hash)));
+        }
+        Ok(Some(chunk))
+    }
 }
 
 /// Writes one message.
@@ -48,7 +138,15 @@ pub(super) async fn send<T: Encode<()> + Sync>(stream: &mut SendStream, message:
 
 /// Reads one message, and rejects unknown fields: one might be a further condition for deleting a file.
 pub(super) async fn receive<T: Encode<()> + for<'a> Decode<'a, ()>>(stream: &mut RecvStream) -> io::Result<T> {
-    let prefix = step(stream.read_u32()).await?.to_be_bytes();
+    receive_after(stream, Duration::ZERO).await
+}
+
+/// [`receive`] for a response that the other side may need some time to prepare.
+pub(super) async fn receive_after<T: Encode<()> + for<'a> Decode<'a, ()>>(
+    stream: &mut RecvStream,
+    work: Duration,
+) -> io::Result<T> {
+    let prefix = tokio::time::timeout(limits::FILE_STALL_MAX + work, stream.read_u32()).await??.to_be_bytes();
     let mut body = vec![0; frame::body_length(prefix, limits::FRAME_BYTES_MAX).map_err(io::Error::other)?];
     step(stream.read_exact(&mut body)).await?;
     tagged::decode_exact(&body).map_err(io::Error::other)
@@ -56,20 +154,8 @@ pub(super) async fn receive<T: Encode<()> + for<'a> Decode<'a, ()>>(stream: &mut
 
 /// Writes a file's bytes. Fails with `InvalidData`, before the last chunk, if they do not match the hash.
 pub(super) async fn send_file(stream: &mut SendStream, file: &Arc<File>, content: Content) -> io::Result<()> {
-    let mut hasher = Box::new(blake3::Hasher::new());
-    for (at, size) in chunks(content.bytes) {
-        let file = Arc::clone(file);
-        let chunk;
-        (hasher, chunk) = blocking(move || {
-            let mut chunk = vec![0; size];
-            file.read_exact_at(&mut chunk, at).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
-            hasher.update(&chunk);
-            Ok((hasher, chunk))
-        })
-        .await?;
-        if hasher.count() == content.bytes && content.hash != hasher.finalize().into() {
-            return Err(io::Error::new(ErrorKind::InvalidData, format!("the file {} is damaged", content.hash)));
-        }
+    let mut chunks = Chunks::new(file, content, CHUNK_BYTES);
+    while let Some(chunk) = chunks.next().await? {
         step(stream.write_all(&chunk)).await?;
     }
     Ok(())
@@ -82,8 +168,8 @@ pub(super) async fn receive_file(
     content: Content,
 ) -> io::Result<NamedTempFile> {
     let mut draft = blocking(move || Draft::new(&folder).map(Box::new)).await?;
-    for (_, size) in chunks(content.bytes) {
-        let mut chunk = vec![0; size];
+    for at in (0..content.bytes).step_by(to_usize(CHUNK_BYTES)) {
+        let mut chunk = vec![0; to_usize((content.bytes - at).min(CHUNK_BYTES))];
         step(stream.read_exact(&mut chunk)).await?;
         draft = blocking(move || draft.append(&chunk).map(|()| draft)).await?;
     }

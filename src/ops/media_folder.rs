@@ -66,7 +66,7 @@ impl MediaFolder {
             Ok(fetched) => fetched,
             Err(FileError::Unavailable) => return Ok(false),
             Err(FileError::DiskFull) => return Err(self.error("the disk is nearly full")),
-            Err(FileError::Io(error)) => return Err(failed(error)),
+            Err(error @ (FileError::Bucket(_) | FileError::Io(_))) => return Err(failed(error.into())),
         };
         fetched.as_file().sync_all().map_err(failed)?;
         fetched.persist(self.path.join(content.hash.to_string())).map_err(|error| self.error(error))?;

@@ -16,6 +16,7 @@ pub(crate) mod import;
 pub(crate) mod keepalived;
 pub(crate) mod latency;
 pub(crate) mod media_folder;
+pub(crate) mod media_move;
 pub(crate) mod mirror;
 pub(crate) mod reporter;
 pub(crate) mod temporary_cluster;

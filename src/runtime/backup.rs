@@ -23,12 +23,13 @@ use super::clock::Clock;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use crate::core::node::too_old;
-use crate::files::Content;
+use crate::files::{Content, Storage};
 use crate::limits;
 use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
     disk_bytes, restore_rows, write_backup_with_files,
 };
+use crate::topology::BucketConfig;
 use crate::wire::VERSION;
 use media::MediaSource;
 
@@ -89,6 +90,9 @@ impl BackupError {
     }
 
     fn io(path: &Path, error: &io::Error) -> Self {
+        if error.kind() == ErrorKind::NotConnected {
+            return Self::machine(error.to_string(), "check the store, and `s3` and the credentials under [media]");
+        }
         let hint = match error.kind() == ErrorKind::StorageFull {
             true => "free some space, or choose another location",
             false => "check the path and its owner",
@@ -120,12 +124,13 @@ pub(crate) struct BackupContents {
 
 /// Creates a backup of a host, whose processes may run. Blocks.
 pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
-    create(place, path, cancel).map(|contents| contents.summary)
+    create(place, None, path, cancel).map(|contents| contents.summary)
 }
 
 /// [`create_backup`], with a report on the media.
 pub(crate) fn create(
     place: &HostPlace,
+    bucket: Option<&BucketConfig>,
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupContents, BackupError> {
@@ -140,7 +145,7 @@ pub(crate) fn create(
     })?;
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
-    write(place, &store, file.as_file(), path, cancel)?;
+    write(place, bucket, &store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
     let contents = verify(file.path(), path, cancel).map_err(|error| {
@@ -158,6 +163,7 @@ pub(crate) fn create(
 
 fn write(
     place: &HostPlace,
+    bucket: Option<&BucketConfig>,
     store: &LmdbStore,
     file: &File,
     path: &Path,
@@ -167,7 +173,8 @@ fn write(
     let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
     let out = BufWriter::with_capacity(BUFFER_BYTES, out);
     let made = Clock::start().now().wall;
-    let mut media = MediaSource::new(place, parent(path)).map_err(|error| BackupError::io(&place.folder(), &error))?;
+    let media = MediaSource::new(place, storage(place, bucket), parent(path));
+    let mut media = media.map_err(|error| BackupError::io(&place.folder(), &error))?;
     let mut open = |hash, bytes| media.open(Content { hash, bytes });
     let written =
         write_backup_with_files(store, (&place.identity(), made), out, Some(&mut open), &|| cancel.is_cancelled());
@@ -212,6 +219,10 @@ impl Write for SparingFile<'_> {
     fn flush(&mut self) -> io::Result<()> {
         self.file.flush()
     }
+}
+
+fn storage(place: &HostPlace, bucket: Option<&BucketConfig>) -> Storage {
+    Storage::new(&place.topology, &place.base, place.host, bucket)
 }
 
 fn sync_folder(folder: &Path) -> io::Result<()> {
@@ -261,12 +272,13 @@ pub fn restore_backup(
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupSummary, BackupError> {
-    restore(place, path, cancel).map(|contents| contents.summary)
+    restore(place, None, path, cancel).map(|contents| contents.summary)
 }
 
 /// [`restore_backup`], with a report on the media.
 pub(crate) fn restore(
     place: &HostPlace,
+    bucket: Option<&BucketConfig>,
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupContents, BackupError> {
@@ -294,7 +306,7 @@ pub(crate) fn restore(
         RestoreError::Cancelled => BackupError::interrupted(),
     })?;
     if contents.files > 0 {
-        media::restore(&folder, open(path, path)?, cancel).map_err(|error| failed(&error))?;
+        media::restore(&storage(place, bucket), open(path, path)?, cancel).map_err(|error| failed(&error))?;
     }
     if cancel.is_cancelled() {
         return Err(BackupError::interrupted());

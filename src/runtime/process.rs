@@ -58,7 +58,7 @@ pub struct NodeOptions {
 
 impl NodeOptions {
     fn file_server(&self, settings: &Settings, store: &Arc<dyn Store>) -> Option<FileServer> {
-        Files::new(&self.topology, &self.base, self.id, settings.media).map(|files| FileServer::new(files, store))
+        Files::new(&self.topology, &self.base, self.id, settings).map(|files| FileServer::new(files, store))
     }
 
     fn place(&self) -> Result<HostPlace, RunError> {

@@ -1,9 +1,14 @@
 //! The `[media]` table: the limits of uploads, and how files are maintained.
 
 use std::num::NonZeroU32;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
+use toml::Spanned;
+
+use super::bucket::BucketConfig;
+use super::source::{Source, TopologyError};
 
 /// The settings for pictures, video and audio. Each gateway and host applies those of its own file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,9 +39,24 @@ pub(super) struct RawMedia {
     video_megabytes: Option<NonZeroU32>,
     quota_megabytes: Option<NonZeroU32>,
     scrub_seconds: Option<NonZeroU32>,
+    s3: Option<Spanned<String>>,
+    s3_credentials: Option<Spanned<PathBuf>>,
+    cache: Option<Spanned<String>>,
 }
 
 impl RawMedia {
+    /// The bucket, if the table names one.
+    pub(super) fn bucket(&self, source: &Source<'_>) -> Result<Option<BucketConfig>, TopologyError> {
+        let (cache, credentials) = (self.cache.as_ref(), self.s3_credentials.as_ref());
+        match (&self.s3, cache.map(Spanned::span).or(credentials.map(Spanned::span))) {
+            (Some(s3), _) => {
+                BucketConfig::check(source, s3, cache, credentials.map(|path| path.get_ref().clone())).map(Some)
+            }
+            (None, Some(span)) => Err(source.error(span, "cache and s3_credentials need s3")),
+            (None, None) => Ok(None),
+        }
+    }
+
     /// The table with the defaults filled in.
     pub(super) fn config(&self) -> MediaConfig {
         let or = |value: Option<NonZeroU32>, default: u64| value.map_or(default, |value| value.get().into());

@@ -282,6 +282,7 @@ impl Checker<'_> {
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
+            bucket: raw.media.bucket(source)?,
             ..Settings::default()
         })
     }

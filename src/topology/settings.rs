@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::acme::Acme;
 use super::address::unresolved;
+use super::bucket::BucketConfig;
 use super::dns::Dns;
 use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
@@ -23,6 +24,8 @@ pub(crate) struct Settings {
     pub(crate) floating_address: Option<IpAddr>,
     /// The limits and the maintenance of media files.
     pub(crate) media: MediaConfig,
+    /// The bucket for media files, if they are not kept on the hosts' disks.
+    pub(crate) bucket: Option<BucketConfig>,
     /// The `public` address of each host that has one.
     pub(super) public: BTreeMap<HostId, IpAddr>,
     /// The `listen` address of each process that has one.

@@ -143,7 +143,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
     let all = options.topology.processes().count();
-    let files = Files::new(&options.topology, options.base(), options.id, settings.media);
+    let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
     let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());

@@ -21,6 +21,18 @@ pub(crate) struct Content {
     pub(crate) bytes: u64,
 }
 
+/// What other hosts did with a pushed file.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Copies {
+    /// The hosts that have stored it durably.
+    #[n(0)]
+    pub(crate) synced: u32,
+    /// The hosts that are reachable and did not store it.
+    #[n(1)]
+    pub(crate) rejected: u32,
+}
+
 /// A host's proposal to delete its copies of some files.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -36,7 +48,7 @@ pub(crate) struct Proposal {
     pub(crate) files: Vec<(FileHash, u64)>,
 }
 
-/// What one host asks of another.
+/// What one process asks of another.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub(crate) enum FileRequest {
@@ -49,6 +61,12 @@ pub(crate) enum FileRequest {
     /// Say which of these files may be deleted.
     #[n(2)]
     Collect(#[n(0)] Proposal),
+    /// From a process of the same host: copy this stored file to other hosts.
+    #[n(3)]
+    Push(#[n(0)] Content),
+    /// From a process of the same host: fetch this file from another host, and store it.
+    #[n(4)]
+    Pull(#[n(0)] Content),
 }
 
 /// The response to a [`FileRequest`].
@@ -67,4 +85,10 @@ pub(crate) enum FileResponse {
     /// Why the request failed.
     #[n(3)]
     Failed(#[n(0)] String),
+    /// The result of a push.
+    #[n(4)]
+    Pushed(#[n(0)] Copies),
+    /// No reachable host has the file to pull.
+    #[n(5)]
+    Unavailable,
 }

@@ -19,6 +19,7 @@ use crate::id::HostId;
 use crate::ops::export::check_has_all_data;
 use crate::runtime::backup::{BackupContents, create, restore, verify};
 use crate::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
+use crate::topology::BucketConfig;
 
 /// How long a running cluster may take to say how its hosts are.
 const STATUS_WAIT: Duration = Duration::from_secs(3);
@@ -81,22 +82,23 @@ impl From<BackupError> for Failure {
 /// An interruption cancels the work, which then removes what it has written.
 async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     let stop = interrupted();
-    let work = match action {
+    let (work, bucket) = match action {
         Action::Create { file, host } => {
-            let place = local_host_place(&context.topology()?, host)?;
+            let topology = context.topology()?;
+            let place = local_host_place(&topology, host)?;
             check_has_its_data(context, place.host).await?;
-            Work::Create(place, file)
+            (Work::Create(place, file), topology.settings.bucket)
         }
-        Action::Verify { file } => Work::Verify(file),
+        Action::Verify { file } => (Work::Verify(file), None),
         Action::Restore { file, host } => {
             let topology = context.topology()?;
             topology.check_user()?;
-            Work::Restore(host_place(&topology, host)?, file)
+            (Work::Restore(host_place(&topology, host)?, file), topology.settings.bucket)
         }
     };
     let cancel = CancellationToken::new();
     let (ours, theirs) = (work.clone(), cancel.clone());
-    let mut working = tokio::task::spawn_blocking(move || ours.perform(&theirs));
+    let mut working = tokio::task::spawn_blocking(move || ours.perform(bucket.as_ref(), &theirs));
     let joined = tokio::select! {
         joined = &mut working => joined,
         () = stop => {
@@ -158,11 +160,15 @@ fn local_host_place(file: &TopologyFile, named: Option<HostId>) -> Result<HostPl
 }
 
 impl Work {
-    fn perform(&self, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
+    fn perform(
+        &self,
+        bucket: Option<&BucketConfig>,
+        cancel: &CancellationToken,
+    ) -> Result<BackupContents, BackupError> {
         match self {
-            Self::Create(place, file) => create(place, file, cancel),
+            Self::Create(place, file) => create(place, bucket, file, cancel),
             Self::Verify(file) => verify(file, file, cancel),
-            Self::Restore(place, file) => restore(place, file, cancel),
+            Self::Restore(place, file) => restore(place, bucket, file, cancel),
         }
     }
 

@@ -30,6 +30,7 @@ mod list;
 mod login;
 mod logout;
 mod man;
+mod media;
 mod mirror;
 mod node;
 mod notifications;
@@ -191,6 +192,7 @@ const GROUPS: &[Group] = &[
                     entry::<mirror::Mirror>("mirror"),
                 ],
             },
+            Row { summary: "Move media files to S3", entries: &[entry::<media::Media>("media")] },
         ],
     },
     Group {

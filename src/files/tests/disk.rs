@@ -17,7 +17,7 @@ fn add(folder: &Path, bytes: &[u8]) -> PathBuf {
     let (disk, hash) = (Disk::new(folder), content(bytes).hash);
     let mut draft = Draft::new(&disk.temporary(0).unwrap()).unwrap();
     draft.append(bytes).unwrap();
-    disk.install_received(draft.finish(hash).unwrap(), hash).unwrap();
+    disk.install(draft.finish(hash).unwrap().path(), hash).unwrap();
     folder.join("media").join(&hash.to_string()[..2]).join(hash.to_string())
 }
 
@@ -44,7 +44,7 @@ fn a_file_is_removed_only_after_its_grace_period_and_outside_a_backup() {
     assert!(!disk.remove(hash).unwrap(), "storing it again begins a new grace period");
     make_old(&path);
     let backup = disk.prevent_removal().unwrap().unwrap();
-    assert!(!disk.remove(hash).unwrap() && path.exists());
+    assert!(!disk.remove(hash).unwrap() && path.exists() && disk.is_removal_prevented().unwrap());
     // Closing would not do: a child that another test is starting may share the descriptor.
     backup.unlock().unwrap();
     assert!(disk.remove(hash).unwrap() && !path.exists());

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::world::{BYTES, HOSTS, Mutant, World, names, owner};
-use crate::files::plan;
+use crate::files::plan::{self, Listed, Object, Survey};
 use crate::limits;
 use crate::service::admission::Source;
 use crate::service::commit::Write;
 use crate::service::trim::RetentionLimits;
+use crate::social::model::files::FileHash;
 use crate::social::model::operation::Operation;
-use crate::social::uploads;
+use crate::social::uploads::{self, Needed};
 use crate::time::{Hlc, Wall};
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -101,6 +102,62 @@ fn the_same_content_may_be_uploaded_again_during_a_round() {
         world.request(1, world.describe(again)).unwrap();
         world.finish(0);
     });
+}
+
+/// Gives h0 the bucket, and all consents to delete an unused object of content 0.
+fn agree_to_delete_an_object(world: &mut World) {
+    world.hosts[0].has_bucket = true;
+    world.store(&[0], 0);
+    world.wait(2 * HOUR);
+    world.propose(0);
+    (1..HOSTS).for_each(|other| world.ask(0, other));
+}
+
+#[test]
+fn the_same_content_may_be_put_in_the_bucket_during_a_round() {
+    let script = |world: &mut World| {
+        agree_to_delete_an_object(world);
+        world.hosts[1].has_bucket = true;
+        let again = world.store(&[1], 0);
+        world.request(1, world.describe(again)).unwrap();
+        world.propose(1);
+        world.finish(0);
+    };
+    needs_rule(Mutant::DeletesByHash, script);
+    needs_rule(Mutant::KeepsOldestObject, script);
+}
+
+#[test]
+fn a_moved_file_does_not_rely_on_an_object_that_is_being_collected() {
+    needs_rule(Mutant::MovesToAnyObject, |world| {
+        agree_to_delete_an_object(world);
+        let again = world.store(&[1, 2], 0);
+        world.request(1, world.describe(again)).unwrap();
+        world.hosts[1].has_bucket = true;
+        world.move_to_bucket(1);
+        world.finish(0);
+    });
+}
+
+#[test]
+fn an_object_of_the_wrong_size_supersedes_nothing() {
+    let object = |stored, bytes| Object { hash: FileHash([0; 32]), stored: Wall(stored), bytes };
+    let needed = [(FileHash([0; 32]), Needed { bytes: BYTES, since: Wall(0) })].into();
+    let survey = |objects: [Object; 2]| {
+        let mut survey = Survey::default();
+        survey.add_objects(&needed, objects.into(), HOUR, Wall(3));
+        (survey.missing.len(), survey.superseded)
+    };
+    assert_eq!(survey([object(2, BYTES), object(1, 7)]), (0, vec![object(1, 7)]));
+    assert_eq!(survey([object(2, 7), object(1, BYTES)]), (1, vec![]));
+}
+
+#[test]
+fn the_cache_keeps_the_most_recently_used_files_that_fit() {
+    let file = |used: u8, bytes| (FileHash([used; 32]), Listed { bytes, stored: Wall(used.into()), is_damaged: false });
+    let cached = vec![file(1, 4), file(4, 11), file(2, 5), file(3, 5)];
+    assert_eq!(plan::evictions(cached.clone(), 10), [file(4, 11), file(1, 4)]);
+    assert_eq!(plan::evictions(cached, 25), []);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Seeded runs of uploads, posts and collection under crashes, partitions and disk faults.
 //!
 //! After every step, no acknowledged copy of a served file may be gone. At the end the faults stop, and every disk must
-//! come to hold exactly the needed files. `GAGGLE_FILES_SEEDS=N` runs more seeds.
+//! come to hold exactly the needed files. Each seed runs again with hosts that change to a bucket at different times.
+//! `GAGGLE_FILES_SEEDS=N` runs more seeds.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
-use super::world::{HOSTS, Mutant, World};
+use super::world::{BUCKET, HOSTS, Mutant, World};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::service::commit::{self, Write};
@@ -21,10 +22,18 @@ use crate::social::model::record::Value;
 use crate::social::uploads;
 use crate::time::Hlc;
 
-const SEEDS: u64 = 60;
+const SEEDS: u64 = 40;
 const STEPS: usize = 300;
 /// The most seeds that it may take to catch a mutant.
 const MUTANT_SEEDS: u64 = 2_000;
+
+/// Where files are kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Storage {
+    Disks,
+    /// Hosts change to the bucket one by one, and move their files into it.
+    Mixed,
+}
 
 struct Run {
     world: World,
@@ -40,6 +49,8 @@ struct Run {
     has_had_disk_fault: bool,
     /// A host with a new disk rejects attachments until it has caught up.
     catching_up: Option<usize>,
+    /// What the hosts did, for the report of a failure.
+    trace: Vec<String>,
 }
 
 impl Run {
@@ -57,7 +68,9 @@ impl Run {
         let other = (host + 1 + self.below(HOSTS - 1)) % HOSTS;
         let is_linked = self.sides[host] == self.sides[other];
         self.world.wait(Duration::from_secs(1));
-        match self.below(100) {
+        let roll = self.below(100);
+        self.trace.push(format!("event {roll} at h{host}, with h{other}, sides {:?}", self.sides));
+        match roll {
             0..30 if self.catching_up != Some(host) => self.act(host, is_linked.then_some(other)),
             30..40 if is_linked => self.world.replicate(other, host, 1),
             40..58 if is_linked => self.world.replicate(other, host, usize::MAX),
@@ -80,11 +93,26 @@ impl Run {
             .take_if(|host| world.hosts.iter().all(|other| world.hosts[*host].held().covers(&other.held())));
     }
 
+    /// Does what an operator does, now and then.
+    fn reconfigure(&mut self) {
+        let host = self.below(HOSTS);
+        if self.below(30) == 0 {
+            self.trace.push(format!("h{host} gets the bucket, or moves its files"));
+            if std::mem::replace(&mut self.world.hosts[host].has_bucket, true) {
+                self.world.move_to_bucket(host);
+            }
+        }
+    }
+
     /// Does what users do. Hosts reject many of these requests, for lack of the upload or the post.
     fn act(&mut self, host: usize, peer: Option<usize>) {
         let upload = self.recent(self.recorded.len()).map(|at| self.recorded[at]);
         let post = self.recent(self.posts.len()).map(|at| self.posts[at].clone());
-        let op = match (self.below(20), upload, post) {
+        let roll = self.below(20);
+        self.trace
+            .push(format!("  action {roll}, upload {upload:?}, post {:?}", post.as_ref().map(|post| &post.request)));
+        let skips_read = self.world.mutant == Some(Mutant::RecreatesUploads);
+        let op = match (roll, upload, post) {
             (0..3, _, _) => {
                 let (hosts, content) = ([host].into_iter().chain(peer).collect::<Vec<_>>(), self.below(4));
                 return self.unrecorded.push((host, self.world.store(&hosts, content.try_into().unwrap())));
@@ -96,7 +124,7 @@ impl Run {
             }
             (7..10, Some(upload), _) => return self.posts.extend(self.world.request(host, self.world.post(upload))),
             // A gateway reads an upload's record before it changes it.
-            (10, Some(upload), _) if self.world.has_record(host, upload) => self.world.describe(upload),
+            (10, Some(upload), _) if skips_read || self.world.has_record(host, upload) => self.world.describe(upload),
             (11..14, Some(upload), _) => self.world.end(upload),
             (14, Some(upload), Some(post)) => self.world.edit(post, upload),
             (15, Some(upload), _) => self.world.avatar(upload),
@@ -150,16 +178,19 @@ impl Run {
             .uploads
             .iter()
             .map(|upload| upload.hash)
-            .filter(|hash| world.hosts.iter().any(|host| host.has(*hash)))
+            .filter(|hash| (0..=BUCKET).any(|holder| world.holds(holder, *hash)))
             .collect();
         for (number, host) in world.hosts.iter().enumerate() {
             assert_eq!(digest(number), digest(0));
             let needed = uploads::needed(&host.rows, &[], world.clock(number));
-            if let Some(hash) = host.disk.keys().find(|hash| !needed.contains_key(hash)) {
-                return Err(format!("h{number} keeps the unused file {hash:?}"));
+            let mut stored = host.disk.keys().chain(world.bucket.iter().map(|object| &object.hash));
+            if let Some(hash) = stored.find(|hash| !needed.contains_key(hash)) {
+                return Err(format!("h{number} or the bucket keeps the unused file {hash:?}"));
             }
             // A file may be gone if its only copy was on the disk that failed. `check` allows no other loss.
-            if let Some(hash) = needed.keys().find(|hash| existing.contains(hash) && !host.has(**hash)) {
+            if let Some(hash) =
+                needed.keys().find(|hash| existing.contains(hash) && !world.holds(world.holder(number), **hash))
+            {
                 return Err(format!("h{number} has not repaired {hash:?}"));
             }
         }
@@ -168,7 +199,7 @@ impl Run {
 }
 
 /// Returns the number of files that were collected during the faults.
-fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
+fn simulate(seed: u64, storage: Storage, mutant: Option<Mutant>) -> Result<usize, String> {
     let mut run = Run {
         world: World::new(mutant),
         random: ChaCha8Rng::seed_from_u64(seed),
@@ -178,35 +209,53 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
         posts: Vec::new(),
         has_had_disk_fault: false,
         catching_up: None,
+        trace: Vec::new(),
     };
     for step in 0..STEPS {
+        if storage == Storage::Mixed {
+            run.reconfigure();
+        }
         run.step();
-        run.world.check().map_err(|reason| format!("step {step}: {reason}"))?;
+        run.world.check().map_err(|reason| format!("step {step}: {reason}\n{}", run.trace.join("\n")))?;
     }
     let collected = run.world.collected;
     run.heal()?;
     run.world.request(0, Operation::set_account(Collection::Suspend, "ann", Value::On)).unwrap();
     run.heal()?;
     assert!(run.world.hosts.iter().all(|host| host.disk.is_empty()), "a deleted account keeps files");
+    assert!(run.world.bucket.is_empty(), "a deleted account keeps objects");
     Ok(collected)
 }
 
 #[test]
 fn no_acknowledged_file_is_lost_and_unused_ones_go() {
     let seeds = std::env::var("GAGGLE_FILES_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
-    let run = |seed| simulate(seed, None).unwrap_or_else(|reason| panic!("seed {seed}, {reason}"));
-    let collected: usize = (0..seeds).map(run).sum();
-    println!("{seeds} seeds collected {collected} files under faults");
-    assert!(collected as u64 > seeds / 4, "the runs hardly collect anything");
+    for storage in [Storage::Disks, Storage::Mixed] {
+        let run =
+            |seed| simulate(seed, storage, None).unwrap_or_else(|reason| panic!("{storage:?}, seed {seed}, {reason}"));
+        let collected: usize = (0..seeds).map(run).sum();
+        println!("{storage:?}: {seeds} seeds collected {collected} files under faults");
+        assert!(collected as u64 > seeds / 4, "the runs hardly collect anything");
+    }
 }
 
 /// The other mutants need rarer interleavings, which `rules` plays out.
 #[test]
 fn the_simulation_catches_its_mutants() {
     use Mutant::{HasNoGrace, IgnoresOwnReferences, IgnoresSilentHosts, SkipsPush, TrustsDamagedFiles};
-    for mutant in [IgnoresSilentHosts, IgnoresOwnReferences, HasNoGrace, SkipsPush, TrustsDamagedFiles] {
-        let caught = (0..MUTANT_SEEDS).find_map(|seed| Some((seed, simulate(seed, Some(mutant)).err()?)));
-        println!("{mutant:?}: {caught:?}");
+    let on_disks = [IgnoresSilentHosts, IgnoresOwnReferences, HasNoGrace, SkipsPush, TrustsDamagedFiles];
+    let mixed = [IgnoresSilentHosts, HasNoGrace].map(|mutant| (Storage::Mixed, mutant));
+    for (storage, mutant) in on_disks.map(|mutant| (Storage::Disks, mutant)).into_iter().chain(mixed) {
+        let caught = (0..MUTANT_SEEDS).find(|seed| simulate(*seed, storage, Some(mutant)).is_err());
+        println!("{storage:?}, {mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");
     }
+}
+
+/// In this run a lost disk has the only copy of an upload's record, so the other hosts collect its file.
+#[test]
+fn a_gateway_must_read_an_upload_before_it_changes_it() {
+    simulate(659, Storage::Disks, None).unwrap();
+    let reason = simulate(659, Storage::Disks, Some(Mutant::RecreatesUploads)).unwrap_err();
+    assert!(reason.contains("has lost its copy"), "{reason}");
 }

@@ -1,4 +1,4 @@
-//! Three hosts with real tables, admission, replication and decisions, and with simulated disks, links and clocks.
+//! Three hosts with real tables, admission, replication and decisions, and with simulated disks, links, clocks and a bucket.
 //!
 //! Each method is one atomic step, so a test can interleave the steps of uploads, posts and rounds of collection.
 
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::error::Refusal;
-use crate::files::plan::{self, Listed, Survey};
+use crate::files::plan::{self, Listed, Object, Survey};
 use crate::id::{Epoch, HostId, Origin, PublicKey, UserId, VersionVector};
 use crate::limits;
 use crate::service::admission::{AdmissionRules, OperationRequest, Source};
@@ -26,6 +26,8 @@ use crate::time::{Wall, micros};
 use crate::wire::files::Proposal;
 
 pub(super) const HOSTS: usize = 3;
+/// The bucket's number among the holders of copies, which are otherwise hosts.
+pub(super) const BUCKET: usize = HOSTS;
 /// The size of every file.
 pub(super) const BYTES: u64 = 100;
 const KEY: PublicKey = PublicKey([1; 32]);
@@ -49,32 +51,52 @@ pub(super) enum Mutant {
     SkipsPush,
     /// A damaged file counts as present.
     TrustsDamagedFiles,
+    /// A gateway changes an upload without reading its record, and so recreates one that a lost disk has taken.
+    RecreatesUploads,
+    /// Collection deletes all objects of a file, as it would if each file had one key.
+    DeletesByHash,
+    /// A copy leaves the disk if the bucket has any object of the file.
+    MovesToAnyObject,
+    /// Of two objects, the newer one is deleted.
+    KeepsOldestObject,
 }
 
 pub(super) struct Host {
     pub(super) rows: Tables,
     epoch: Epoch,
     pub(super) disk: BTreeMap<FileHash, Listed>,
-    /// The round of collection that it runs, and the consents so far.
-    pub(super) round: Option<(Proposal, BTreeMap<HostId, BTreeSet<FileHash>>)>,
+    /// Whether its topology names the bucket.
+    pub(super) has_bucket: bool,
+    pub(super) round: Option<Round>,
+    /// After the loss of its disk, what the other hosts held then.
+    forgotten: Vec<VersionVector>,
+}
+
+/// A round of collection.
+pub(super) struct Round {
+    proposal: Proposal,
+    /// The unused objects, as they were listed before.
+    objects: BTreeMap<FileHash, Object>,
+    consents: BTreeMap<HostId, BTreeSet<FileHash>>,
 }
 
 /// An upload whose files are stored.
 pub(super) struct Upload {
     pub(super) attachment: Attachment,
     pub(super) hash: FileHash,
-    /// The hosts whose copies the acknowledgement counts, less those whose disks have failed since.
+    /// The holders whose copies the acknowledgement counts, less those whose disks have failed since.
     pub(super) copies: BTreeSet<usize>,
 }
 
 pub(super) struct World {
     pub(super) hosts: Vec<Host>,
+    pub(super) bucket: BTreeSet<Object>,
     pub(super) uploads: Vec<Upload>,
     /// The number of files that were collected.
     pub(super) collected: usize,
     now: Wall,
     requests: u32,
-    mutant: Option<Mutant>,
+    pub(super) mutant: Option<Mutant>,
 }
 
 pub(super) fn owner() -> UserId {
@@ -94,7 +116,7 @@ impl Host {
         let mut rows = Tables::default();
         let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_5 };
         let epoch = commit::take_epoch(&mut rows, &mark).epoch;
-        Self { rows, epoch, disk: BTreeMap::new(), round: None }
+        Self { rows, epoch, disk: BTreeMap::new(), has_bucket: false, round: None, forgotten: Vec::new() }
     }
 
     pub(super) fn held(&self) -> VersionVector {
@@ -111,7 +133,8 @@ impl World {
     pub(super) fn new(mutant: Option<Mutant>) -> Self {
         let hosts = (0..HOSTS).map(|_| Host::empty()).collect();
         let now = Wall(1_800_000_000_000_000);
-        let mut world = Self { hosts, uploads: Vec::new(), collected: 0, now, requests: 0, mutant };
+        let mut world =
+            Self { hosts, bucket: BTreeSet::new(), uploads: Vec::new(), collected: 0, now, requests: 0, mutant };
         (0..HOSTS).for_each(|host| world.begin(host, 1));
         world.request(0, Operation::register("ann".parse().unwrap())).unwrap();
         world.converge();
@@ -171,20 +194,41 @@ impl World {
         }
     }
 
-    fn install(&mut self, host: usize, hash: FileHash) {
-        let file = Listed { bytes: BYTES, stored: self.clock(host), is_damaged: false };
-        self.hosts[host].disk.insert(hash, file);
+    /// Where a host keeps new files.
+    pub(super) fn holder(&self, host: usize) -> usize {
+        if self.hosts[host].has_bucket { BUCKET } else { host }
     }
 
-    /// Stores a file on these hosts, and returns the number of the upload. Equal contents are one file.
+    /// Whether a host's disk or the bucket has a file.
+    pub(super) fn holds(&self, holder: usize, hash: FileHash) -> bool {
+        if holder == BUCKET { self.newest(hash).is_some() } else { self.hosts[holder].has(hash) }
+    }
+
+    fn newest(&self, hash: FileHash) -> Option<Object> {
+        self.bucket.iter().rfind(|object| object.hash == hash).copied()
+    }
+
+    fn install(&mut self, host: usize, hash: FileHash) {
+        let stored = self.clock(host);
+        if self.hosts[host].has_bucket {
+            self.bucket.insert(Object { hash, stored, bytes: BYTES });
+        } else {
+            self.hosts[host].disk.insert(hash, Listed { bytes: BYTES, stored, is_damaged: false });
+        }
+    }
+
+    /// Stores a file through these hosts, of which the first is the gateway's, and returns the number of the upload. Equal
+    /// contents are one file.
     pub(super) fn store(&mut self, hosts: &[usize], content: u8) -> usize {
-        let hash = FileHash([content; 32]);
+        let (hash, hosts) =
+            (FileHash([content; 32]), if self.hosts[hosts[0]].has_bucket { &hosts[..1] } else { hosts });
         let stored = if self.mutant == Some(Mutant::SkipsPush) { &hosts[..1] } else { hosts };
         stored.iter().for_each(|host| self.install(*host, hash));
+        let copies = hosts.iter().map(|host| self.holder(*host)).collect();
         let id = MediaId::new((self.uploads.len() as u128).to_be_bytes());
         let original = Some(FileRef { hash, bytes: BYTES, content_type: "image/png".into() });
         let attachment = Attachment::new(MediaFiles { id, original, preview: None });
-        self.uploads.push(Upload { attachment, hash, copies: hosts.iter().copied().collect() });
+        self.uploads.push(Upload { attachment, hash, copies });
         self.uploads.len() - 1
     }
 
@@ -239,25 +283,58 @@ impl World {
         survey
     }
 
-    /// Fetches what a host lacks from another.
+    /// The bucket as a host sees it; nothing if the host does not use it.
+    fn survey_bucket(&self, host: usize) -> Survey {
+        let (mut survey, now) = (Survey::default(), self.clock(host));
+        if self.hosts[host].has_bucket {
+            let needed = uploads::needed(&self.hosts[host].rows, &[], now);
+            survey.add_objects(&needed, self.bucket.iter().copied().collect(), self.grace(), now);
+        }
+        survey
+    }
+
+    /// Repairs a host's disk or the bucket, with the help of another host.
     pub(super) fn repair(&mut self, host: usize, from: usize) {
-        for (hash, _) in self.survey(host).missing {
-            if self.hosts[from].has(hash) {
+        let survey = if self.hosts[host].has_bucket { self.survey_bucket(host) } else { self.survey(host) };
+        for (hash, _) in survey.missing {
+            if [host, from, self.holder(from)].into_iter().any(|holder| self.holds(holder, hash)) {
                 self.install(host, hash);
             }
         }
     }
 
-    /// Begins a round of collection.
+    /// `gaggle media move`, on a host that has the bucket.
+    pub(super) fn move_to_bucket(&mut self, host: usize) {
+        for (hash, file) in self.hosts[host].disk.clone().into_iter().filter(|(_, file)| !file.is_damaged) {
+            let is_enough = |object: Object| object.replaces(&file) || self.mutant == Some(Mutant::MovesToAnyObject);
+            if !self.newest(hash).is_some_and(is_enough) {
+                self.install(host, hash);
+            }
+            self.hosts[host].disk.remove(&hash);
+            for upload in self.uploads.iter_mut().filter(|upload| upload.hash == hash) {
+                if upload.copies.remove(&host) {
+                    upload.copies.insert(BUCKET);
+                }
+            }
+        }
+    }
+
+    /// Deletes superseded objects, and begins a round of collection.
     pub(super) fn propose(&mut self, host: usize) {
-        let proposal = plan::propose(&self.hosts[host].rows, &names(), &self.survey(host).unused, self.clock(host));
-        self.hosts[host].round = Some((proposal, BTreeMap::new()));
+        let Survey { superseded, unused_objects: objects, .. } = self.survey_bucket(host);
+        for older in superseded {
+            let newer = self.newest(older.hash).filter(|_| self.mutant == Some(Mutant::KeepsOldestObject));
+            self.bucket.remove(&newer.unwrap_or(older));
+        }
+        let unused: Vec<_> = self.survey(host).unused.into_iter().chain(objects.keys().copied()).collect();
+        let proposal = plan::propose(&self.hosts[host].rows, &names(), &unused, self.clock(host));
+        self.hosts[host].round = Some(Round { proposal, objects, consents: BTreeMap::new() });
         self.ask(host, host);
     }
 
     /// Gets the response of another host to a host's proposal.
     pub(super) fn ask(&mut self, host: usize, other: usize) {
-        let Some((mut proposal, _)) = self.hosts[host].round.clone() else { return };
+        let Some(mut proposal) = self.hosts[host].round.as_ref().map(|round| round.proposal.clone()) else { return };
         let (rows, now) = (&self.hosts[other].rows, self.clock(other));
         if self.mutant == Some(Mutant::IgnoresLag) {
             proposal.held = VersionVector::new();
@@ -271,17 +348,22 @@ impl World {
         if self.mutant == Some(Mutant::IgnoresOwnReferences) && self.hosts[other].held().covers(&proposal.held) {
             consent = proposal.files.iter().map(|(hash, _)| *hash).collect();
         }
-        if let Some((_, consents)) = &mut self.hosts[host].round {
+        if let Some(Round { consents, .. }) = &mut self.hosts[host].round {
             consents.entry(name(other)).or_insert_with(|| consent.into_iter().collect());
         }
     }
 
     /// Ends a round, and deletes what was agreed.
     pub(super) fn finish(&mut self, host: usize) {
-        let Some((proposal, consents)) = self.hosts[host].round.take() else { return };
+        let Some(Round { proposal, objects, consents }) = self.hosts[host].round.take() else { return };
         let asked =
             if self.mutant == Some(Mutant::IgnoresSilentHosts) { consents.keys().copied().collect() } else { names() };
         for hash in plan::collectable(&asked, &proposal, &consents) {
+            if let Some(object) = objects.get(&hash) {
+                let is_by_hash = self.mutant == Some(Mutant::DeletesByHash);
+                self.bucket.retain(|other| if is_by_hash { other.hash != hash } else { other != object });
+                self.collected += 1;
+            }
             let is_old =
                 self.hosts[host].disk.get(&hash).is_some_and(|file| file.is_past(self.grace(), self.clock(host)));
             if is_old || self.mutant == Some(Mutant::SkipsRecheck) {
@@ -300,7 +382,8 @@ impl World {
 
     /// Gives a host an empty disk.
     pub(super) fn lose_disk(&mut self, host: usize) {
-        self.hosts[host] = Host::empty();
+        let forgotten = (0..HOSTS).filter(|other| *other != host).map(|other| self.hosts[other].held()).collect();
+        self.hosts[host] = Host { has_bucket: self.hosts[host].has_bucket, forgotten, ..Host::empty() };
         self.begin(host, 2);
         self.forget_copies(host);
     }
@@ -315,13 +398,15 @@ impl World {
         self.uploads.iter_mut().for_each(|upload| upload.copies.retain(|copy| *copy != host));
     }
 
-    /// The guarantee: while any host serves an upload, every acknowledged copy of it exists.
+    /// The guarantee: while any host serves an upload, every acknowledged copy of it exists. A host that is replaying the
+    /// log onto a new disk does not count: it passes through posts whose delete it had confirmed.
     pub(super) fn check(&self) -> Result<(), String> {
+        let counts = |host: &Host| host.forgotten.iter().all(|forgotten| host.held().covers(forgotten));
         for (number, upload) in self.uploads.iter().enumerate() {
-            if let Some(lacking) = upload.copies.iter().find(|host| !self.hosts[**host].has(upload.hash))
-                && let Some(serving) = (0..HOSTS).find(|host| self.serves(*host, number))
+            if let Some(lacking) = upload.copies.iter().find(|holder| !self.holds(**holder, upload.hash))
+                && let Some(serving) = (0..HOSTS).find(|host| self.serves(*host, number) && counts(&self.hosts[*host]))
             {
-                return Err(format!("h{lacking} has lost its copy of upload {number}, which h{serving} serves"));
+                return Err(format!("holder {lacking} has lost its copy of upload {number}, which h{serving} serves"));
             }
         }
         Ok(())

@@ -36,7 +36,7 @@ impl From<FileError> for ApiError {
     fn from(error: FileError) -> Self {
         let status = match error {
             FileError::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
-            FileError::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+            FileError::Unavailable | FileError::Bucket(_) => StatusCode::SERVICE_UNAVAILABLE,
             FileError::Io(_) => StatusCode::INTERNAL_SERVER_ERROR,
         };
         Self::new(status, error.to_string())

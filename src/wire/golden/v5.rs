@@ -18,7 +18,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::model::tagged;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
-use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
+use crate::wire::files::{Content, Copies, FileRequest, FileResponse, Proposal};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
 
@@ -149,6 +149,10 @@ fn files() -> Vec<Sample> {
         sample("File.Found", Body(FileResponse::Found)),
         sample("File.Consent", Body(FileResponse::Consent(vec![hash]))),
         sample("File.Failed", Body(FileResponse::Failed("why".into()))),
+        sample("File.Push", Body(FileRequest::Push(content))),
+        sample("File.Pull", Body(FileRequest::Pull(content))),
+        sample("File.Pushed", Body(FileResponse::Pushed(Copies { synced: 1, rejected: 2 }))),
+        sample("File.Unavailable", Body(FileResponse::Unavailable)),
     ]
 }
 

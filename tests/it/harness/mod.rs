@@ -3,6 +3,7 @@
 pub(crate) mod app;
 pub(crate) mod cli;
 pub(crate) mod cluster;
+pub(crate) mod garage;
 pub(crate) mod history;
 pub(crate) mod https;
 pub(crate) mod keeper;

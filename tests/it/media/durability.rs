@@ -19,16 +19,20 @@ use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
 const GATEWAYS: &str = "lenss1";
 
 /// A post with one picture.
-struct Posted {
-    id: String,
-    url: Value,
-    content: Vec<u8>,
+pub(super) struct Posted {
+    pub(super) id: String,
+    pub(super) url: Value,
+    pub(super) content: Vec<u8>,
 }
 
 impl Posted {
     /// Uploads and posts a picture that differs from those with other numbers.
-    fn new(app: &App, number: u32) -> Self {
-        let media = upload(app, &samples::jpeg((64 + number, 32), 1, None));
+    pub(super) fn new(app: &App, number: u32) -> Self {
+        Self::with(app, number, &samples::jpeg((64 + number, 32), 1, None))
+    }
+
+    pub(super) fn with(app: &App, number: u32, file: &[u8]) -> Self {
+        let media = upload(app, file);
         let body = json!({"status": "a picture", "media_ids": [media["id"]]});
         let post = app.call("POST", "/api/v1/statuses", &format!("picture-{number}"), &body);
         let url = post["media_attachments"][0]["url"].clone();
@@ -41,12 +45,12 @@ impl Posted {
     }
 
     /// The number of hosts that have an intact copy.
-    fn copies(&self, cluster: &Cluster) -> usize {
+    pub(super) fn copies(&self, cluster: &Cluster) -> usize {
         HOSTS.iter().filter(|host| fs::read(self.path(cluster, host)).is_ok_and(|bytes| bytes == self.content)).count()
     }
 }
 
-async fn until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
+pub(super) async fn until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !is_so().await {
         assert!(Instant::now() < deadline, "still not {what}");
@@ -55,7 +59,7 @@ async fn until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
 }
 
 /// Starts a cluster that scrubs all the time, and registers an account once it accepts uploads.
-async fn start() -> (Cluster, App) {
+pub(super) async fn start() -> (Cluster, App) {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     fs::write(cluster.topology(), cluster.lenss() + "\n[media]\nscrub_seconds = 2\n").unwrap();
     cluster.start_again().await;
@@ -66,18 +70,18 @@ async fn start() -> (Cluster, App) {
 }
 
 /// Kills a host, and returns when its ports are free.
-async fn kill(cluster: &mut Cluster, host: &str) {
+pub(super) async fn kill(cluster: &mut Cluster, host: &str) {
     cluster.kill_host(host).await;
     let numbers = [1..=4, 5..=7, 8..=10][HOSTS.iter().position(|name| *name == host).unwrap()].clone();
     until("dead", async || numbers.clone().all(|number| std::net::UdpSocket::bind(cluster.addr(number)).is_ok())).await;
 }
 
-fn move_data_away(cluster: &Cluster, host: &str) {
+pub(super) fn move_data_away(cluster: &Cluster, host: &str) {
     fs::rename(cluster.path(&format!("data/{host}")), cluster.path(&format!("lost-{host}"))).unwrap();
 }
 
 /// The gauge that a host's maintainer reports.
-async fn gauge(cluster: &Cluster, host: usize, name: &str) -> Option<u64> {
+pub(super) async fn gauge(cluster: &Cluster, host: usize, name: &str) -> Option<u64> {
     let status: Value = serde_json::from_str(&cluster.gaggle(&["status", "--json"]).await.out).ok()?;
     status["hosts"][host]["processes"].as_array()?.iter().find_map(|process| process["gauges"][name].as_u64())
 }

@@ -1,5 +1,6 @@
 //! Uploads through the API and the command line: what is stored, what is rejected, and who can fetch it.
 
+mod bucket;
 mod durability;
 mod formats;
 mod posts;
