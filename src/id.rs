@@ -6,6 +6,7 @@
 
 mod entry;
 mod name;
+pub(crate) mod spelling;
 mod vector;
 
 use std::fmt;

@@ -62,8 +62,16 @@ pub const HOST_PROCESSES_MAX: usize = 16;
 pub const DISPLAY_NAME_CHARS_MAX: usize = 50;
 /// See [`DISPLAY_NAME_CHARS_MAX`].
 pub const ABOUT_CHARS_MAX: usize = 1_000;
-/// Characters of a post. More is refused.
+/// Characters of a post with its warning, as [`crate::client::text::length()`] counts them. More is refused.
 pub const POST_CHARS_MAX: usize = 1_000;
+/// Characters that a link counts, whatever its size. Mastodon's apps assume this value.
+pub(crate) const LINK_CHARS: usize = 23;
+/// Bytes of a post with its warning, or of a bio: what an entry has left beside the recipients. More is rejected.
+pub(crate) const TEXT_BYTES_MAX: usize = 5_000;
+/// Posts that an account has pinned at one time. One more is rejected.
+pub(crate) const PINNED_MAX: usize = 100;
+/// Spellings of one hashtag that a read merges, such as `crème` and `creme`. The requested one is always among them.
+pub(crate) const TAG_SPELLINGS_MAX: usize = 32;
 /// Posts that CHAT and `timeline` show by default.
 pub const TIMELINE_POSTS: u32 = 20;
 /// Posts of one `timeline` call. The client library collects them from several answers.
@@ -480,9 +488,11 @@ const _: () = assert!(RECORD_BYTES_MAX + 1_024 + TOKEN_ORIGINS_MAX * ORIGIN_BYTE
 const _: () = assert!(
     POST_CHARS_MAX * 4 + POST_RECIPIENTS_MAX * 17 + 512 + TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX < ENTRY_BYTES_MAX
 );
+const _: () =
+    assert!(POST_CHARS_MAX * 4 <= TEXT_BYTES_MAX && TEXT_BYTES_MAX + POST_RECIPIENTS_MAX * 17 < POST_BYTES_MAX);
 const _: () = assert!(2 * TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX + ENTRY_BYTES_MAX < CLIENT_FRAME_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
-const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (POST_CHARS_MAX * 4 + 1_024) < FRAME_BYTES_MAX);
+const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
 const _: () = assert!(RELAY_HEARTBEAT.as_millis() * 4 < HOST_TIMEOUT_MIN.as_millis());
 const _: () = assert!(HEARTBEAT.as_millis() < QUIET_HEARTBEAT.as_millis());
 const _: () = assert!(QUIET_HEARTBEAT.as_millis() < SIBLING_TIMEOUT.as_millis());

@@ -7,6 +7,7 @@ use std::io::{BufRead, BufReader, Read};
 use tokio::sync::mpsc;
 
 use crate::cli::failure::Failure;
+use crate::client::text::{TextError, compose};
 use crate::id::PostText;
 
 /// Lines that wait to be taken.
@@ -81,18 +82,27 @@ fn next_line(input: &mut impl BufRead) -> std::io::Result<Option<Result<String, 
     Ok(Some(text.map_err(|_| Failure::usage("the line is not valid UTF-8").hint("convert it, for example with iconv"))))
 }
 
-/// Checks the text of a post. Tabs become spaces, and line ends those of Unix.
+/// Checks the text of a post that has no content warning.
 pub(crate) fn post_text(text: &str) -> Result<PostText, Failure> {
-    if text.trim().is_empty() {
-        return Err(Failure::usage("the post is empty").hint("add some text"));
-    }
-    let text = text.replace('\t', "    ").replace("\r\n", "\n");
-    text.parse().map_err(|_| {
-        let count = text.chars().count();
-        if count > crate::limits::POST_CHARS_MAX {
-            return Failure::usage(format!("the text has {count} characters")).hint(SHORTEN);
+    Ok(post_texts(text, "", 0)?.0)
+}
+
+/// Checks the text and the content warning of a post. Tabs become spaces, and line ends those of Unix.
+pub(crate) fn post_texts(
+    text: &str,
+    warning: &str,
+    attachments: usize,
+) -> Result<(PostText, Option<PostText>), Failure> {
+    let [text, warning] = [text, warning].map(|text| text.replace('\t', "    ").replace("\r\n", "\n"));
+    compose(&text, &warning, attachments).map_err(|error| match error {
+        TextError::Blank => Failure::usage("the post is empty").hint("add some text"),
+        TextError::TooLong(count) => Failure::usage(format!("the text has {count} characters")).hint(SHORTEN),
+        TextError::TooLarge(bytes) => Failure::usage(format!("the text has {bytes} bytes"))
+            .hint(format!("{SHORTEN} and {} bytes", crate::limits::TEXT_BYTES_MAX)),
+        TextError::WarningTooLong => Failure::usage("the content warning is too long").hint("shorten it"),
+        TextError::ControlCharacter => {
+            Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
         }
-        Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
     })
 }
 

@@ -7,9 +7,10 @@ use std::str::FromStr;
 
 use data_encoding::{BASE32HEX_NOPAD, HEXLOWER, HEXLOWER_PERMISSIVE};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::is_combining_mark;
 use uuid::{Uuid, Variant};
+
+use super::spelling;
+use crate::limits;
 
 /// A text that is not allowed as a name of its kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -127,9 +128,8 @@ short_name!(
 /// Text checked by a rule, kept as it was written.
 macro_rules! checked_text {
     ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $check:expr) => {
-        $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(try_from = "String")]
+        $(#[$doc])*
         pub struct $name(String);
 
         impl $name {
@@ -176,6 +176,7 @@ macro_rules! checked_text {
 
 checked_text!(
     /// What a person is called, compared without case (see [`UserName::folded`]).
+    #[serde(try_from = "String")]
     UserName,
     "a name",
     "1 to 32 ASCII letters, digits, '_' or '-'",
@@ -183,6 +184,7 @@ checked_text!(
 );
 checked_text!(
     /// The idempotency key of one request of one person: a UUIDv7 unless the person chose it.
+    #[serde(try_from = "String")]
     RequestId,
     "an id",
     "1 to 64 printable ASCII characters without spaces",
@@ -190,17 +192,18 @@ checked_text!(
 );
 checked_text!(
     /// What a person says: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
+    ///
+    /// Parsing counts code points. [`compose`](crate::client::text::compose()) counts as apps do, and so accepts longer texts.
+    #[serde(try_from = "StoredText")]
     PostText,
     "a text",
     "1 to 1,000 characters, with no control characters except line breaks",
-    |text| {
-        let count = text.chars().take(crate::limits::POST_CHARS_MAX + 1).count();
-        (1..=crate::limits::POST_CHARS_MAX).contains(&count) && !text.chars().any(|char| char.is_control() && char != '\n')
-    }
+    |text| is_printable(text) && text.chars().nth(limits::POST_CHARS_MAX).is_none()
 );
 
 checked_text!(
     /// A language as ISO 639 names it, perhaps with a region: `en`, `pt-BR`.
+    #[serde(try_from = "String")]
     Language,
     "a language",
     "a code such as en or pt-BR",
@@ -208,16 +211,42 @@ checked_text!(
 );
 checked_text!(
     /// A hashtag, without `#` and in small letters.
+    #[serde(try_from = "String")]
     Hashtag,
     "a hashtag",
     "1 to 100 lowercase letters, digits or '_', including at least one letter",
-    |text| {
-        (1..=crate::limits::HASHTAG_CHARS_MAX).contains(&text.chars().count())
-            && text.chars().all(Hashtag::may_hold)
-            && text.chars().any(char::is_alphabetic)
-            && Hashtag::small(text) == text
-    }
+    spelling::is_valid
 );
+
+/// Whether a text is not empty, and has no control characters except line breaks.
+fn is_printable(text: &str) -> bool {
+    !text.is_empty() && !text.chars().any(|char| char.is_control() && char != '\n')
+}
+
+/// A [`PostText`] as it is decoded.
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct StoredText(String);
+
+impl TryFrom<StoredText> for PostText {
+    type Error = InvalidName;
+    fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
+        Self::stored(text)
+    }
+}
+
+impl PostText {
+    /// Accepts any text that an entry can hold. It counts bytes, because hosts may have different Unicode tables; admission
+    /// checks the length.
+    pub(crate) fn stored(text: String) -> Result<Self, InvalidName> {
+        if is_printable(&text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text)) } else { text.try_into() }
+    }
+
+    /// Whether it has more code points than a process before version 5 can decode.
+    pub(crate) fn is_long(&self) -> bool {
+        self.0.chars().nth(limits::POST_CHARS_MAX).is_some()
+    }
+}
 
 impl UserName {
     /// The name that somebody has registered who is shown as this: without the suffix of a contested name.
@@ -230,19 +259,18 @@ impl Hashtag {
     /// Whether a hashtag may hold this character: also the marks without which Thai, Hindi and others are not readable, and what
     /// keeps Persian letters apart.
     pub fn may_hold(char: char) -> bool {
-        char.is_alphanumeric() || char == '_' || char == '\u{200c}' || is_combining_mark(char)
+        spelling::is_word_char(char)
     }
 
-    /// In small letters.
-    fn small(text: &str) -> String {
-        // The small letter of `İ` has a dot of its own, which is no letter.
-        text.to_lowercase().replace("i\u{307}", "i")
-    }
-
-    /// The form in which hashtags are compared, of one that somebody wrote with or without `#`. Older ones may be stored in another form of
-    /// their letters and marks.
+    /// The stored form of a hashtag that was written with or without `#`: lowercase and composed. The cluster treats hashtags
+    /// that differ only in width or Latin accents as one.
     pub fn fold(text: &str) -> String {
-        Self::small(text.trim_start_matches('#')).nfc().collect()
+        spelling::normalize(text)
+    }
+
+    /// Whether it has a character such as the middle dot, which a process before version 5 cannot decode.
+    pub(crate) fn has_joiner(&self) -> bool {
+        !self.0.chars().all(Self::may_hold)
     }
 }
 

@@ -94,7 +94,17 @@ pub(crate) fn admit(
     let OperationRequest { key, id, op, rules, scope } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate(rows, UserId::of(key))? };
-    let cx = Context { rows, held: host.held, user, key: *key, id, wall: host.wall, rules, scope: *scope };
+    let cx = Context {
+        rows,
+        held: host.held,
+        user,
+        key: *key,
+        id,
+        wall: host.wall,
+        rules,
+        scope: *scope,
+        version: host.version,
+    };
     let caller = caller(cx, op)?;
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
@@ -166,7 +176,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
             enrolment::admit(cx, record).map(Payload::Record)
         }
         Operation::Record(record) => records::admit(cx, record).map(Payload::Record),
-        Operation::Revision(revision) => revise::check(cx, revision).map(|()| Payload::Revision(revision.clone())),
+        Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
     }
 }

@@ -60,6 +60,8 @@ pub(crate) struct Context<'a> {
     pub(crate) rules: &'a AdmissionRules,
     /// Which posts the client knows of.
     pub(crate) scope: Scope,
+    /// The version that every process of the cluster understands.
+    pub(crate) version: u16,
 }
 
 impl<'a> Context<'a> {

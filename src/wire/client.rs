@@ -241,6 +241,7 @@ impl RequestBody {
     /// The same request in the version 1 protocol; `None` if that cannot express it.
     pub(crate) fn into_v1(self) -> Option<Self> {
         Some(match self {
+            Self::Execute { op, .. } | Self::Replay { op, .. } if op.exceeds_v1() => return None,
             Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
             Self::Query(query) => Self::Ask(query.into_v1()?),
             Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },

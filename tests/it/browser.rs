@@ -18,6 +18,7 @@ use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups, skip};
 
 mod drafts;
 mod late;
+mod length;
 mod mistakes;
 mod phone;
 mod pictures;

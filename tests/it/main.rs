@@ -39,6 +39,7 @@ mod snapshots;
 mod systemd;
 mod talk;
 mod terminal;
+mod text;
 mod topology;
 mod upgrade;
 mod web;

@@ -7,8 +7,8 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::{Paint, at_place, day_text, minutes_text, told_deleted};
 use crate::cli::posts::KnownPost;
 use crate::cli::short_id::short_id;
+use crate::client::PostId;
 use crate::client::v2::{NotificationKind, PostView, StreamEvent};
-use crate::client::{Part, PostId, parts};
 use crate::id::RequestId;
 
 /// People of whom the live area may tell that they posted.
@@ -158,9 +158,8 @@ impl Chat {
     /// Whether a post mentions the user, is addressed to the user, or replies to one of the user's posts.
     fn is_for_me(&self, post: &PostView) -> bool {
         let is_reply = post.details.reply_to.as_ref().is_some_and(|to| to.author == self.me.user);
-        let names_me =
-            |part: &Part<'_>| matches!(part, Part::Mention(name) if name[1..].eq_ignore_ascii_case(&self.me.name));
+        let names_me = |name: &str| name.eq_ignore_ascii_case(&self.me.name);
         let is_recipient = post.details.recipients().contains(&self.me.user);
-        post.author != self.me.name && (is_reply || is_recipient || parts(&post.text).iter().any(names_me))
+        post.author != self.me.name && (is_reply || is_recipient || post.mentions().any(names_me))
     }
 }

@@ -116,7 +116,7 @@ impl Chat {
             Some((host, process)) => format!("{process} on {host}"),
             None => "reconnecting".to_owned(),
         };
-        let count = self.input.text().chars().count();
+        let count = crate::client::text::length(self.input.text());
         if count >= COUNT_FROM {
             right = format!("{count} of {} characters  {right}", limits::POST_CHARS_MAX);
         }

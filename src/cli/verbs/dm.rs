@@ -12,8 +12,8 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::post;
 use crate::cli::when::Reading;
+use crate::client::text::Syntax;
 use crate::client::v2::{Conversation, ConversationId, Operation, Timeline};
-use crate::client::{Part, parts};
 use crate::convert::to_usize;
 use crate::id::RequestId;
 use crate::limits;
@@ -58,9 +58,9 @@ fn recipients(list: &str) -> Result<Vec<String>, Failure> {
 
 /// The first user whom the text mentions and who is not among `to`.
 fn other_mention<'a>(text: &'a str, to: &[String]) -> Option<&'a str> {
-    let mentions =
-        parts(text).into_iter().filter_map(|part| if let Part::Mention(at) = part { at.get(1..) } else { None });
-    mentions.into_iter().find(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name)))
+    Syntax::SecondWithHyphens
+        .mentions(text)
+        .find(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name)))
 }
 
 async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> Result<(), Failure> {

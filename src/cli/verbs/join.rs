@@ -10,6 +10,7 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::client::v2::{Collection, FollowState, Operation, RecordKey, Value};
 use crate::id::Hashtag;
+use crate::id::spelling::SIGNS;
 
 /// Follow a user or hashtag; your timeline shows their posts from now on
 #[derive(Debug, Args)]
@@ -37,7 +38,7 @@ impl PersonVerb for Join {
 
 /// Whether the follow awaits approval; `None` if the lookup fails, which must not fail a follow that is stored.
 async fn is_requested(session: &Session, name: &str) -> Option<bool> {
-    if name.starts_with('#') {
+    if name.starts_with(SIGNS) {
         return Some(false);
     }
     let found = session.client().relationships(vec![name.to_owned()]).await.ok()?;
@@ -46,7 +47,7 @@ async fn is_requested(session: &Session, name: &str) -> Option<bool> {
 
 /// Follows or unfollows a user or a `#hashtag`.
 pub(super) fn join(name: String, value: Value) -> Result<Operation, Failure> {
-    if !name.starts_with('#') {
+    if !name.starts_with(SIGNS) {
         return Ok(Operation::set_account(Collection::Follow, name, value));
     }
     let tag =

@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
-use crate::cli::input::{self, Line, post_text};
+use crate::cli::input::{self, Line, post_text, post_texts};
 use crate::cli::options::{RequestOptions, ack_level, visibility};
 use crate::cli::output::{Output, read_or_not, rfc3339};
 use crate::cli::runner::{PersonVerb, Verb, as_person};
@@ -23,7 +23,7 @@ use crate::cli::session::{Acknowledged, Session};
 use crate::cli::short_id::short_id;
 use crate::cli::tasks::print_aside;
 use crate::cli::upload::Uploader;
-use crate::client::v2::{Attachment, NO_TEXT, NewPost, Operation, Timeline, Visibility};
+use crate::client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
 use crate::client::{ErrorCode, PostId, Presentation};
 use crate::id::RequestId;
 use crate::topology::AckLevel;
@@ -78,12 +78,11 @@ pub(super) struct Warning {
 impl Warning {
     /// A post with this text behind it.
     pub(super) fn before(&self, text: &str) -> Result<NewPost, Failure> {
-        self.around(post_text(text)?)
+        self.around(text, 0)
     }
 
-    fn around(&self, text: crate::id::PostText) -> Result<NewPost, Failure> {
-        let warning =
-            self.warning.as_deref().filter(|warning| !warning.trim().is_empty()).map(post_text).transpose()?;
+    fn around(&self, text: &str, attachments: usize) -> Result<NewPost, Failure> {
+        let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
         let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
         Ok(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) })
     }
@@ -173,13 +172,10 @@ impl Post {
         } else if self.alt.iter().any(|alt| alt.chars().count() > chars_max) {
             format!("an alt text can have at most {chars_max} characters")
         } else {
-            let is_blank = self.text.trim().is_empty();
-            let text = if is_blank {
-                NO_TEXT.parse().map_err(|error| Failure::usage(format!("{error}")))?
-            } else {
-                post_text(&self.text)?
-            };
-            return Ok(NewPost { visibility: self.audience.visibility, ..self.warning.around(text)? });
+            return Ok(NewPost {
+                visibility: self.audience.visibility,
+                ..self.warning.around(&self.text, self.attach.len())?
+            });
         };
         Err(Failure::usage(problem))
     }

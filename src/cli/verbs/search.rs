@@ -13,13 +13,13 @@ use crate::limits;
 
 /// Search for posts or users, newest posts first
 ///
-/// A post matches if it contains all the words, including as parts of longer words.
+/// A post matches if it contains all the words, or longer words that start with them.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users"
 )]
 pub(crate) struct Search {
-    /// Words to find, one '#hashtag', or '@' followed by part of a user name
+    /// Words to find, one '#hashtag', or '@' followed by the start of a name
     #[arg(required = true, value_name = "WORD")]
     words: Vec<String>,
     /// Maximum number of results

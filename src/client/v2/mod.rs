@@ -52,7 +52,6 @@ pub use crate::social::model::export::{ExportCursor, ExportItem};
 pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;
 pub use crate::social::model::payload::Payload;
-pub(crate) use crate::social::model::post::NO_TEXT;
 pub use crate::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };

@@ -20,7 +20,7 @@ use crate::ops::clock::rfc3339;
 const VERSION_1: u8 = 1;
 /// The version of lines about restricted posts and later collections.
 const VERSION_2: u8 = 2;
-/// The version of lines with attachments.
+/// The version of lines with attachments, or with a text or hashtag that needs cluster version 5.
 const VERSION_3: u8 = 3;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
@@ -217,29 +217,38 @@ impl Line {
                     attachments: attachment_values(post.extension.attachments.as_deref()),
                 }
             }
-            Payload::Revision(Revision { post, change: Change { text: Some(text), presentation, attachments } }) => {
-                Event::Edit {
-                    post: post_text(post),
-                    text: text.clone(),
-                    presentation: presentation.clone(),
-                    attachments: attachment_values(attachments.as_deref()),
-                }
-            }
+            Payload::Revision(Revision {
+                post,
+                change: Change { text: Some(text), presentation, attachments, .. },
+            }) => Event::Edit {
+                post: post_text(post),
+                text: text.clone(),
+                presentation: presentation.clone(),
+                attachments: attachment_values(attachments.as_deref()),
+            },
             Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
             Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) => return None,
         };
         let files: Vec<FileRef> = item.payload.media_files().iter().flat_map(|files| files.iter()).cloned().collect();
-        let has_media = !files.is_empty() || matches!(event, Event::Edit { attachments: Some(_), .. });
+        let is_version_3 = !files.is_empty()
+            || match &item.payload {
+                Payload::Post(post) => post.is_long(),
+                Payload::Revision(Revision { change, .. }) => {
+                    change.attachments.is_some() || change.text.as_ref().is_some_and(PostText::is_long)
+                }
+                Payload::Record(record) => record.exceeds_version_4(),
+                Payload::Register(_) | Payload::Trim(_) => false,
+            };
         let visibility = match &item.payload {
-            Payload::Post(post) if has_media => Some(post.visibility()),
+            Payload::Post(post) if is_version_3 => Some(post.visibility()),
             Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {
                 item.restricted
             }
         };
         let is_new_collection =
             matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
-        let v = if has_media {
+        let v = if is_version_3 {
             VERSION_3
         } else if visibility.is_some() || is_new_collection {
             VERSION_2
@@ -288,7 +297,12 @@ impl Line {
                 })
             }
             Event::Edit { post, text, presentation, attachments } => {
-                let change = Change { text: Some(text), presentation, attachments: parse_attachments(attachments)? };
+                let change = Change {
+                    text: Some(text),
+                    presentation,
+                    attachments: parse_attachments(attachments)?,
+                    ..Change::default()
+                };
                 Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
             Event::Delete { post } => Operation::delete(parse_post(&post)?),

@@ -115,6 +115,7 @@ fn who_has_thousands_of_devices_is_answered_quickly() {
         wall: host.wall,
         rules: &host.rules,
         scope: crate::social::model::query::Scope::Unrestricted,
+        version: 3,
     };
     let revoke = |key| {
         let WriteOp::Set(set) = WriteOp::revoke_device(key) else { panic!("a setting") };

@@ -323,7 +323,7 @@ fn a_profile_has_what_its_person_says_and_counts() {
     assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name may have up to 50 characters");
     let hidden = WriteOp::set_own(Setting::DisplayName, Value::Text("ann\u{200b}".parse().unwrap()));
     assert_eq!(host.try_ask(2, "hidden", hidden).unwrap_err().code, ErrorCode::BadRequest);
-    for text in ["O", "the build"] {
+    for text in ["BO", "the build"] {
         let question = Question::People { text: text.into(), after: String::new() };
         let Answer::People { people, next: None } = host.read(&Query { user: user(1), question }).unwrap() else {
             panic!("not all people")

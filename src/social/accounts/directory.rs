@@ -10,18 +10,25 @@ use crate::social::model::collection::Collection;
 use crate::social::model::query::ListPart;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
+use crate::social::model::text::{fold, has_word};
 use crate::social::moderation;
 use crate::social::tables::names::{self, Claims, NameRow};
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::viewer::{Follows, Viewer};
 
-/// One page of the accounts whose name or display name contains a text, sorted by name, after the name `after`.
+/// One page of the accounts in whose name or display name each word of a text starts a word, sorted by name, after the name
+/// `after`.
 pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryResponse {
     let view = viewer.view;
-    let (text, after) = (text.to_lowercase(), after.to_ascii_lowercase());
+    let (text, after) = (fold(text), after.to_ascii_lowercase());
+    let words: Vec<&str> = text.split_whitespace().take(limits::SEARCH_WORDS_MAX).collect();
     let is_meant = |name: &str, user| {
-        name.contains(&text) || view.text(user, Collection::DisplayName).to_lowercase().contains(&text)
+        let mut missing = words.iter().filter(|word| !has_word(name, word)).peekable();
+        missing.peek().is_none() || {
+            let shown = fold(&view.text(user, Collection::DisplayName));
+            missing.all(|word| has_word(&shown, word))
+        }
     };
     let from = if after.is_empty() { Vec::new() } else { keys::end(&names::claims_prefix(&after)) };
     let mut found = Vec::new();

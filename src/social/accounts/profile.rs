@@ -1,5 +1,7 @@
 //! Profiles and their counts, and the rules for display names.
 
+use std::collections::BTreeSet;
+
 use unicode_normalization::char::is_combining_mark;
 
 use crate::convert::is_unseen;
@@ -15,7 +17,7 @@ use crate::social::model::collection::{Collection, PostingDefaults};
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{Post, Visibility};
 use crate::social::model::record::RecordKey;
-use crate::social::model::text;
+use crate::social::model::text::{self, Syntax};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -56,12 +58,14 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         })
     };
     let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
+    let (about, preferences) = (view.text(user, Collection::About), view.text(user, Collection::Preferences));
     Some(Profile {
+        mentions: mentions(view, &about, &preferences),
         user,
         name: names::shown_or_id(view.rows, user),
         display_name: view.text(user, Collection::DisplayName),
-        about: view.text(user, Collection::About),
-        preferences: view.text(user, Collection::Preferences),
+        about,
+        preferences,
         last_post: last_post(viewer, user),
         posts: count_posts(viewer, user),
         following: u32::try_from(following.count()).unwrap_or(u32::MAX),
@@ -73,6 +77,19 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         avatar: picture(Collection::Avatar),
         header: picture(Collection::Header),
     })
+}
+
+/// The lowercase names of the accounts that a bio mentions, or the fields in the JSON of the preferences.
+fn mentions(view: View<'_>, about: &str, preferences: &str) -> Option<Vec<String>> {
+    if !about.contains('@') && !preferences.contains('@') {
+        return None;
+    }
+    let fields = preferences.replace("\\n", " ");
+    let written =
+        [about, &fields].into_iter().flat_map(|text| Syntax::Second.mentions(text).take(limits::POST_TOPICS_MAX));
+    let mut found: BTreeSet<String> = written.map(str::to_ascii_lowercase).collect();
+    found.retain(|name| names::resolve_name(view.rows, name).and_then(|user| registration(view, user)).is_some());
+    (!found.is_empty()).then(|| found.into_iter().collect())
 }
 
 /// Whether a post with this subject counts in its author's profile. Direct messages never do.
@@ -110,13 +127,14 @@ fn may_deceive(name: &str) -> bool {
     let name = name.replace(|char: char| !char.is_whitespace() && !is_visible_alone(char), "");
     let is_padded =
         name.chars().zip(name.chars().skip(1)).any(|(one, next)| one.is_whitespace() && next.is_whitespace());
-    is_padded || text::parts(&name).iter().any(|part| matches!(part, text::Part::Mention(_)))
+    // `@ann.example` mentions nobody by the current rules, but still looks like `ann`.
+    is_padded || Syntax::First.mentions(&name).next().is_some()
 }
 
 /// Rejects a display name that is too long, or could pass for another account's.
 pub(crate) fn check_display_name(cx: Context<'_>, name: &str) -> Result<(), Refusal> {
     let max = limits::DISPLAY_NAME_CHARS_MAX;
-    if name.chars().count() > max {
+    if text::graphemes(name) > max {
         return Err(bad_request(format!("a display name may have up to {max} characters")));
     }
     if cx.is_import() {

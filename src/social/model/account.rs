@@ -90,6 +90,9 @@ pub struct Profile {
     /// The uploaded header picture.
     #[n(14)]
     pub header: Option<Box<MediaFiles>>,
+    /// The lowercase names of the accounts that the bio and the profile's fields mention. Never an empty list.
+    #[n(20)]
+    pub mentions: Option<Vec<String>>,
 }
 
 /// The state of a follow in one direction.

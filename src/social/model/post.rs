@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::attachment::{self, Attachment};
 use super::files::MediaFiles;
 use super::tagged::{self, positional};
+use super::text::Syntax;
 use crate::id::{Language, PostText, RequestId, UserId, is_word};
 use crate::limits;
 
@@ -227,9 +228,6 @@ pub struct NewPost {
     pub attachments: Option<Vec<Attachment>>,
 }
 
-/// The text of a post that has only attachments, because a [`PostText`] cannot be empty. Readers get an empty text.
-pub(crate) const NO_TEXT: &str = " ";
-
 impl NewPost {
     /// A post with the account's default visibility that replies to nothing.
     pub fn new(text: PostText) -> Self {
@@ -277,6 +275,9 @@ pub struct PostExtension {
     /// The files that edits have dropped, which the edit history still shows. No entry has this field.
     #[n(3)]
     pub replaced: Option<Vec<MediaFiles>>,
+    /// The rules by which its text is parsed, unless those of the first release apply.
+    #[n(20)]
+    pub(crate) syntax: Option<Syntax>,
 }
 
 impl PostExtension {
@@ -287,7 +288,7 @@ impl PostExtension {
 
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
-        if self.attachments.is_some() {
+        if self.attachments.is_some() || self.syntax.is_some() {
             return limits::VERSION_5;
         }
         if self.is_empty() { 0 } else { AUDIENCES_SINCE }
@@ -312,12 +313,20 @@ impl Post {
         (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Audience::NOBODY))
     }
 
-    /// Rejects a post that is too long, with its content warning, or has an invalid audience.
+    /// Its content warning; empty if it has none.
+    pub(crate) fn warning(&self) -> &str {
+        self.presentation.as_ref().and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str)
+    }
+
+    /// Whether its text and warning have more code points than a process before version 5 accepts.
+    pub(crate) fn is_long(&self) -> bool {
+        self.text.as_str().chars().chain(self.warning().chars()).nth(limits::POST_CHARS_MAX).is_some()
+    }
+
+    /// Rejects a post that is too large, with its content warning, or has an invalid audience.
     pub(crate) fn check(&self, author: UserId) -> Result<(), &'static str> {
-        let warning = self.presentation.as_ref().and_then(|options| options.warning.as_ref());
-        let chars = |text: &PostText| text.as_str().chars().count();
-        if chars(&self.text) + warning.map_or(0, chars) > limits::POST_CHARS_MAX {
-            return Err("the text and its warning are too long together");
+        if self.is_long() {
+            check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
         }
         let audience = self.extension.audience.as_ref();
         if let Some(attachments) = &self.extension.attachments {
@@ -342,9 +351,22 @@ impl Post {
             self.extension.replaced = (!replaced.is_empty()).then_some(replaced);
             self.extension.attachments = (!attachments.is_empty()).then(|| attachments.clone());
         }
+        self.extension.syntax = change.syntax;
         let text = change.text.clone().unwrap_or(self.text);
         Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
     }
+}
+
+/// Rejects a long text and warning that no entry may hold. Only an entry that records its parsing rules may have long ones.
+fn check_long(
+    text: &PostText,
+    presentation: Option<&Presentation>,
+    syntax: Option<Syntax>,
+) -> Result<(), &'static str> {
+    // Version 1 clients decode the warning as a `PostText`.
+    let has_long_warning = presentation.and_then(|options| options.warning.as_ref()).is_some_and(PostText::is_long);
+    let fits = syntax.is_some() && !has_long_warning && text_bytes(text, presentation) <= limits::TEXT_BYTES_MAX;
+    if fits { Ok(()) } else { Err("the text and its warning are too long together") }
 }
 
 /// The bytes of a text and its content warning.
@@ -353,7 +375,7 @@ fn text_bytes(text: &PostText, presentation: Option<&Presentation>) -> usize {
         + presentation.and_then(|options| options.warning.as_ref()).map_or(0, |text| text.as_str().len())
 }
 
-/// An edit or a delete of a post. The request and the entry hold the same.
+/// An edit or a delete of a post.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[cbor(map)]
 #[non_exhaustive]
@@ -380,6 +402,15 @@ pub struct Change {
     /// The new attachments, which may be none; `None` keeps them.
     #[n(2)]
     pub attachments: Option<Vec<Attachment>>,
+    /// The rules by which the new text is parsed. Admission sets this field and the following ones.
+    #[n(20)]
+    pub(crate) syntax: Option<Syntax>,
+    /// The accounts that the new text mentions, and that no earlier version has notified.
+    #[n(21)]
+    pub(crate) notifies: Option<Vec<UserId>>,
+    /// What a deleted post replied to, which keeps its thread connected.
+    #[n(22)]
+    pub(crate) parent: Option<PostId>,
 }
 
 impl Change {
@@ -388,16 +419,35 @@ impl Change {
         self.text.is_none()
     }
 
-    /// The cluster version since which every process understands it.
-    pub(crate) fn since(&self) -> u16 {
-        if self.attachments.is_some() { limits::VERSION_5 } else { 1 }
+    /// The change as a client requested it, without what admission adds.
+    pub(crate) fn requested(&self) -> Self {
+        Self { syntax: None, notifies: None, parent: None, ..self.clone() }
     }
 
-    /// Rejects invalid attachments.
+    /// Whether it has a field that the version 1 format lacks.
+    fn is_tagged(&self) -> bool {
+        self.attachments.is_some() || self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some()
+    }
+
+    /// The cluster version since which every process understands it.
+    pub(crate) fn since(&self) -> u16 {
+        if self.is_tagged() { limits::VERSION_5 } else { 1 }
+    }
+
+    /// Rejects what admission never creates.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
+        let notified = self.notifies.as_ref().map_or(0, Vec::len);
+        if notified > limits::POST_TOPICS_MAX {
+            return Err("an edit with too many mentions");
+        }
+        // The first release accepted an edit whose text and warning were each within the limit.
+        if let Some(text) = self.text.as_ref().filter(|text| text.is_long() || self.syntax.is_some()) {
+            check_long(text, self.presentation.as_deref(), self.syntax)?;
+        }
         let Some(attachments) = &self.attachments else { return Ok(()) };
         let text = self.text.as_ref().ok_or("a delete cannot have attachments")?;
-        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()))
+        let notified = notified * (size_of::<UserId>() + 1);
+        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()) + notified)
     }
 }
 
@@ -418,6 +468,12 @@ struct ReadableChange {
     presentation: Option<Box<Presentation>>,
     #[serde(default, skip_serializing_if = "Option::is_none", with = "tagged::owned")]
     attachments: Option<Vec<Attachment>>,
+    #[serde(skip)]
+    syntax: Option<Syntax>,
+    #[serde(skip)]
+    notifies: Option<Vec<UserId>>,
+    #[serde(skip)]
+    parent: Option<PostId>,
 }
 
 impl Serialize for Change {
@@ -426,9 +482,9 @@ impl Serialize for Change {
             return ReadableChange::serialize(self, out);
         }
         let stored = match self.clone() {
-            Self { text: None, presentation, attachments: None } => StoredChange::Delete(presentation),
-            Self { text: Some(text), presentation, attachments: None } => StoredChange::Edit(text, presentation),
-            change => StoredChange::Tagged(change),
+            change if self.is_tagged() => StoredChange::Tagged(change),
+            Self { text: None, presentation, .. } => StoredChange::Delete(presentation),
+            Self { text: Some(text), presentation, .. } => StoredChange::Edit(text, presentation),
         };
         stored.serialize(out)
     }
@@ -441,7 +497,7 @@ impl<'de> Deserialize<'de> for Change {
         }
         Ok(match StoredChange::deserialize(input)? {
             StoredChange::Delete(presentation) => Self { presentation, ..Self::default() },
-            StoredChange::Edit(text, presentation) => Self { text: Some(text), presentation, attachments: None },
+            StoredChange::Edit(text, presentation) => Self { text: Some(text), presentation, ..Self::default() },
             StoredChange::Tagged(change) => change,
         })
     }

@@ -9,7 +9,7 @@ use super::files::MediaId;
 use super::post::{ConversationId, PostId};
 use super::record::RecordKey;
 use super::tagged::positional;
-use crate::id::{Hashtag, UserId, VersionVector};
+use crate::id::{Hashtag, UserId, VersionVector, spelling};
 use crate::limits;
 use crate::replica::keys::Timestamp;
 use crate::time::{Hlc, Wall};
@@ -86,7 +86,7 @@ pub enum Timeline {
 impl Timeline {
     /// The list for a search text: a hashtag if the text is one, or else a search for its words.
     pub fn searched(text: &str) -> Self {
-        match text.strip_prefix('#').filter(|tag| Hashtag::fold(tag).parse::<Hashtag>().is_ok()) {
+        match text.strip_prefix(spelling::SIGNS).filter(|tag| Hashtag::fold(tag).parse::<Hashtag>().is_ok()) {
             Some(tag) => Self::Hashtag(tag.to_owned()),
             None => Self::Search(text.to_owned()),
         }

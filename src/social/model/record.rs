@@ -14,10 +14,13 @@ use super::files::MediaId;
 use super::post::PostId;
 use super::tagged::{self, positional};
 use crate::id::{Hashtag, PostText, PublicKey, UserId};
+use crate::limits;
 use crate::time::Hlc;
 
 /// The cluster version since which an invite record can revoke credentials. An older process would store it and ignore it.
 const LOCKOUT_SINCE: u16 = 3;
+/// How many code points a profile's text may have for each character of its limit, because admission counts graphemes.
+const CODE_POINTS_PER_CHAR: usize = 5;
 
 /// The key under which all operators act. Nobody can prove it: a process substitutes it for the proven key of a process.
 pub(crate) fn operator_key() -> PublicKey {
@@ -176,7 +179,19 @@ impl Record {
 
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
+        if self.exceeds_version_4() {
+            return limits::VERSION_5;
+        }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
+    }
+
+    /// Whether a process before version 5 would reject its hashtag, or the number of code points in its text.
+    pub(crate) fn exceeds_version_4(&self) -> bool {
+        match (&self.key, &self.value, self.collection.schema().value) {
+            (RecordKey::Tag(tag), _, _) => tag.has_joiner(),
+            (_, Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() > max,
+            (_, _, _) => false,
+        }
     }
 
     /// Whether only operators may write it, and `owner` is none.
@@ -201,7 +216,11 @@ impl Record {
         };
         let value_fits = match (&self.value, schema.value) {
             (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
-            (Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() <= max,
+            (Value::Text(text), ValueType::Text(max)) => {
+                let is_profile =
+                    matches!(self.collection, Collection::DisplayName | Collection::About | Collection::Preferences);
+                text.as_str().chars().count() <= if is_profile { CODE_POINTS_PER_CHAR * max } else { max }
+            }
             (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
             (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
                 found.check().is_ok() && (self.collection != Collection::Upload || self.key == found.files.id.key())

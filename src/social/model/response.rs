@@ -7,8 +7,9 @@ use super::account::{Device, Profile, Relationship};
 use super::attachment::Attachment;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
-use super::post::{Audience, ConversationId, NO_TEXT, PostId, Presentation, Visibility};
+use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
 use super::record::Value;
+use super::text::{NO_TEXT, Part, Syntax};
 use crate::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::replica::keys::Timestamp;
 use crate::time::Hlc;
@@ -88,6 +89,12 @@ pub struct PostDetails {
     /// Its pictures, or its video or audio file.
     #[n(13)]
     pub attachments: Option<Vec<Attachment>>,
+    /// The rules by which its text is parsed, unless those of the first release apply.
+    #[n(20)]
+    pub(crate) syntax: Option<Syntax>,
+    /// In a thread that lacks the post's parent, because that is deleted or hidden: the nearest ancestor that it has.
+    #[n(21)]
+    pub nearest_ancestor: Option<PostId>,
 }
 
 /// A stored text as readers get it.
@@ -126,6 +133,16 @@ impl PostView {
     /// Its pictures, or its video or audio file.
     pub fn attachments(&self) -> &[Attachment] {
         self.details.attachments.as_deref().unwrap_or_default()
+    }
+
+    /// The parts of its text, by the rules under which it was written. A hashtag starts with `#` or the full-width `＃`.
+    pub fn parts(&self) -> Vec<Part<'_>> {
+        self.details.syntax.unwrap_or_default().parts(&self.text)
+    }
+
+    /// The names that its text mentions, as written and without `@`.
+    pub(crate) fn mentions(&self) -> impl Iterator<Item = &str> {
+        self.details.syntax.unwrap_or_default().mentions(&self.text)
     }
 
     /// Its content warning.

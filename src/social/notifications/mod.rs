@@ -13,9 +13,9 @@ use crate::social::model::response::{Notification, NotificationKind, QueryRespon
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::names;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
+use crate::social::tables::{names, posts};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
 use crate::time::Hlc;
 
@@ -37,12 +37,27 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
         .take_while(|item| item.timestamp.hlc > marker)
         .filter(|item| item.user != user && !interests.hides(item.user))
         // Only the last write of a toggle counts.
-        .filter(|item| item.kind == Kind::Post || toggled.insert((item.user, item.subject.clone())))
-        .filter_map(|item| of_item(viewer, &item, renderer.render(&item), renderer.name(item.user)))
+        .filter(|item| item.kind != Kind::Record || toggled.insert((item.user, item.subject.clone())))
+        .filter_map(|item| match item.revised_post() {
+            Some(post) => of_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
+            None => of_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
+        })
         .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
         .collect();
     let next = (scanned == limits::ANSWER_EFFECTS_MAX && upto > marker).then_some(upto);
     QueryResponse::Notifications { found, cursor: view.upto.clone(), next }
+}
+
+/// The notification for an edit at this timestamp, if it was the first to mention the viewer and the post still does.
+pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
+    let post = viewer.with_marks(viewer.reveal(post)?);
+    let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
+    (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
+        kind: NotificationKind::Mention,
+        by: post.author.clone(),
+        timestamp,
+        post: Some(post),
+    })
 }
 
 /// The notification for an item in the viewer's inbox. `post` is the post that the item created or refers to, and `by` the
@@ -54,7 +69,12 @@ pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, 
     }
     let post = post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
     let kind = if item.kind == Kind::Post {
-        let is_reply = post.as_ref()?.details.reply_to.as_ref().is_some_and(|parent| parent.author == viewer.user);
+        let post = post.as_ref()?;
+        // A mention that an edit added notifies at the time of that edit.
+        if post.details.edited.is_some() && posts::notifying_edit(view.rows, &post.post_id(), viewer.user).is_some() {
+            return None;
+        }
+        let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author == viewer.user);
         if is_reply { NotificationKind::Reply } else { NotificationKind::Mention }
     } else {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;

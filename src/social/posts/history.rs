@@ -25,6 +25,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     let versions = versions.into_iter().rev().map(|(post, edited)| {
         let mut version = current.clone();
         let attachments = post.extension.attachments;
+        version.details.syntax = post.extension.syntax;
         version.text = shown_text(post.text.as_str(), attachments.as_deref());
         (version.details.presentation, version.details.attachments, version.details.edited) =
             (post.presentation, attachments, edited);

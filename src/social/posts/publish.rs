@@ -13,6 +13,7 @@ use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
 use crate::social::model::record::RecordKey;
+use crate::social::model::text::{self, Syntax};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
@@ -26,7 +27,6 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     // The parent of an imported post may be gone.
     let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
     parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
-    check_named(cx, &request.text)?;
     check_old_client(cx)?;
     let mut recipients = BTreeSet::new();
     let visibility = request.visibility.unwrap_or_else(|| {
@@ -39,8 +39,10 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     }
     let has_restricted_parent =
         request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
-    let post =
+    let mut post =
         stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
+    post.extension.syntax = syntax(cx, &post);
+    check_text(cx, &post)?;
     post.check(cx.user).map_err(bad_request)?;
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
@@ -117,12 +119,15 @@ fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
     let candidates = |visibility, audience: Option<Audience>| {
-        let extension = |has_restricted_parent| PostExtension {
+        let extension = |(has_restricted_parent, syntax)| PostExtension {
             audience: audience.clone(),
             has_restricted_parent,
+            syntax,
             ..PostExtension::default()
         };
-        [None, Some(true)].map(|mark| stored(request, visibility, extension(mark)))
+        let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
+        let marks = syntaxes.into_iter().flat_map(|syntax| [(None, syntax), (Some(true), syntax)]);
+        marks.map(|marks| stored(request, visibility, extension(marks))).collect::<Vec<_>>()
     };
     let Some(audience) = Post::audience_in(subject) else {
         let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
@@ -137,19 +142,37 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
             .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
     };
     let is_same = allows(&audience.visibility) && request.to.iter().all(is_recipient);
-    if is_same { candidates(audience.visibility, Some(audience)).into() } else { Vec::new() }
+    if is_same { candidates(audience.visibility, Some(audience)) } else { Vec::new() }
 }
 
-/// The accounts that a text mentions.
+/// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster
+/// version.
 pub(super) fn mentioned(rows: &dyn Rows, text: &PostText) -> impl Iterator<Item = UserId> {
-    posts::named(text)
-        .filter_map(|topic| if let Topic::Mention(name) = topic { names::resolve_name(rows, &name) } else { None })
+    Syntax::SecondWithHyphens.mentions(text.as_str()).filter_map(|name| names::resolve_name(rows, name))
 }
 
-/// Rejects a text with more mentions and hashtags than are indexed: the last ones would have no effect.
-pub(super) fn check_named(cx: Context<'_>, text: &PostText) -> Result<(), Refusal> {
+/// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or
+/// if older processes remain. A post that is too long for those always does, and then waits for the upgrade.
+pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
+    let text = post.text.as_str();
+    let is_hyphenated_account =
+        |name: &str| (name.ends_with('-') || name.contains("--")) && names::resolve_name(cx.rows, name).is_some();
+    // A message for `@ann-` must not reach `ann`, even at a host that does not know `ann-` yet.
+    let keeps_hyphens =
+        post.extension.audience.is_some() || Syntax::SecondWithHyphens.mentions(text).any(is_hyphenated_account);
+    let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
+    let differs = || cx.version >= limits::VERSION_5 && syntax.parts(text) != Syntax::First.parts(text);
+    (post.is_long() || differs()).then_some(syntax)
+}
+
+/// Rejects a text that is too long, or has more mentions and hashtags than are indexed: the last ones would have no effect.
+pub(super) fn check_text(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
+    // Released clients may post 1,000 code points, however short their links are.
+    if post.is_long() {
+        text::check_length(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
+    }
     let max = limits::POST_TOPICS_MAX;
-    if !cx.is_import() && posts::named(text).nth(max).is_some() {
+    if !cx.is_import() && posts::named(post).nth(max).is_some() {
         return Err(bad_request(format!("it has more than {max} mentions and hashtags: write several posts")));
     }
     Ok(())
@@ -182,6 +205,16 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
             Err(bad_request("only its author can boost a followers-only post"))
         }
         (Collection::Pin, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be pinned")),
+        // The first release had no limit.
+        (Collection::Pin, _) if cx.scope == Scope::All && pinned_count(cx) >= limits::PINNED_MAX => {
+            Err(bad_request(format!("you can pin up to {} posts: unpin one first", limits::PINNED_MAX)))
+        }
         (_, _) => Ok(()),
     }
+}
+
+/// The number of existing posts that the caller has pinned.
+fn pinned_count(cx: Context<'_>) -> usize {
+    let pins = cx.view().keys_on(cx.user, Collection::Pin).into_iter();
+    pins.filter(|(key, _)| matches!(key, RecordKey::Post(post) if posts::find(cx.rows, post).is_some())).count()
 }

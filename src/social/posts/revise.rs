@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 
 use super::publish;
 use crate::error::{ErrorCode, Refusal};
-use crate::id::UserId;
+use crate::id::{RequestId, UserId};
 use crate::limits;
-use crate::replica::payload::{Carrier, KnownRevision, Payload as _};
+use crate::replica::payload::{Carrier, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Post, PostId, Revision};
+use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts};
 use crate::social::uploads;
 use crate::social::viewer::unknown_post;
@@ -21,8 +22,9 @@ use crate::social::viewer::unknown_post;
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change }: &Revision) -> Option<Carrier> {
     let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
+    let change = &change.requested();
     let is_done = |known: &&KnownRevision<Change>| {
-        let is_retry = known.request == *cx.id && known.change == *change;
+        let is_retry = known.request == *cx.id && known.change.requested() == *change;
         cx.held.holds(known.entry.id()) && (is_retry || (known.change.is_delete() && change.is_delete()))
     };
     row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| unchanged_since(cx, row, change))
@@ -38,13 +40,14 @@ fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -
         return None;
     }
     let row = row.with_payload(cx.rows, cx.user);
-    let now = row.effect()?;
+    let Payload::Post(now) = row.effect()? else { return None };
     let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;
-    (now.clone().revised(change) == now && cx.held.holds(last.id())).then(|| last.clone())
+    let change = Change { syntax: now.extension.syntax, ..change.clone() };
+    (now.clone().revised(&change) == now && cx.held.holds(last.id())).then(|| last.clone())
 }
 
-/// Rejects a revision that the caller may not make.
-pub(crate) fn check(cx: Context<'_>, Revision { post, change }: &Revision) -> Result<(), Refusal> {
+/// Admits an edit or a delete, and adds what the indexes need to know about it.
+pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Result<Revision, Refusal> {
     let PostId { author, request: id } = post;
     if *author != cx.user {
         return Err(Refusal::new(
@@ -53,27 +56,65 @@ pub(crate) fn check(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
         ));
     }
     publish::check_exists(cx.rows, post)?;
+    let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
+    let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
+    let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_5);
+    if change.is_delete() {
+        change.parent = before.reply_to.filter(|_| is_upgraded);
+    } else {
+        check_repeats(cx, id, &row, &change)?;
+        let mut after = before.clone().revised(&change);
+        change.syntax = publish::syntax(cx, &after);
+        after.extension.syntax = change.syntax;
+        check_edit(cx, &before, &after)?;
+        change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
+    }
     change.check().map_err(bad_request)?;
-    let Some(text) = &change.text else { return Ok(()) };
-    let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?;
+    Ok(Revision { post: post.clone(), change })
+}
+
+/// Rejects an edit that reuses the id of another one, or is one too many.
+fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, change: &Change) -> Result<(), Refusal> {
     // It would count as a retry, and change nothing.
     if row.revisions.iter().any(|known| known.request == *cx.id && known.change.text != change.text) {
         let message = format!("the id {} was used for another edit of this post: choose a new one", cx.id);
         return Err(Refusal::new(ErrorCode::IdReused, message));
     }
-    publish::check_named(cx, text)?;
     let edits = row.revisions.len();
     if edits >= limits::POST_EDITS_MAX {
         return Err(bad_request(format!(
             "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
         )));
     }
-    let Some(Payload::Post(before)) = row.with_payload(cx.rows, *author).effect() else { return Ok(()) };
-    let after = before.clone().revised(change);
-    after.check(*author).map_err(bad_request)?;
+    Ok(())
+}
+
+/// Rejects the result of an edit.
+fn check_edit(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
+    publish::check_text(cx, after)?;
+    after.check(cx.user).map_err(bad_request)?;
     let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
     added.try_for_each(|files| uploads::check_attachable(cx, files))?;
-    check_mentions(cx, &before, &after)
+    check_mentions(cx, before, after)
+}
+
+/// The accounts that the edited post notifies and no earlier version did. A restricted post notifies only its recipients, which
+/// never change.
+fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> Option<Vec<UserId>> {
+    let Some(Payload::Post(first)) = &row.payload else { return None };
+    let mentioned = |post: &Post| -> BTreeSet<UserId> {
+        let account = |topic| if let Topic::Mention(name) = topic { names::resolve_name(cx.rows, &name) } else { None };
+        posts::named(post).filter_map(account).collect()
+    };
+    let mut added = if after.extension.audience.is_none() { mentioned(after) } else { BTreeSet::new() };
+    added.retain(|user| *user != cx.user && after.reply_to.as_ref().is_none_or(|parent| parent.author != *user));
+    let edited = row.revisions.iter().map(|known| first.clone().revised(&known.change));
+    for version in edited.chain([first.clone()]) {
+        if !added.is_empty() {
+            added = &added - &mentioned(&version);
+        }
+    }
+    (!added.is_empty()).then(|| added.into_iter().collect())
 }
 
 /// Rejects an edit of a restricted post that adds a mention of a non-recipient, who would get nothing.

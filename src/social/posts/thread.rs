@@ -1,6 +1,7 @@
 //! Threads: a post with its ancestors and all replies to them.
 //!
-//! A thread ends at a post outside the viewer's audience. Posts beyond it would reveal that it exists.
+//! A thread ends at a post outside the viewer's audience. Posts beyond it would reveal that it exists. It continues across a
+//! deleted post, whose delete records what it replied to.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -9,7 +10,7 @@ use crate::id::UserId;
 use crate::limits;
 use crate::replica::keys::Timestamp;
 use crate::social::model::post::{Post, PostId};
-use crate::social::model::response::QueryResponse;
+use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::moderation::Hidden;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -28,6 +29,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     let (interests, hidden) = (Interests::new(view, viewer.user), Hidden::new(view.rows));
     let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
     let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
+    let mut parents: BTreeMap<PostId, PostId> = ids.iter().cloned().zip(ids.iter().skip(1).cloned()).collect();
+    let mut deleted_left = limits::THREAD_REPLIES_MAX;
     // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
     // replied to themselves without end.
     let (mut queue, mut last_queue) = (VecDeque::from(ids), VecDeque::new());
@@ -35,22 +38,45 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     while let Some(id) =
         queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
     {
-        for (turn, reply) in replies(viewer, id, &above, &mut turns) {
+        let deletes = Merged::new(view, &[Source::all(Topic::DeletedReplies(id.clone()))], None);
+        // Half of what is left, so that a flood leaves some for other posts.
+        for deleted in deletes.take(deleted_left.div_ceil(2)).filter_map(|delete| delete.revised_post()) {
+            deleted_left -= 1;
+            if viewer.may_know_post(&deleted) && parents.insert(deleted.clone(), id.clone()).is_none() {
+                queue.push_back(deleted);
+            }
+        }
+        for (turn, reply) in replies(viewer, id.clone(), &above, &mut turns) {
             if !viewer.may_know(reply.user, Post::audience_in(&reply.subject).as_ref()) {
                 continue;
             }
             let is_hidden = interests.hides(reply.user) || hidden.has_account(reply.user);
-            let id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
+            let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
+            parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));
             if is_hidden {
-                last_queue.extend(id);
+                last_queue.extend(reply_id);
             } else {
-                queue.extend(id);
+                queue.extend(reply_id);
                 below.insert((turn, reply));
             }
         }
     }
     let in_turn = above.into_iter().chain(below.into_iter().map(|(_, reply)| reply));
-    Ok(timelines::first_that_fit(&mut Reader::new(viewer, Filter::Nothing), in_turn, limit))
+    let mut response = timelines::first_that_fit(&mut Reader::new(viewer, Filter::Nothing), in_turn, limit);
+    if let QueryResponse::Posts { posts, .. } = &mut response {
+        bridge_gaps(posts, &parents);
+    }
+    Ok(response)
+}
+
+/// Gives each post whose parent is missing from the list its nearest ancestor in it.
+fn bridge_gaps(posts: &mut [PostView], parents: &BTreeMap<PostId, PostId>) {
+    let listed: BTreeSet<PostId> = posts.iter().map(PostView::post_id).collect();
+    for post in posts {
+        let Some(missing) = parents.get(&post.post_id()).filter(|parent| !listed.contains(parent)) else { continue };
+        let mut ancestors = std::iter::successors(Some(missing), |id| parents.get(id)).take(limits::THREAD_POSTS_MAX);
+        post.details.nearest_ancestor = ancestors.find(|id| listed.contains(id)).cloned();
+    }
 }
 
 /// How many replies of each author a thread has taken.
@@ -98,7 +124,12 @@ fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mu
 /// The post, its parent, and so on up to the root. If the root was deleted, its id still leads to its replies.
 fn with_ancestors(viewer: &Viewer<'_>, post: &PostId) -> Vec<PostId> {
     let parent = |id: &PostId| {
-        let (_, row) = posts::find(viewer.view.rows, id)?;
+        let rows = viewer.view.rows;
+        let Some((_, row)) = posts::find(rows, id) else {
+            // A parent that retention has forgotten may have been restricted.
+            let is_known = |parent: &PostId| posts::request(rows, parent).is_some() && viewer.may_know_post(parent);
+            return posts::parent_of_deleted(rows, id).filter(is_known);
+        };
         let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
         reply_to.filter(|parent| viewer.may_know_parent(parent, &extension))
     };

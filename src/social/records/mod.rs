@@ -10,7 +10,9 @@ use crate::social::auth::{devices, invites};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::collection::{Collection, KeyType, Writers};
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::text;
 use crate::social::posts::publish;
+use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
 use crate::social::{graph, uploads};
 
@@ -28,7 +30,11 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     if request.changes_devices() {
         return devices::admit(cx, request);
     }
-    let key = request.key.clone().try_map(|name| names::resolve(cx.rows, &name))?;
+    let mut key = request.key.clone().try_map(|name| names::resolve(cx.rows, &name))?;
+    // An import reproduces each spelling's own record.
+    if let (RecordKey::Tag(tag), false) = (&mut key, cx.is_import()) {
+        *tag = hashtags::as_followed(cx.view(), cx.user, tag);
+    }
     let record = Record { collection: request.collection, key, value: request.value.clone() };
     let schema = record.collection.schema();
     if record.is_forbidden_to(cx.user) {
@@ -53,6 +59,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     match (record.collection, &record.key, &record.value) {
         (Collection::DisplayName, _, Value::Text(name)) => profile::check_display_name(cx, name.as_str()),
+        (Collection::About, _, Value::Text(bio)) if bio.is_long() => {
+            text::check_length(bio.as_str(), "").map_err(|error| bad_request(error.to_string()))
+        }
         (Collection::Invite, RecordKey::Id(hash), value) => invites::check_write(cx, *hash, value),
         (Collection::Follow, RecordKey::Account(followee), Value::On) => graph::check_follow(cx, *followee),
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {
@@ -121,6 +130,17 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
 pub(crate) fn earlier(cx: Context<'_>, request: &Record<String>, subject: &[u8]) -> Vec<Record> {
     if request.presents_code() {
         return vec![devices::added(cx)];
+    }
+    if let (RecordKey::Tag(tag), Some([_, stored @ .., 0])) = (&request.key, subject.get(..))
+        && let Some(stored) =
+            std::str::from_utf8(stored).ok().filter(|stored| text::tag_key(stored) == text::tag_key(tag.as_str()))
+        && let Ok(stored) = stored.parse()
+    {
+        return vec![Record {
+            collection: request.collection,
+            key: RecordKey::Tag(stored),
+            value: request.value.clone(),
+        }];
     }
     let before = |name: &str| {
         subject.get(1..).and_then(keys::parse_user).filter(|user| names::may_be_called(cx.rows, *user, name))

@@ -1,13 +1,16 @@
 //! Hashtags: those in use, and those that an account follows.
 
+use std::collections::BTreeMap;
+
 use crate::id::{Hashtag, UserId};
 use crate::limits;
-use crate::replica::keys;
-use crate::replica::rows::{Limited, Table, Walk};
+use crate::replica::rows::Limited;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
+use crate::social::model::text::tag_key;
 use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::spellings::TagIndex;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::{Filter, Reader, Viewer};
@@ -15,34 +18,32 @@ use crate::social::viewer::{Filter, Reader, Viewer};
 /// The newest posts of a hashtag that are scanned for one that the viewer sees.
 const POSTS_SCANNED: usize = 50;
 
-/// The hashtags that start with a text, and whose timeline has a post for the viewer.
+/// The hashtags that start with a text, and whose timeline has a post for the viewer. Each has one of its spellings.
 pub(crate) fn search(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
     // A suspended account may have made up thousands.
     let rows = Limited::new(viewer.view.rows, limits::ANSWER_EFFECTS_MAX);
     let view = View::new(&rows, viewer.view.upto);
     let viewer = Viewer::new(view, viewer.user, viewer.scope);
     let mut reader = Reader::new(&viewer, Filter::Public);
-    let mut prefix = Topic::Hashtag(Hashtag::fold(text)).key();
-    // The key of a list ends with a zero byte.
-    prefix.pop();
-    let (mut names, mut from) = (Vec::new(), prefix.clone());
-    while names.len() < limits::ANSWER_PEOPLE_MAX {
-        let mut found = None;
-        view.rows.ascend(Table::Topics, &from, &keys::end(&prefix), &mut |key, _| {
-            found = key[1..].split(|byte| *byte == 0).next().and_then(|tag| String::from_utf8(tag.to_vec()).ok());
-            Walk::Stop
-        });
-        let Some(tag) = found else { break };
-        // One seek for each hashtag, however many posts it has.
-        let topic = Topic::Hashtag(tag.clone());
-        from = keys::end(&topic.key());
-        if Merged::new(view, &[Source::all(topic)], None).take(POSTS_SCANNED).any(|item| reader.has(&item))
-            && !rows.is_spent()
-        {
-            names.push(tag);
+    let (index, mut names) = (TagIndex::posted(view.rows), BTreeMap::new());
+    for prefix in index.prefixes(&tag_key(text)) {
+        let is_shown = |tag: &String| {
+            let posts = Merged::new(view, &[Source::all(Topic::Hashtag(tag.clone()))], None);
+            posts.take(POSTS_SCANNED).any(|item| reader.has(&item)) && !rows.is_spent()
+        };
+        for tag in index.starting_with(&prefix).filter(is_shown).take(limits::ANSWER_PEOPLE_MAX) {
+            names.entry(tag_key(&tag)).or_insert(tag);
         }
     }
-    QueryResponse::Names { names, next: None }
+    QueryResponse::Names { names: names.into_values().take(limits::ANSWER_PEOPLE_MAX).collect(), next: None }
+}
+
+/// The spelling in which an account follows a hashtag; otherwise the given one.
+pub(crate) fn as_followed(view: View<'_>, user: UserId, tag: &Hashtag) -> Hashtag {
+    let spellings = TagIndex::followed_by(view.rows, user).spellings(tag.as_str());
+    let spellings = std::iter::once(tag.clone()).chain(spellings.into_iter().filter_map(|tag| tag.try_into().ok()));
+    let is_followed = |tag: &Hashtag| view.is_on(user, Collection::FollowTag, &RecordKey::Tag(tag.clone()));
+    spellings.into_iter().find(is_followed).unwrap_or_else(|| tag.clone())
 }
 
 /// The hashtags that an account follows.

@@ -23,6 +23,8 @@ const NEWEST: u64 = 64;
 const HOLES_MAX: usize = 16;
 /// Bytes of text in a block, but for its last post.
 const TEXT_BYTES: usize = 1 << 19;
+/// Rows of an older format that one step deletes.
+const OUTDATED_ROWS: usize = 64;
 /// Prefix of the rows; the clock of the first post follows. No other key of Meta begins with it. The value begins with the clock after the
 /// last one.
 const ROW: &[u8] = b"i";
@@ -60,6 +62,12 @@ impl SearchState {
 
     /// Indexes some posts: those of a hole, or the next ones. `entries` are held, and the log has blocks of `block`.
     pub(crate) fn extend(&mut self, rows: &mut dyn RowsMut, entries: u64, block: u64) {
+        if !Self::is_current(rows) {
+            if !delete_outdated(rows) {
+                return;
+            }
+            self.restart(rows);
+        }
         let hole = self.holes.pop_first();
         let (from, end) = hole.unwrap_or((self.upto, Hlc(u64::MAX)));
         let (mut count, mut last, mut next) = (0, from, None);
@@ -93,6 +101,17 @@ impl SearchState {
     }
 }
 
+/// Deletes some rows of an index in an older format. Returns whether none is left.
+fn delete_outdated(rows: &mut dyn RowsMut) -> bool {
+    let mut outdated = Vec::new();
+    rows.ascend(Table::Meta, ROW, &keys::end(ROW), &mut |key, _| {
+        outdated.push(key.to_vec());
+        if outdated.len() < OUTDATED_ROWS { Walk::On } else { Walk::Stop }
+    });
+    outdated.iter().for_each(|key| rows.delete(Table::Meta, key));
+    outdated.len() < OUTDATED_ROWS
+}
+
 /// Each word of a text once. One that others begin with is found in them.
 fn words_of(text: &str) -> String {
     // Most words differ in their first letters, and numbers are compared faster than texts.
@@ -110,12 +129,13 @@ pub(super) struct Candidates<'a> {
     words: &'a Words,
     /// What is left ends here.
     to: Option<Vec<u8>>,
+    has_index: bool,
 }
 
 impl<'a> Candidates<'a> {
     /// Among the posts before this key.
     pub(super) fn new(rows: &'a dyn Rows, words: &'a Words, before: Vec<u8>) -> Self {
-        Self { rows, words, to: Some(before) }
+        Self { rows, words, to: Some(before), has_index: SearchState::is_current(rows) }
     }
 }
 
@@ -124,6 +144,9 @@ impl Iterator for Candidates<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         let mut to = self.to.take()?;
+        if !self.has_index {
+            return Some((Vec::new(), to));
+        }
         self.rows.descend(Table::Meta, ROW, &row_key(&to), &mut |key, value| {
             let from = &key[ROW.len()..];
             let Some((end, words)) = value.split_at_checked(CLOCK) else { return Walk::On };

@@ -1,22 +1,22 @@
 //! Search by words: a scan of all posts that may hold them ([`super::index`]), a million in a fifth of a second.
 //!
 //! Most rows are judged by their bytes alone: each word is looked for by its rarest letter, and the one that was missing last
-//! is looked for first. Only a row that may hold all words is decoded.
+//! is looked for first. Only a row that may hold all words is decoded, or one with letters that fold to others.
 
 use std::cell::Cell;
 
 use memchr::memmem::Finder;
-use unicode_normalization::UnicodeNormalization;
 
 use crate::error::{ErrorCode, Refusal};
 use crate::id::PostText;
 use crate::limits;
+use crate::social::model::text::{fold, has_word, is_variant};
 use crate::social::tables::posts::PostRow;
 
 /// Letters and digits from the most frequent to the rarest, roughly as texts have them.
 const FREQUENT: &[u8] = b"etaoinsrhldcumfpgwybvkxjqz0123456789";
 
-/// Words that a post must hold, without case.
+/// The starts of words that a post must hold, whatever their case, width and Latin accents.
 #[derive(Debug)]
 pub(crate) struct Words {
     all: Vec<Word>,
@@ -30,7 +30,7 @@ pub(crate) struct Words {
 
 #[derive(Debug)]
 struct Word {
-    /// In lowercase.
+    /// Folded.
     text: String,
     /// The place of the byte to look for, if the word can be written in ASCII only.
     rarest: Option<usize>,
@@ -41,7 +41,7 @@ impl Words {
         if text.chars().count() > limits::POST_CHARS_MAX {
             return Err(too_many());
         }
-        let text = folded(text);
+        let text = fold(text);
         let word = |word: &str| {
             let text = word.to_owned();
             let rank = |at: &usize| FREQUENT.iter().position(|byte| *byte == text.as_bytes()[*at]);
@@ -74,21 +74,26 @@ impl Words {
 
     /// Whether a row of Posts holds all of them in its text, or in the warning before it.
     pub(crate) fn are_in(&self, row: &[u8]) -> bool {
-        let Some(first) = self.all.get(self.missing.get()) else { return true };
-        if !first.may_be_in(row) {
-            return false;
-        }
-        if let Some(missing) = self.all.iter().position(|word| !word.may_be_in(row)) {
-            self.missing.set(missing);
+        let folds = |text: &[u8]| !text.is_ascii() && String::from_utf8_lossy(text).contains(is_variant);
+        if !self.may_be_in(row) && !PostRow::texts(row).is_some_and(|texts| texts.into_iter().any(folds)) {
             return false;
         }
         let Some(post) = PostRow::decode(row) else { return false };
         let text = searched(&post);
         let has_phrases = || {
             let text = without_signs(&text);
-            self.phrases.iter().all(|phrase| text.contains(phrase))
+            self.phrases.iter().all(|phrase| has_word(&text, phrase))
         };
-        self.all.iter().all(|word| text.contains(&word.text)) && (self.phrases.is_empty() || has_phrases())
+        self.all.iter().all(|word| has_word(&text, &word.text)) && (self.phrases.is_empty() || has_phrases())
+    }
+
+    /// Whether the bytes of a row may hold all of them, in any case.
+    fn may_be_in(&self, row: &[u8]) -> bool {
+        if self.all.get(self.missing.get()).is_some_and(|first| !first.may_be_in(row)) {
+            return false;
+        }
+        let missing = self.all.iter().position(|word| !word.may_be_in(row));
+        missing.inspect(|missing| self.missing.set(*missing)).is_none()
     }
 
     /// Whether a text with just these runs of letters and digits may hold all of them.
@@ -108,7 +113,7 @@ fn too_many() -> Refusal {
 /// What is searched of a post: its text, and the warning before it.
 pub(crate) fn searched(post: &PostRow<'_>) -> String {
     let warning = post.presentation.as_ref().and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
-    folded(&format!("{warning}\n{}", post.text))
+    fold(&format!("{warning}\n{}", post.text))
 }
 
 /// The letters and digits of a text that stand together.
@@ -118,12 +123,6 @@ pub(crate) fn runs(text: &str) -> impl Iterator<Item = &str> {
 
 fn without_signs(text: &str) -> String {
     runs(text).collect::<Vec<_>>().join(" ")
-}
-
-/// In lowercase, and those with marks in one form: some systems write a letter and its mark apart. And phones curl apostrophes.
-fn folded(text: &str) -> String {
-    let small = text.to_lowercase();
-    if small.is_ascii() { small } else { small.nfc().map(|char| if char == '’' { '\'' } else { char }).collect() }
 }
 
 /// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.
@@ -170,7 +169,7 @@ mod tests {
         assert_eq!(parts("5\" bolt 3\" nut"), ["5\"", "bolt", "3\"", "nut"]);
         assert_eq!(parts("“two geese”, where? ..."), ["two geese", "where", "..."]);
         assert_eq!(parts("食べました！ رائع،"), ["食べました", "رائع"]);
-        assert_eq!(folded("한국"), folded("\u{1112}\u{1161}\u{11ab}\u{1100}\u{116e}\u{11a8}"));
+        assert_eq!(fold("한국"), fold("\u{1112}\u{1161}\u{11ab}\u{1100}\u{116e}\u{11a8}"));
         assert_eq!(parts("\"she said “hello” again\""), ["she said “hello” again"]);
     }
 }

@@ -18,9 +18,9 @@ use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::record::RecordKey;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
-use crate::social::tables::records;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use crate::social::tables::{records, spellings};
 
 /// The entries between two cursors.
 pub(super) enum Entries<'a> {
@@ -71,10 +71,10 @@ impl<'a> TableReader<'a> {
         let mut followed: BTreeSet<Topic> = subscribers.homes.keys().copied().map(Topic::By).collect();
         for user in subscribers.homes.keys() {
             for collection in [Collection::Follow, Collection::FollowTag] {
-                followed.extend(reader.take_writes(*user, collection).into_iter().filter_map(|key| match key {
-                    RecordKey::Account(followee) => Some(Topic::By(followee)),
-                    RecordKey::Tag(tag) => Some(Topic::Hashtag(tag.into())),
-                    RecordKey::Own | RecordKey::Post(_) | RecordKey::Id(_) => None,
+                followed.extend(reader.take_writes(*user, collection).into_iter().flat_map(|key| match key {
+                    RecordKey::Account(followee) => vec![Topic::By(followee)],
+                    RecordKey::Tag(tag) => spellings::topics(view.rows, tag.as_str()).collect(),
+                    RecordKey::Own | RecordKey::Post(_) | RecordKey::Id(_) => Vec::new(),
                 }));
             }
             reader.take_writes(*user, Collection::Mute);

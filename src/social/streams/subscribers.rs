@@ -9,6 +9,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::query::{Scope, StreamKind};
 use crate::social::model::record::RecordKey;
+use crate::social::tables::spellings::TagIndex;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
@@ -108,6 +109,9 @@ impl Subscribers {
         let lists = (kind == Kind::Post).then_some(None).into_iter().chain(topics.iter().cloned().map(Some));
         let mut found: Vec<(usize, Filter)> =
             lists.filter_map(|list| self.others.get(&list)).flatten().copied().collect();
+        // A post may have several spellings of one hashtag.
+        found.sort_unstable_by_key(|(index, _)| *index);
+        found.dedup();
         let mut hiding = None;
         found.retain(|(index, filter)| {
             let viewer = &viewers[*index];
@@ -150,11 +154,14 @@ impl Subscribers {
 
     /// The home streams that follow a hashtag among these lists.
     pub(super) fn tag_listeners(&self, view: View<'_>, topics: &[Topic]) -> Vec<Listener> {
-        let tag = |topic: &Topic| if let Topic::Hashtag(tag) = topic { tag.parse().ok() } else { None };
-        let homes = topics
-            .iter()
-            .filter_map(tag)
-            .flat_map(|tag| self.homes_on(view, Collection::FollowTag, &RecordKey::Tag(tag)));
+        if self.homes.is_empty() {
+            return Vec::new();
+        }
+        let followed = TagIndex::followed(view.rows);
+        let spellings =
+            |topic: &Topic| if let Topic::Hashtag(tag) = topic { followed.spellings(tag) } else { Vec::new() };
+        let tags = topics.iter().flat_map(spellings).filter_map(|tag| tag.try_into().ok());
+        let homes = tags.flat_map(|tag| self.homes_on(view, Collection::FollowTag, &RecordKey::Tag(tag)));
         homes.flat_map(|(user, since)| self.homes_of(user, Some(since))).collect()
     }
 

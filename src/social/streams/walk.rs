@@ -75,7 +75,7 @@ impl<'a> Walk<'a> {
             Payload::Record(record) => self.pass_record(entry, record),
             Payload::Revision(Revision { post, change }) => match posts::request(self.view.rows, post) {
                 Some(row) if change.is_delete() => self.pass_delete(entry, post, &row),
-                Some(row) => self.pass_edit(entry, post, &row),
+                Some(row) => self.pass_edit(entry, post, &row) + self.pass_added_mentions(entry, post, change),
                 None => 0,
             },
             Payload::Register(_) | Payload::Trim(_) => 0,
@@ -239,6 +239,20 @@ impl<'a> Walk<'a> {
         streams.extend(listed(self.subscribers.others(&self.viewers, author, Kind::Post, &topics), &post));
         streams.extend(self.subscribers.notified(rows, author, &topics));
         self.emit_post(streams, &post, StreamEvent::Edited)
+    }
+
+    /// Notifies the accounts that an edit mentions for the first time.
+    fn pass_added_mentions(&mut self, entry: &Entry, id: &PostId, change: &Change) -> usize {
+        let inboxes: Vec<Topic> = change.notifies.iter().flatten().copied().map(Topic::Inbox).collect();
+        let notified = self.subscribers.notified(self.view.rows, id.author, &inboxes);
+        let item = if notified.is_empty() { None } else { self.view.post(id) };
+        let Some(post) = item.and_then(|item| self.renderer.render(&item)) else { return 0 };
+        for index in notified {
+            if let Some(notification) = notifications::of_edit(&self.viewers[index], entry.timestamp(), post.clone()) {
+                self.emit(index, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+            }
+        }
+        self.event_bytes(post.content_bytes())
     }
 
     fn pass_undone_boost(&mut self, entry: &Entry, key: &RecordKey) -> usize {

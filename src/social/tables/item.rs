@@ -7,6 +7,7 @@ use crate::replica::payload::{Carriers, Cause, Effect, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};
 use crate::social::model::payload::{Kind, Payload};
+use crate::social::model::post::PostId;
 use crate::social::tables::posts;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::TopicRow;
@@ -76,10 +77,15 @@ impl Item {
         rows::decode_first(&self.row(rows)?)
     }
 
+    /// The post that it edits or deletes, if it is a revision.
+    pub(crate) fn revised_post(&self) -> Option<PostId> {
+        let subject = (self.kind == Kind::Revision).then_some(&self.subject)?;
+        Some(PostId { author: self.user, request: std::str::from_utf8(subject).ok()?.parse().ok()? })
+    }
+
     /// The request id and payload of one of its entries. For an edited post, that is the first version.
     pub(crate) fn entry(&self, rows: &dyn Rows, entry: EntryId) -> Option<(RequestId, Payload)> {
-        if self.kind == Kind::Revision {
-            let request = std::str::from_utf8(&self.subject).ok()?.parse().ok()?;
+        if let Some(PostId { request, .. }) = self.revised_post() {
             let row = RequestRow::<Payload>::get(rows, self.user, &request)?;
             let known = row.revisions.into_iter().find(|known| known.entry.id() == entry)?;
             return Some((known.request, Payload::revision(self.user, request, known.change)));

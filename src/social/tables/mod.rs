@@ -11,5 +11,6 @@ pub(crate) mod posts;
 pub(crate) mod records;
 mod schema;
 pub(crate) mod search_state;
+pub(crate) mod spellings;
 pub(crate) mod topic;
 pub(crate) mod view;

@@ -13,7 +13,7 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
 use crate::social::model::tagged;
-use crate::social::model::text::{self, Part};
+use crate::social::model::text::Part;
 use crate::social::tables::topic::{Topic, TopicRow};
 use crate::time::Hlc;
 
@@ -41,9 +41,16 @@ impl<'a> PostRow<'a> {
         Some(Self { cause, text, reply_to, presentation, extension })
     }
 
+    /// The bytes of the text and the content warning in a row. This is much cheaper than [`Self::decode`].
+    pub(crate) fn texts(row: &'a [u8]) -> Option<[&'a [u8]; 2]> {
+        type Start<'a> = ((Carriers, &'a [u8], bool), &'a [u8], Option<(UserId, &'a [u8])>, Option<Option<&'a [u8]>>);
+        let (_, text, _, warning) = rows::decode_first::<Start<'_>>(row)?;
+        Some([text, warning.flatten().unwrap_or_default()])
+    }
+
     pub(super) fn into_post(self) -> Option<Post> {
         let Self { text, reply_to, presentation, extension, .. } = self;
-        Some(Post { text: text.parse().ok()?, reply_to, presentation, extension })
+        Some(Post { text: PostText::stored(text.to_owned()).ok()?, reply_to, presentation, extension })
     }
 }
 
@@ -85,9 +92,9 @@ pub(crate) fn find(rows: &dyn Rows, post: &PostId) -> Option<(Timestamp, Vec<u8>
     Some((at, rows.get(Table::Posts, &key(post.author, at))?))
 }
 
-/// The lists of the mentions and hashtags in a text.
-pub(crate) fn named(text: &PostText) -> impl Iterator<Item = Topic> {
-    text::parts(text.as_str()).into_iter().filter_map(|part| match part {
+/// The lists of the mentions and hashtags in a post's text.
+pub(crate) fn named(post: &Post) -> impl Iterator<Item = Topic> {
+    post.extension.syntax.unwrap_or_default().parts(post.text.as_str()).into_iter().filter_map(|part| match part {
         Part::Hashtag(tag) => Some(Topic::Hashtag(Hashtag::fold(tag))),
         Part::Mention(name) => Some(Topic::Mention(name[1..].to_ascii_lowercase())),
         Part::Plain(_) | Part::Link(_) => None,
@@ -98,7 +105,7 @@ pub(crate) fn named(text: &PostText) -> impl Iterator<Item = Topic> {
 pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     let mut topics = vec![Topic::By(author)];
     match &post.extension.audience {
-        None => topics.extend(named(&post.text).take(limits::POST_TOPICS_MAX)),
+        None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
         Some(audience) => {
             topics.extend(audience.recipients.iter().copied().map(Topic::Inbox));
             if let Some(conversation) = audience.conversation(author) {
@@ -116,21 +123,39 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     topics
 }
 
-/// Updates the list of all edits and deletes with the revisions of one post.
+/// What a deleted post replied to, if its delete recorded that.
+pub(crate) fn parent_of_deleted(rows: &dyn Rows, post: &PostId) -> Option<PostId> {
+    request(rows, post)?.revisions.into_iter().find_map(|known| known.change.parent)
+}
+
+/// The timestamp of the edit that added a post's first mention of an account.
+pub(crate) fn notifying_edit(rows: &dyn Rows, post: &PostId, user: UserId) -> Option<Timestamp> {
+    let notifies =
+        |known: &&KnownRevision<Change>| known.change.notifies.as_ref().is_some_and(|all| all.contains(&user));
+    request(rows, post)?.revisions.iter().find(notifies).map(|known| known.entry.timestamp())
+}
+
+/// The keys of an edit or a delete in all lists that have it.
+fn revision_keys(author: UserId, known: &KnownRevision<Change>) -> Vec<Vec<u8>> {
+    let notified = known.change.notifies.iter().flatten().copied().map(Topic::Inbox);
+    let topics = notified.chain(known.change.parent.clone().map(Topic::DeletedReplies)).chain([Topic::Revisions]);
+    topics.map(|topic| keys::listed(&topic.key(), known.entry.timestamp(), author)).collect()
+}
+
+/// Updates the lists of edits and deletes with the revisions of one post.
 pub(super) fn index_revisions(
     rows: &mut Digested<'_>,
     (author, request): (UserId, &RequestId),
     old: &[KnownRevision<Change>],
     new: &[KnownRevision<Change>],
 ) {
-    let key = |known: &KnownRevision<Change>| keys::listed(&Topic::Revisions.key(), known.entry.timestamp(), author);
     for gone in old.iter().filter(|known| !new.contains(known)) {
-        rows.delete(Table::Topics, &key(gone));
+        revision_keys(author, gone).iter().for_each(|key| rows.delete(Table::Topics, key));
     }
     for added in new.iter().filter(|known| !old.contains(known)) {
         let entries = Carriers { seq: added.entry.seq, also: Vec::new() };
         let row = TopicRow { entries, kind: Kind::Revision, subject: request.as_str().into() };
-        rows.put(Table::Topics, &key(added), &rows::encode(&row));
+        revision_keys(author, added).iter().for_each(|key| rows.put(Table::Topics, key, &rows::encode(&row)));
     }
 }
 

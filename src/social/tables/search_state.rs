@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::limits;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::time::Hlc;
 
 const KEY: &[u8] = b"search";
-/// The cluster version since which posts are indexed. An older process would not update the index when posts change.
-const SINCE: u16 = 3;
+/// Present once the index has no row from before version 5, whose words were folded differently.
+const FORMAT_KEY: &[u8] = b"search format 2";
+/// The cluster version since which posts are indexed. An older process would misread the index.
+const SINCE: u16 = limits::VERSION_5;
 
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -42,8 +45,19 @@ impl SearchState {
         rows.delete(Table::Meta, KEY);
     }
 
+    /// Whether the rows of the index are in the current format. Searches ignore them otherwise.
+    pub(crate) fn is_current(rows: &dyn Rows) -> bool {
+        rows.get(Table::Meta, FORMAT_KEY).is_some()
+    }
+
+    /// Starts over in the current format, after all older rows were deleted.
+    pub(crate) fn restart(&mut self, rows: &mut dyn RowsMut) {
+        *self = Self::default();
+        rows.put(Table::Meta, FORMAT_KEY, &[2]);
+    }
+
     /// Whether posts wait to be indexed.
     pub(super) fn is_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
-        version >= SINCE && entries >= Self::load(rows).due
+        version >= SINCE && (entries >= Self::load(rows).due || !Self::is_current(rows))
     }
 }

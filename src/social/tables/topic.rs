@@ -18,11 +18,11 @@ pub(crate) enum Topic {
     By(UserId),
     /// An account's toggles about posts in one collection, such as its bookmarks.
     Marked(UserId, Collection),
-    /// What notifies an account, except mentions in unrestricted posts.
+    /// What notifies an account, except mentions in the first version of an unrestricted post.
     Inbox(UserId),
     /// The replies to a post.
     RepliesTo(PostId),
-    /// The unrestricted posts with a lowercase hashtag.
+    /// The unrestricted posts with one lowercase spelling of a hashtag.
     Hashtag(String),
     /// The unrestricted posts that mention a lowercase name. A merge may give the name another owner.
     Mention(String),
@@ -36,6 +36,8 @@ pub(crate) enum Topic {
     Conversation(ConversationId),
     /// Each time an account was locked. While it is empty, no follow needs a lookup of the lock.
     Locks,
+    /// The deletes of replies to a post.
+    DeletedReplies(PostId),
 }
 
 impl Topic {
@@ -53,6 +55,7 @@ impl Topic {
             Self::Direct(user) => [&[8][..], &user.0].concat(),
             Self::Conversation(id) => [&[9][..], &id.0.0].concat(),
             Self::Locks => vec![10],
+            Self::DeletedReplies(post) => [&[11][..], &post.key()].concat(),
         }
     }
 }

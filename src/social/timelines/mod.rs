@@ -5,7 +5,6 @@ mod page;
 pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
 
 use crate::error::{ErrorCode, Refusal, WHY_MISSING};
-use crate::id::Hashtag;
 use crate::replica::keys;
 use crate::replica::log;
 use crate::replica::requests::RequestRow;
@@ -18,9 +17,9 @@ use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
-use crate::social::tables::posts;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
 use crate::time::Hlc;
 
@@ -53,7 +52,9 @@ pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
         Timeline::Profile(name) => (Topic::By(account(name)?), Filter::Muted),
         Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),
-        Timeline::Hashtag(tag) => (Topic::Hashtag(Hashtag::fold(tag)), Filter::Public),
+        Timeline::Hashtag(tag) => {
+            return Ok((spellings::topics(viewer.view.rows, tag).map(Source::all).collect(), Filter::Public));
+        }
         Timeline::Marked(Collection::Remove) => (Topic::Marked(operator_id(), Collection::Remove), Filter::Removed),
         Timeline::Marked(collection) => (Topic::Marked(viewer.user, *collection), Filter::Nothing),
         Timeline::Direct => (Topic::Direct(viewer.user), Filter::Muted),
@@ -76,9 +77,10 @@ fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
     });
     let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {
         let RecordKey::Tag(tag) = key else { return None };
-        Some(Source { topic: Some(Topic::Hashtag(tag.as_str().to_owned())), after: Some(since) })
+        let topics = spellings::topics(view.rows, tag.as_str());
+        Some(topics.map(move |topic| Source { topic: Some(topic), after: Some(since) }))
     });
-    std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags).collect()
+    std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags.flatten()).collect()
 }
 
 /// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.

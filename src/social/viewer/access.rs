@@ -18,7 +18,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
-use crate::social::tables::{posts, records};
+use crate::social::tables::{names, posts, records};
 
 /// Whether an account may have marked a post, judging by its details alone.
 type MayHave = fn(&PostDetails, UserId) -> bool;
@@ -128,6 +128,11 @@ impl<'a> Viewer<'a> {
     /// Rejects a post that the viewer may not read.
     pub(crate) fn check_readable(&self, post: &PostId) -> Result<(), Refusal> {
         if self.is_blocked_by(post.author) { Err(unknown_post(post)) } else { self.check_known(post) }
+    }
+
+    /// Whether the text of a post mentions the viewer.
+    pub(crate) fn is_mentioned_in(&self, post: &PostView) -> bool {
+        post.mentions().any(|name| names::resolve_name(self.view.rows, name) == Some(self.user))
     }
 
     /// Adds the viewer's likes, boosts, bookmarks and pins to a post.

@@ -7,9 +7,7 @@ use crate::social::model::payload::Kind;
 use crate::social::model::post::Visibility;
 use crate::social::model::record::operator_id;
 use crate::social::model::response::{PostDetails, PostView};
-use crate::social::model::text::{self, Part};
 use crate::social::tables::item::Item;
-use crate::social::tables::names;
 
 /// What a list omits, besides what the viewer may not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,11 +104,10 @@ impl<'a> Reader<'a> {
 
     fn is_searchable(&self, post: &PostView) -> bool {
         let (user, details) = (self.viewer.user, &post.details);
-        let is_viewer = |part: &Part<'_>| matches!(part, Part::Mention(name) if names::resolve_name(self.viewer.view.rows, name) == Some(user));
         post.visibility() == Visibility::Public
             || details.user == user
             || details.recipients().contains(&user)
             || !details.marks.is_empty()
-            || text::parts(&post.text).iter().any(is_viewer)
+            || self.viewer.is_mentioned_in(post)
     }
 }

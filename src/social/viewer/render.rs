@@ -152,6 +152,7 @@ impl<'a> Renderer<'a> {
             presentation,
             audience: extension.audience,
             attachments: extension.attachments,
+            syntax: extension.syntax,
             ..PostDetails::default()
         };
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();

@@ -81,7 +81,7 @@ async fn statuses(
     let tag = filter.tagged.as_deref().map(Hashtag::fold);
     timeline_response(&caller, &uri, &page, &[list], |post| {
         let is_boost = post.details.boosted_by.is_some();
-        let is_tagged = tag.as_ref().is_none_or(|tag| tag::of_text(&post.text).contains(tag));
+        let is_tagged = tag.as_ref().is_none_or(|tag| tag::has(post, tag));
         is_tagged
             && passes_media_filter(filter.only_media, post)
             && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }

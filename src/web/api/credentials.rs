@@ -5,6 +5,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{delete, get, patch, post};
 use serde::Deserialize;
 
+use crate::client::text::graphemes;
 use crate::client::v2::{Collection, Operation, Value, Visibility};
 use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::convert;
@@ -194,14 +195,17 @@ fn preferences(params: &UpdateParams, before: Preferences) -> ApiResult<Preferen
 /// Validates profile fields, and drops the empty ones.
 fn fields(records: &[FieldParams]) -> ApiResult<Vec<(String, String)>> {
     let pairs = records.iter().flat_map(|FieldParams { name, value }| {
-        let part = |parts: &[String], at: usize| parts.get(at).cloned().unwrap_or_default();
+        let part = |parts: &[String], at: usize| parts.get(at).map_or("", |part| part.trim()).to_owned();
         (0..name.len().max(value.len())).map(move |at| (part(name, at), part(value, at)))
     });
-    let fields: Vec<_> = pairs.filter(|(name, value)| !name.is_empty() || !value.is_empty()).take(FIELDS_MAX).collect();
+    let fields: Vec<_> = pairs.filter(|(name, value)| !name.is_empty() || !value.is_empty()).collect();
+    if fields.len() > FIELDS_MAX {
+        return Err(ApiError::invalid(format!("A profile can have at most {FIELDS_MAX} fields")));
+    }
     if fields.iter().any(|(name, _)| name.is_empty()) {
         return Err(ApiError::invalid("Each profile field needs a label"));
     }
-    if fields.iter().any(|(name, value)| [name, value].iter().any(|part| part.chars().count() > FIELD_CHARS_MAX)) {
+    if fields.iter().any(|(name, value)| [name, value].iter().any(|part| graphemes(part) > FIELD_CHARS_MAX)) {
         return Err(ApiError::invalid(format!("A profile field can have at most {FIELD_CHARS_MAX} characters")));
     }
     Ok(fields)

@@ -51,7 +51,7 @@ fn configuration(visitor: &Visitor) -> Value {
             "max_avatar_description_length": 0,
             "max_header_description_length": 0,
             "max_featured_tags": 0,
-            "max_pinned_statuses": 100,
+            "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
             "profile_field_name_limit": FIELD_CHARS_MAX,
             "profile_field_value_limit": FIELD_CHARS_MAX,
@@ -59,7 +59,7 @@ fn configuration(visitor: &Visitor) -> Value {
         "statuses": {
             "max_characters": limits::POST_CHARS_MAX,
             "max_media_attachments": limits::POST_ATTACHMENTS_MAX,
-            "characters_reserved_per_url": 23,
+            "characters_reserved_per_url": limits::LINK_CHARS,
         },
         "media_attachments": {
             "supported_mime_types": media::ACCEPTED_TYPES,

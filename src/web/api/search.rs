@@ -14,7 +14,7 @@ use crate::web::api::common::posts;
 use crate::web::api::common::users::{accounts_response, local_name};
 use crate::web::entities::account::{Preferences, account};
 use crate::web::entities::status::{names, statuses};
-use crate::web::entities::tag::{of_text, tag};
+use crate::web::entities::tag::{self, tag};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::params::{Number, Params};
@@ -77,7 +77,7 @@ async fn search(
         lookup
             .or_else(|error| if error.is_client_error() && !error.is_rate_limited() { Ok(()) } else { Err(error) })?;
     } else if !is_resolving_url {
-        if is_wanted("accounts") && !text.starts_with('#') {
+        if is_wanted("accounts") && !text.starts_with(crate::id::spelling::SIGNS) {
             users = find_users(&caller, text, window).await?;
         }
         if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
@@ -168,7 +168,7 @@ async fn find_posts(
     let is_wanted = |post: &PostView| {
         author.is_none_or(|id| ids::of_user(post.details.user) == id)
             && (!posts::is_unlisted(post) || caller.me().is_ok_and(|me| is_involved(me, post)))
-            && hashtag.as_ref().is_none_or(|hashtag| of_text(&post.text).contains(hashtag))
+            && hashtag.as_ref().is_none_or(|hashtag| tag::has(post, hashtag))
     };
     let found = posts::scan(caller, &page, &lists, is_wanted).await?;
     Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect())
@@ -176,8 +176,9 @@ async fn find_posts(
 
 /// Whether the user wrote a post, marked it or is mentioned in it.
 fn is_involved(me: &Profile, post: &PostView) -> bool {
-    let is_me = |part: &Part| matches!(part, Part::Mention(mention) if mention[1..].eq_ignore_ascii_case(&me.name));
-    post.details.user == me.user || !post.details.marks.is_empty() || parts(&post.text).iter().any(is_me)
+    post.details.user == me.user
+        || !post.details.marks.is_empty()
+        || post.mentions().any(|name| name.eq_ignore_ascii_case(&me.name))
 }
 
 async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {

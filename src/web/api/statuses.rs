@@ -6,12 +6,13 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::client::text::{compose, shorten_local_mentions};
 use crate::client::v2::{
-    Attachment, Change, Client, Collection, NO_TEXT, NewPost, Operation, PostView, Profile, Revision, Timeline, Value,
+    Attachment, Change, Client, Collection, NewPost, Operation, PostView, Profile, Revision, Timeline, Value,
     Visibility,
 };
 use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusal};
-use crate::id::{PostText, RequestId, UserName};
+use crate::id::{PostText, RequestId};
 use crate::web::api::common::attachments::{AttachmentParams, added};
 use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
 use crate::web::entities::account::{Preferences, default_visibility};
@@ -108,14 +109,15 @@ impl StatusParams {
     /// The post's presentation, with the defaults for whatever the app did not send.
     fn presentation(
         &self,
+        warning: Option<PostText>,
         visibility: Option<Visibility>,
         defaults: Presentation,
     ) -> ApiResult<Option<Box<Presentation>>> {
-        let warning = self.spoiler_text.as_ref().map(|text| convert::plain(text).parse());
-        let warning = warning.transpose().map_err(ApiError::invalid)?;
+        // A warning that became the text still marks the attachments as sensitive.
+        let has_warning = self.spoiler_text.as_ref().is_some_and(|text| !text.trim().is_empty());
         let language = self.language.as_deref().map(str::parse).transpose().map_err(ApiError::invalid)?;
         let presentation = Presentation {
-            sensitive: self.sensitive.unwrap_or(defaults.sensitive) || warning.is_some(),
+            sensitive: self.sensitive.unwrap_or(defaults.sensitive) || has_warning,
             warning,
             unlisted: visibility == Some(Visibility::Unlisted),
             language: language.or(defaults.language),
@@ -142,47 +144,16 @@ impl StatusParams {
         Ok(after)
     }
 
-    /// The validated text. Only a post with attachments may have none.
-    fn text(&self, caller: &Caller, attachments: &[Attachment]) -> ApiResult<PostText> {
-        let text = self.status.as_deref().unwrap_or_default();
-        let text = convert::plain(&shorten_local_mentions(text, |host| caller.gateway.base_of_host(host).is_some()));
-        let text = match (text.trim(), attachments) {
-            ("", []) => return Err(ApiError::invalid("Text can't be blank")),
-            ("", _) => NO_TEXT,
-            _ => &text,
-        };
-        let warning = self.spoiler_text.as_deref().unwrap_or_default();
-        let excess = (text.chars().count() + warning.chars().count()).saturating_sub(limits::POST_CHARS_MAX);
-        if excess > 0 {
-            // Apps count a link as 23 characters and an emoji as one, so their counter may disagree.
-            return Err(ApiError::invalid(format!(
-                "Text is {excess} characters too long. Links, emojis and the content warning count at their full length"
-            )));
-        }
-        text.parse().map_err(ApiError::invalid)
+    /// The validated text and content warning.
+    fn text(&self, caller: &Caller, attachments: &[Attachment]) -> ApiResult<(PostText, Option<PostText>)> {
+        let [text, warning] =
+            [&self.status, &self.spoiler_text].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
+        // Shortening a much longer text would only waste time.
+        let is_local = |host: &str| caller.gateway.base_of_host(host).is_some();
+        let text =
+            if text.len() <= 2 * limits::TEXT_BYTES_MAX { shorten_local_mentions(&text, is_local) } else { text };
+        compose(&text, &warning, attachments.len()).map_err(ApiError::invalid)
     }
-}
-
-/// Rewrites mentions of local users from `@ann@social.example` to `@ann`.
-fn shorten_local_mentions(text: &str, is_here: impl Fn(&str) -> bool) -> String {
-    let (mut short, mut follows_name) = (String::with_capacity(text.len()), false);
-    let mut rest = text;
-    while let Some(at) = rest.find('@') {
-        let (before, after) = rest.split_at(at);
-        short.push_str(before);
-        let end = after[1..].find(|char: char| !char.is_alphanumeric() && !"-_~.:".contains(char));
-        let word = after[1..end.map_or(after.len(), |end| end + 1)].trim_end_matches(['.', ':']);
-        rest = &after[1 + word.len()..];
-        if follows_name && before.is_empty() && is_here(word) {
-            follows_name = false;
-            continue;
-        }
-        short.push('@');
-        short.push_str(word);
-        // After a slash, the name is part of a URL.
-        follows_name = !before.ends_with('/') && UserName::of_shown(word).is_ok();
-    }
-    short + rest
 }
 
 /// The request's id. A retry with the same `Idempotency-Key` takes effect once.
@@ -222,11 +193,12 @@ async fn create(
         // An earlier attempt may have used the uploads.
         Err(error) => return created_by(&caller, request).await.map_err(|_| error),
     };
-    let (text, visibility) = (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
+    let ((text, warning), visibility) =
+        (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
     let used = added(&attachments, &[]);
     let post = NewPost {
         reply_to: parent.map(|parent| parent.post_id()),
-        presentation: params.presentation(visibility, Preferences::of(me).presentation())?,
+        presentation: params.presentation(warning, visibility, Preferences::of(me).presentation())?,
         visibility,
         attachments: Some(attachments).filter(|attachments| !attachments.is_empty()),
         ..NewPost::new(text)
@@ -255,14 +227,15 @@ async fn edit(
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
     let attachments = media.resolve(&caller, shown.attachments()).await?;
-    let (text, used) = (Some(params.text(&caller, &attachments)?), added(&attachments, shown.attachments()));
+    let ((text, warning), used) = (params.text(&caller, &attachments)?, added(&attachments, shown.attachments()));
     // An edit of a post without attachments must work in a cluster that is being upgraded.
     let attachments = Some(attachments).filter(|now| !now.is_empty() || !shown.attachments().is_empty());
     let before = shown.details.presentation.map(|before| *before).unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
-    let presentation = Some(params.presentation(Some(visibility), before)?.unwrap_or_default());
-    let revision = Revision { post, change: Change { text, presentation, attachments } };
+    let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
+    let revision =
+        Revision { post, change: Change { text: Some(text), presentation, attachments, ..Change::default() } };
     caller.client.write(Operation::Revision(revision)).await?;
     uploads::release(&caller, used).await;
     read(caller, Path(id)).await
@@ -307,18 +280,6 @@ async fn removed(client: &Client, id: &str) -> ApiResult<Option<PostView>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn local_mentions_are_shortened() {
-        let text = "@ann@Social.example, @bob@social.example.org, mail@social.example. @c@social.example";
-        let short = "@ann, @bob@social.example.org, mail@social.example. @c";
-        let is_here = |host: &str| host.eq_ignore_ascii_case("social.example");
-        assert_eq!(shorten_local_mentions(text, is_here), short);
-        assert_eq!(shorten_local_mentions("@ann~3f2a@social.example!", is_here), "@ann~3f2a!");
-        assert_eq!(shorten_local_mentions("@ann@here:7070", |host| host == "here:7070"), "@ann");
-        let link = "https://elsewhere.example/@ann@social.example";
-        assert_eq!(shorten_local_mentions(link, is_here), link);
-    }
 
     #[test]
     fn a_default_that_only_the_preferences_hold_is_sent_with_the_post() {

@@ -6,7 +6,7 @@ use axum::routing::{get, post};
 use crate::client::v2::{Collection, Operation, RecordKey, Value};
 use crate::id::Hashtag;
 use crate::web::api::common::writes::toggle;
-use crate::web::entities::tag::tag;
+use crate::web::entities::tag::{is_same, tag};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
@@ -31,7 +31,14 @@ async fn read(caller: Caller, Path(name): Path<String>) -> ApiResult {
 }
 
 async fn follow(User(caller): User, Path(name): Path<String>, value: Value) -> ApiResult {
-    let tag = Hashtag::fold(&name).parse().map_err(ApiError::invalid)?;
-    toggle(&caller.client, Operation::set(Collection::FollowTag, RecordKey::Tag(tag), value)).await?;
+    let mut spellings = vec![Hashtag::fold(&name)];
+    if value == Value::Off {
+        // Earlier releases and imports may have stored a follow for each spelling.
+        spellings.extend(caller.client.followed_tags().await?.into_iter().filter(|tag| is_same(tag, &name)).skip(1));
+    }
+    for tag in spellings {
+        let tag = RecordKey::Tag(tag.parse().map_err(ApiError::invalid)?);
+        toggle(&caller.client, Operation::set(Collection::FollowTag, tag, value.clone())).await?;
+    }
     read(caller, Path(name)).await
 }

@@ -79,11 +79,10 @@ async fn hashtag(
     any.insert(Hashtag::fold(&name));
     let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {
-        let tags = tag::of_text(&post.text);
         !is_unlisted(post)
             && passes_media_filter(filter.only_media, post)
-            && all.iter().all(|tag| tags.contains(tag))
-            && !none.iter().any(|tag| tags.contains(tag))
+            && all.iter().all(|name| tag::has(post, name))
+            && !none.iter().any(|name| tag::has(post, name))
     })
     .await
 }

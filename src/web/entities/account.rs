@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::client::Presentation;
+use crate::client::text::Syntax;
 use crate::client::v2::{MediaFiles, Profile, Visibility};
 use crate::convert;
 use crate::id::UserId;
@@ -134,7 +135,7 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "indexable": true,
         "group": false,
         "created_at": format!("{}T00:00:00.000Z", day(*since)),
-        "note": Renderer::without_mentions(base).paragraphs(about),
+        "note": Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
         "url": url,
         "uri": permanent_url(*user, base),
         "avatar": avatar,
@@ -155,7 +156,7 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "noindex": !preferences.discoverable,
         "emojis": [],
         "roles": [],
-        "fields": fields(&preferences, base),
+        "fields": fields(profile, &preferences, base),
         "moved": null,
         "suspended": false,
         "limited": false,
@@ -163,9 +164,14 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
     })
 }
 
-fn fields(preferences: &Preferences, base: &str) -> Vec<Value> {
+/// The handle for a mention in a profile, if that account exists.
+fn mentioned(profile: &Profile, name: &str) -> Option<String> {
+    profile.mentions.iter().flatten().find(|known| known.eq_ignore_ascii_case(name)).cloned()
+}
+
+fn fields(profile: &Profile, preferences: &Preferences, base: &str) -> Vec<Value> {
     let field = |(name, value): &(String, String)| {
-        let value = Renderer::without_mentions(base).inline(value).into_string();
+        let value = Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).inline(value).into_string();
         json!({"name": name, "value": value, "verified_at": null})
     };
     preferences.fields.iter().map(field).collect()

@@ -4,13 +4,14 @@ use std::ops::Range;
 
 use maud::{Render, html};
 
-use crate::client::text::{Part, parts};
-use crate::id::Hashtag;
+use crate::client::text::{Part, Syntax};
+use crate::id::{Hashtag, spelling};
 use crate::limits;
 
 /// Renders one text.
 pub(super) struct Renderer<'a> {
     base: &'a str,
+    syntax: Syntax,
     /// The handle of the account with this name, if there is one.
     resolve: &'a dyn Fn(&str) -> Option<String>,
     /// The mentions and hashtags that may still become links. A post is not indexed under further ones, and each link
@@ -20,13 +21,8 @@ pub(super) struct Renderer<'a> {
 
 impl<'a> Renderer<'a> {
     /// A renderer that links the mentions that `resolve` knows.
-    pub(super) fn new(base: &'a str, resolve: &'a dyn Fn(&str) -> Option<String>) -> Self {
-        Self { base, resolve, topics: 0..limits::POST_TOPICS_MAX }
-    }
-
-    /// A renderer that leaves mentions as text.
-    pub(super) fn without_mentions(base: &'a str) -> Self {
-        Self::new(base, &|_| None)
+    pub(super) fn new(base: &'a str, syntax: Syntax, resolve: &'a dyn Fn(&str) -> Option<String>) -> Self {
+        Self { base, syntax, resolve, topics: 0..limits::POST_TOPICS_MAX }
     }
 
     /// Renders a text as paragraphs.
@@ -36,14 +32,30 @@ impl<'a> Renderer<'a> {
         if !text.is_empty() && !text.contains('\n') {
             return html! { p { (self.inline(text)) } }.into_string();
         }
-        let paragraphs = text.split("\n\n").filter(|text| !text.trim().is_empty());
-        html! { @for text in paragraphs { p { (self.inline(text.trim_matches('\n'))) } } }.into_string()
+        // A mark that encloses a link may have begun in an earlier paragraph, so the text is parsed whole.
+        let mut paragraphs = vec![Vec::new()];
+        for part in self.syntax.parts(text) {
+            let Part::Plain(plain) = part else {
+                paragraphs.last_mut().into_iter().for_each(|last| last.push(part));
+                continue;
+            };
+            let mut pieces = plain.split("\n\n");
+            paragraphs.last_mut().into_iter().for_each(|last| last.extend(pieces.next().map(Part::Plain)));
+            paragraphs.extend(pieces.map(|piece| vec![Part::Plain(piece.trim_start_matches('\n'))]));
+        }
+        paragraphs
+            .retain(|parts| !parts.iter().all(|part| matches!(part, Part::Plain(text) if text.trim().is_empty())));
+        html! { @for parts in paragraphs { p { (self.parts(parts)) } } }.into_string()
     }
 
     /// Renders a text without paragraphs.
     pub(super) fn inline(&mut self, text: &str) -> maud::Markup {
+        self.parts(self.syntax.parts(text))
+    }
+
+    fn parts(&mut self, parts: Vec<Part<'_>>) -> maud::Markup {
         html! {
-            @for part in parts(text) {
+            @for part in parts {
                 @match part {
                     Part::Plain(text) => (Text(text)),
                     Part::Mention(mention) => (self.mention(mention)),
@@ -71,7 +83,7 @@ impl<'a> Renderer<'a> {
         }
         html! {
             a href={ (self.base) "/tags/" (Hashtag::fold(tag)) } class="mention hashtag" rel="tag" {
-                "#" span { (&tag[1..]) }
+                "#" span { (tag.trim_start_matches(spelling::SIGNS)) }
             }
         }
     }
@@ -98,7 +110,7 @@ mod tests {
     use super::*;
 
     fn render(text: &str) -> String {
-        Renderer::new("http://g", &|name| (name == "Ann").then(|| "ann".to_owned())).paragraphs(text)
+        Renderer::new("http://g", Syntax::Second, &|name| (name == "Ann").then(|| "ann".to_owned())).paragraphs(text)
     }
 
     #[test]

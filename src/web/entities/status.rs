@@ -6,7 +6,6 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::text::{Part, parts};
 use crate::client::v2::{Collection, PostView, Visibility};
 use crate::id::{Language, PostText};
 use crate::limits;
@@ -89,8 +88,7 @@ fn mentioned(post: &PostView) -> BTreeSet<String> {
     if post.visibility().is_restricted() {
         return post.details.recipient_names.iter().map(|name| name.to_lowercase()).collect();
     }
-    let name = |part| if let Part::Mention(mention) = part { Some(mention[1..].to_lowercase()) } else { None };
-    parts(&post.text).into_iter().filter_map(name).take(limits::POST_TOPICS_MAX).collect()
+    post.mentions().map(str::to_lowercase).take(limits::POST_TOPICS_MAX).collect()
 }
 
 /// The statuses of these posts, in order.
@@ -125,12 +123,8 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
 pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let (details, how) = (&post.details, post.details.presentation.as_deref());
     let (id, slug) = (ids::of_timestamp(details.created), post.post_id().slug());
-    let mut tags: Vec<Tag> = Vec::new();
-    for name in tag::of_text(&post.text).into_iter().take(limits::POST_TOPICS_MAX) {
-        if tags.iter().all(|tag| tag.name != name) {
-            tags.push(Tag { url: format!("{base}/tags/{name}"), name });
-        }
-    }
+    let tags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
+    let tags = tags.map(|name| Tag { url: format!("{base}/tags/{name}"), name }).collect();
     let mention = |name: &String| {
         let user = named(accounts, name)?;
         let acct = handle(&user.profile.name);
@@ -158,7 +152,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         muted: false,
         bookmarked: details.marks.contains(&Collection::Bookmark),
         pinned: details.marks.contains(&Collection::Pin),
-        content: Renderer::new(base, &resolve).paragraphs(&post.text),
+        content: Renderer::new(base, details.syntax.unwrap_or_default(), &resolve).paragraphs(&post.text),
         filtered: [],
         reblog: None,
         application: None,

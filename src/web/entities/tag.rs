@@ -1,19 +1,33 @@
 //! The `Tag` entity.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
-use crate::client::text::{Part, parts};
+use crate::client::text::{Part, tag_key};
+use crate::client::v2::PostView;
 use crate::id::Hashtag;
 
-/// The hashtags in a text, in lowercase.
-pub(crate) fn of_text(text: &str) -> Vec<String> {
+/// The hashtags of a post in lowercase, each in its first spelling.
+pub(crate) fn of_post(post: &PostView) -> Vec<String> {
     let tag = |part| if let Part::Hashtag(tag) = part { Some(Hashtag::fold(tag)) } else { None };
-    parts(text).into_iter().filter_map(tag).collect()
+    let mut seen = BTreeSet::new();
+    post.parts().into_iter().filter_map(tag).filter(|tag| seen.insert(tag_key(tag))).collect()
+}
+
+/// Whether a post has a hashtag, in any spelling.
+pub(crate) fn has(post: &PostView, name: &str) -> bool {
+    of_post(post).iter().any(|tag| is_same(tag, name))
+}
+
+/// Whether two hashtags differ at most in case, width and Latin accents.
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
+    tag_key(one) == tag_key(other)
 }
 
 /// A hashtag, as seen by a user who follows the hashtags in `followed`.
 pub(crate) fn tag(name: &str, base: &str, followed: &[String]) -> Value {
-    let is_followed = followed.iter().any(|tag| tag == name);
+    let is_followed = followed.iter().any(|tag| is_same(tag, name));
     json!({
         "id": name,
         "name": name,

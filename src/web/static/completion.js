@@ -9,9 +9,9 @@ const PAUSE = 80;
 
 /** The word at the cursor, if it begins a name or a hashtag. */
 function wordAt(text, cursor) {
-  // Words of some scripts stand side by side, as in `service/text.rs`.
-  const found = /(?:^|[^\p{L}\p{M}\p{N}_@#/]|[\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}])([@#])([\p{L}\p{M}\p{N}_.~-]+)$/u.exec(text.slice(0, cursor));
-  return found && { mark: found[1], word: found[2], start: cursor - found[2].length - 1 };
+  // Words of some scripts stand side by side, as in `social/model/text`.
+  const found = /(?:^|[^\p{L}\p{M}\p{N}_@#/]|[\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}])([@#＃])([\p{L}\p{M}\p{N}_.~·・-]+)$/u.exec(text.slice(0, cursor));
+  return found && { mark: found[1] === "@" ? "@" : "#", word: found[2], start: cursor - found[2].length - 1 };
 }
 
 async function find({ mark, word }) {

@@ -8,6 +8,7 @@ import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, m
 import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
+import { CHARS_MAX, postLength } from "./length.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
@@ -16,7 +17,6 @@ import { Signal, useSignal } from "./signal.js";
 import { mediaParams, sweep } from "./uploads.js";
 import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
 
-const CHARS_MAX = 1000;
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
 const WARNING_CHARS_MAX = 200;
 /** Below each of these, what is left is read out. At each letter it would be in the way. */
@@ -225,8 +225,8 @@ export function Compose({
   // The service makes spaces of a tab, and counts them, and the warning, too.
   const written = text.trim().replaceAll("\t", "    ");
   const shown = isWarning ? warning.trim() : "";
-  const length = [...written, ...shown].length;
-  const canSend = (hasMedia || (written && written !== start.trim())) && length <= CHARS_MAX && !isBusy;
+  const length = postLength(written, shown);
+  const canSend = (hasMedia || (written ? written !== start.trim() : shown && !parent)) && length <= CHARS_MAX && !isBusy;
   const submit = async (event) => {
     event.preventDefault();
     if (!canSend) return;

@@ -67,7 +67,7 @@ function Edit({ account, onChange }) {
       Display name
       <input name="display_name" dir="auto" maxlength=${2 * NAME_MAX} defaultValue=${account.display_name} placeholder=${account.username} />
     </label>
-    <label>Bio <textarea name="note" dir="auto" rows="4" maxlength="2000" defaultValue=${source.note}></textarea></label>
+    <label>Bio <textarea name="note" dir="auto" rows="4" defaultValue=${source.note}></textarea></label>
     <fieldset>
       <legend>Extra fields, such as your website</legend>
       ${[0, 1, 2, 3].map((at) => {

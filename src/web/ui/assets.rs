@@ -254,9 +254,12 @@ mod tests {
 
     #[test]
     fn the_ui_has_the_same_post_length_limit() {
-        let (_, editor) = FILES.iter().find(|(name, _)| *name == "compose.js").unwrap();
-        let line = format!("const CHARS_MAX = {};", crate::limits::POST_CHARS_MAX);
-        assert!(String::from_utf8_lossy(editor).contains(&line), "compose.js lacks `{line}`");
+        let counter = String::from_utf8_lossy(find("length.js").unwrap());
+        for (name, limit) in
+            [("CHARS_MAX", crate::limits::POST_CHARS_MAX), ("BYTES_MAX", crate::limits::TEXT_BYTES_MAX)]
+        {
+            assert!(counter.contains(&format!("const {name} = {limit};")), "{name}");
+        }
     }
 
     /// Otherwise a missing file would only be noticed in a browser.

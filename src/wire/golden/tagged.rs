@@ -132,6 +132,7 @@ pub(super) fn post_view() -> PostView {
         audience: Some(audience()),
         recipient_names: vec!["cat".into()],
         attachments: None,
+        ..PostDetails::default()
     };
     let (id, author, text) = (post_id().request, NAME.into(), "hé".into());
     PostView { id, author, timestamp: timestamp(), seq: Seq(300), text, cursor: vector(), details }
@@ -164,6 +165,7 @@ fn responses() -> Vec<QueryResponse> {
         follow_requests: 4,
         avatar: None,
         header: None,
+        mentions: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {

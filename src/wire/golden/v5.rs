@@ -16,6 +16,7 @@ use crate::social::model::query::Query;
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::model::tagged;
+use crate::social::model::text::Syntax;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::files::{Content, Copies, FileRequest, FileResponse, Proposal};
@@ -101,7 +102,8 @@ fn attachments() -> Vec<Sample> {
     let replaced = Some(vec![files.clone()]);
     let extension = PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() };
     let new = NewPost { attachments: attachments.clone(), ..NewPost::new(text()) };
-    let revision = Revision { post: post_id(), change: Change { text: Some(text()), presentation: None, attachments } };
+    let revision =
+        Revision { post: post_id(), change: Change { text: Some(text()), attachments, ..Change::default() } };
     let execute = |op| RequestBody::Execute { id: post_id().request, op, ack: None };
     let profile = Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() };
     let mut post = post_view();
@@ -117,6 +119,31 @@ fn attachments() -> Vec<Sample> {
         ),
         sample(
             "Queried.Profiles.pictures",
+            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
+        ),
+    ]
+}
+
+fn texts() -> Vec<Sample> {
+    let syntax = Some(Syntax::Second);
+    let extension = PostExtension { syntax, ..PostExtension::default() };
+    let revision = |change| Payload::Revision(Revision { post: post_id(), change });
+    let profile = Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() };
+    let mut post = post_view();
+    (post.details.syntax, post.details.nearest_ancestor) = (Some(Syntax::SecondWithHyphens), Some(post_id()));
+    vec![
+        sample("Post.syntax", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample(
+            "Revision.notifies",
+            revision(Change { text: Some(text()), syntax, notifies: Some(vec![user()]), ..Change::default() }),
+        ),
+        sample("Revision.parent", revision(Change { parent: Some(post_id()), ..Change::default() })),
+        sample(
+            "Queried.Posts.syntax",
+            Response::Queried(QueryResponse::Posts { posts: vec![post], more: false, cursor: vector() }),
+        ),
+        sample(
+            "Queried.Profiles.mentions",
             Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
         ),
     ]
@@ -165,6 +192,7 @@ fn every_version_5_message_is_read_from_its_bytes() {
         membership(),
         attachments(),
         files(),
+        texts(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);

@@ -4,6 +4,7 @@ mod conversations;
 mod follows;
 mod leaks;
 mod publishing;
+mod texts;
 
 use super::{Host, key, refused, user};
 use crate::error::{ErrorCode, Refusal};

@@ -1,7 +1,9 @@
 //! Idempotent writes of toggles and text settings.
 
+use crate::client::text::compose;
 use crate::client::v2::{Client, Collection, Operation, Value};
 use crate::client::{ClientError, ErrorCode};
+use crate::id::PostText;
 use crate::time::Hlc;
 use crate::web::error::{ApiError, ApiResult};
 
@@ -16,16 +18,17 @@ pub(crate) async fn toggle(client: &Client, op: Operation) -> ApiResult<Option<H
     }
 }
 
-/// Sets one of the user's text settings. An empty text clears it.
+/// Sets one of the user's text settings. A blank text clears it.
 pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str) -> ApiResult<()> {
     toggle(client, text_op(collection, text)?).await.map(drop)
 }
 
 /// Validates a text setting, and returns the write that stores it.
 pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
-    let value = match text {
+    let value = match text.trim() {
         "" => Value::Off,
-        text => Value::Text(text.parse().map_err(ApiError::invalid)?),
+        _ if collection == Collection::About => Value::Text(compose(text, "", 0).map_err(ApiError::invalid)?.0),
+        _ => Value::Text(PostText::stored(text.to_owned()).map_err(ApiError::invalid)?),
     };
     Ok(Operation::set_own(collection, value))
 }

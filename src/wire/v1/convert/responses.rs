@@ -216,7 +216,7 @@ impl From<Exported> for ExportItem {
 impl ExportItem {
     fn into_v1(self) -> Option<Exported> {
         let Self { at, user, name, key, request, payload, about, cursor, restricted: None } = self else { return None };
-        Some(Exported { at, user, name, key, request, payload: payload.into_v1()?, about, cursor })
+        Some(Exported { at, user, name, key, request, payload: payload.within_v1_limits()?.into_v1()?, about, cursor })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Converts writes and entries, and builds version 1 writes from the model's.
 
 use crate::id::{InvalidName, PostText, RequestId, UserId, UserName};
+use crate::limits;
 use crate::replica::entry::{self, EntryError};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{self as model, Payload};
@@ -50,13 +51,13 @@ impl<A> Record<A> {
 
 impl From<v1::Revision> for Revision {
     fn from(v1::Revision { post, text, presentation }: v1::Revision) -> Self {
-        Self { post, change: Change { text, presentation, attachments: None } }
+        Self { post, change: Change { text, presentation, ..Change::default() } }
     }
 }
 
 impl Revision {
     fn into_v1(self) -> v1::Revision {
-        let Change { text, presentation, attachments: _ } = self.change;
+        let Change { text, presentation, .. } = self.change;
         v1::Revision { post: self.post, text, presentation }
     }
 }
@@ -79,6 +80,17 @@ impl From<WriteOp> for Operation {
 }
 
 impl Operation {
+    /// Whether it has a text or a hashtag that an older process could not decode. That would close the connection.
+    pub(crate) fn exceeds_v1(&self) -> bool {
+        match self {
+            Self::Post(post) => post.text.is_long(),
+            Self::Revision(revision) => revision.change.text.as_ref().is_some_and(PostText::is_long),
+            Self::Record(Record { key: RecordKey::Tag(tag), .. }) => tag.has_joiner(),
+            Self::Record(Record { value: Value::Text(text), .. }) => text.is_long(),
+            Self::Record(_) | Self::Register(_) | Self::RemoveFollower(_) => false,
+        }
+    }
+
     /// The same write for an older process. Its cluster has no default visibilities, so a post without one is public.
     pub(crate) fn into_v1(self) -> Option<WriteOp> {
         match self {
@@ -114,6 +126,25 @@ impl From<v1::Payload> for Payload {
 }
 
 impl Payload {
+    /// The payload as a version 1 client can decode and import it: a long post is cut, so that its replies and likes remain.
+    pub(super) fn within_v1_limits(mut self) -> Option<Self> {
+        let (text, presentation) = match &mut self {
+            Self::Post(post) => (&mut post.text, &post.presentation),
+            Self::Revision(Revision { change: Change { text: Some(text), presentation, .. }, .. }) => {
+                (text, &*presentation)
+            }
+            Self::Record(record) if record.exceeds_version_4() => return None,
+            Self::Record(_) | Self::Revision(_) | Self::Register(_) | Self::Trim(_) => return Some(self),
+        };
+        let warning = presentation.as_ref().and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str);
+        let left = limits::POST_CHARS_MAX.saturating_sub(warning.chars().count());
+        if text.as_str().chars().count() > left {
+            *text =
+                text.as_str().chars().take(left.saturating_sub(1)).chain(['…']).collect::<String>().try_into().ok()?;
+        }
+        Some(self)
+    }
+
     pub(super) fn into_v1(self) -> Option<v1::Payload> {
         match self {
             Self::Register(register) => Some(v1::Payload::Register(register)),

@@ -1,35 +1,19 @@
-//! What a text holds besides words: mentions, hashtags and links. Everybody who shows or lists a text uses this one parser.
+//! The parsing rules of the first release. They are frozen: the index rows of stored posts depend on them.
 
 use unicode_normalization::char::is_combining_mark;
 
-use crate::id::Hashtag;
-
-/// A part of a text. All parts of a text, put together, are the text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part<'a> {
-    /// Anything else.
-    Plain(&'a str),
-    /// `@name`, perhaps with the suffix of a contested name.
-    Mention(&'a str),
-    /// `#tag`, in letters of any case: see [`Hashtag`].
-    Hashtag(&'a str),
-    /// An address that begins with `http://` or `https://`.
-    Link(&'a str),
-}
+use super::part::{Part, is_unspaced, run};
+use crate::id::spelling::{self, is_word_char};
 
 /// Divides a text into its parts.
-pub fn parts(text: &str) -> Vec<Part<'_>> {
-    // Most texts have none of the signs that a mention, a hashtag and a link need.
-    if !text.is_empty() && memchr::memchr3(b'@', b'#', b'/', text.as_bytes()).is_none() {
-        return vec![Part::Plain(text)];
-    }
+pub(super) fn parts(text: &str) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
     let mut plain = 0;
     let mut at = 0;
     let mut before = ' ';
     while let Some(char) = text[at..].chars().next() {
         let found = match char {
-            'h' | 'H' | '@' | '#' if Hashtag::may_hold(before) && !needs_no_space(before) => None,
+            'h' | 'H' | '@' | '#' if is_word_char(before) && !is_unspaced(before) => None,
             'h' | 'H' => link(&text[at..]),
             '@' => mention(&text[at..]),
             '#' => hashtag(&text[at..]),
@@ -57,15 +41,9 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// Whether words of this letter's script stand side by side: those of Thai, Lao, Burmese, Khmer, Chinese and Japanese.
-fn needs_no_space(letter: char) -> bool {
-    matches!(letter, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{3005}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{ff66}'..='\u{ff9f}' | '\u{20000}'..='\u{3ffff}')
-}
-
 /// How many bytes of a text, from a place on, are of such characters.
 fn span(text: &str, from: usize, belongs: impl Fn(char) -> bool) -> usize {
-    let rest = text.get(from..).unwrap_or_default();
-    rest.find(|char| !belongs(char)).unwrap_or(rest.len())
+    run(text.get(from..).unwrap_or_default(), belongs).len()
 }
 
 fn mention(text: &str) -> Option<(Part<'_>, usize)> {
@@ -87,13 +65,12 @@ fn mention(text: &str) -> Option<(Part<'_>, usize)> {
 }
 
 fn hashtag(text: &str) -> Option<(Part<'_>, usize)> {
-    let length = 1 + span(text, 1, Hashtag::may_hold);
-    let tag = Hashtag::fold(&text[1..length]).parse::<Hashtag>();
-    tag.is_ok().then(|| (Part::Hashtag(&text[..length]), length))
+    let length = 1 + span(text, 1, is_word_char);
+    spelling::is_valid(&spelling::normalize(&text[1..length])).then(|| (Part::Hashtag(&text[..length]), length))
 }
 
 /// What no address has: also signs of Chinese and Japanese, and marks of direction, which could show another address.
-const AFTER_LINK: &str = "<>\"“”„«»…،؛؟।。、，；！？（）「」『』【】《》\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
+pub(super) const AFTER_LINK: &str = "<>\"“”„«»…،؛؟।。、，；！？（）「」『』【】《》\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
 
 fn link(text: &str) -> Option<(Part<'_>, usize)> {
     // Phones begin a sentence with a capital.
@@ -113,8 +90,6 @@ fn link(text: &str) -> Option<(Part<'_>, usize)> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
 
     #[test]
@@ -148,7 +123,7 @@ mod tests {
         for tag in tags {
             assert_eq!(parts(&format!("{tag}!")), [Part::Hashtag(tag), Part::Plain("!")]);
         }
-        assert_eq!(Hashtag::fold("#Cafe\u{301}"), Hashtag::fold("café"));
+        assert_eq!(spelling::normalize("#Cafe\u{301}"), spelling::normalize("café"));
         for (text, link) in [
             ("‘http://x/a’", "http://x/a"),
             ("[http://x/a].", "http://x/a"),
@@ -186,18 +161,5 @@ mod tests {
         assert!(whole(&format!("#{}", "é".repeat(101))) && !whole(&format!("#{}", "é".repeat(100))));
         let id = format!("@ann~{}", "0".repeat(33));
         assert_eq!(parts(&id), [Part::Mention("@ann"), Part::Plain(&id[4..])]);
-    }
-
-    proptest! {
-        #[test]
-        fn the_parts_make_the_text(text in "(@[a~-]{0,3}|#[é1]{0,2}|https?://|[ .é)x]){0,12}") {
-            let whole: String = parts(&text)
-                .into_iter()
-                .map(|part| match part {
-                    Part::Plain(text) | Part::Mention(text) | Part::Hashtag(text) | Part::Link(text) => text,
-                })
-                .collect();
-            prop_assert_eq!(whole, text);
-        }
     }
 }

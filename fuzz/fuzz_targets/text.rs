@@ -1,0 +1,70 @@
+//! The text parser, the counter and the folding. They are private, so this includes their source files. Use `-dict=fuzz/text.dict`.
+
+#![no_main]
+#![expect(dead_code, reason = "the included files have items that only the library uses")]
+
+#[path = "../../src/social/model/text/first.rs"]
+mod first;
+#[path = "../../src/social/model/text/fold.rs"]
+mod fold;
+#[path = "../../src/social/model/text/length.rs"]
+mod length;
+#[path = "../../src/limits.rs"]
+mod limits;
+#[path = "../../src/social/model/text/link.rs"]
+mod link;
+#[path = "../../src/social/model/text/part.rs"]
+mod part;
+#[path = "../../src/social/model/text/syntax.rs"]
+mod syntax;
+
+#[path = "../../src/id"]
+mod id {
+    pub(crate) mod spelling;
+}
+
+use id::spelling;
+use part::Part;
+use syntax::Syntax;
+
+/// Checks one part, and returns its text.
+fn checked(part: Part<'_>) -> &str {
+    match part {
+        Part::Plain(text) => {
+            assert!(!text.is_empty());
+            text
+        }
+        // Names and hashtags become parts of table keys, which have 511 bytes and end them with a zero byte.
+        Part::Mention(name) => {
+            assert!(name.starts_with('@') && name.len() <= 66 && name.bytes().all(|byte| byte.is_ascii_graphic()));
+            name
+        }
+        Part::Hashtag(tag) => {
+            let stored = spelling::normalize(tag);
+            assert!(spelling::is_valid(&stored) && stored.len() <= 400 && !stored.contains('\0'));
+            assert!(!fold::tag_key(tag).is_empty());
+            tag
+        }
+        Part::Link(url) => {
+            assert!(url[..4].eq_ignore_ascii_case("http"));
+            assert!(!url.contains(|char: char| char.is_whitespace() || "<>\"\u{202e}".contains(char)));
+            url
+        }
+    }
+}
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+    let text = &*String::from_utf8_lossy(bytes);
+    for syntax in Syntax::ALL {
+        assert_eq!(syntax.parts(text).into_iter().map(checked).collect::<String>(), text);
+    }
+    let links = link::find(text).len();
+    assert!(
+        (links * limits::LINK_CHARS..=links * limits::LINK_CHARS + text.chars().count())
+            .contains(&length::length(text))
+    );
+    assert_eq!(length::shorten_local_mentions(text, |_| false), text);
+    assert!(length::shorten_local_mentions(text, |_| true).len() <= text.len());
+    let folded = fold::fold(text);
+    assert!(fold::has_word(&folded, &folded));
+});
