@@ -42,6 +42,13 @@ impl<K: Ord> Budget<K> {
         self.check(now, refilled)
     }
 
+    /// The whole amount, how much of it this user has left, and the time until all of it is refilled.
+    pub(crate) fn level(&self, now: Instant, user: &K) -> (u64, u64, Duration) {
+        let refill = self.refilled_after(now, user, 0).since(now);
+        let used = (refill.as_nanos() * u128::from(self.amount)).div_ceil(self.period.as_nanos().max(1));
+        (self.amount, self.amount.saturating_sub(u64::try_from(used).unwrap_or(u64::MAX)), refill)
+    }
+
     fn refilled_after(&self, now: Instant, user: &K, used: u64) -> Instant {
         let cost = self.period.as_nanos() * u128::from(used) / u128::from(self.amount);
         let begin = self.refilled.get(user).map_or(now, |refilled| now.max(*refilled));
@@ -118,6 +125,10 @@ mod tests {
         let mut budget = Budget::new(10, SECOND * 10);
         let at = |seconds: u64| Instant::from_micros(seconds * 1_000_000);
         assert_eq!(budget.take(at(5), "ann", 7), Ok(()));
+        assert_eq!(
+            [budget.level(at(5), &"ann"), budget.level(at(7), &"ann")],
+            [(10, 3, SECOND * 7), (10, 5, SECOND * 5)]
+        );
         assert_eq!(budget.take(at(5), "ann", 3), Ok(()));
         assert_eq!(budget.take(at(5), "ann", 1), Err(SECOND));
         assert_eq!(budget.take(at(5), "bob", 10), Ok(()), "each has an own budget");

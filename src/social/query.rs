@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{UserId, VersionVector};
 use crate::limits;
+use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
-use crate::social::accounts::{self, directory, profile};
+use crate::social::accounts::{self, directory, profile, ranking};
+use crate::social::admission::needs_upgrade;
 use crate::social::auth::devices;
 use crate::social::cache::Cache;
 use crate::social::model::collection::Collection;
@@ -69,19 +71,21 @@ impl QueryRequest {
                 let profile = profile::read(viewer, account).ok_or_else(devices::not_registered)?;
                 QueryResponse::Profiles { profiles: vec![profile], next: None }
             }
-            Query::Profiles(accounts) => {
-                // Gateways share these among their users, so they are as an anonymous reader sees them.
-                let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
-                let users =
-                    accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(rows, name));
-                let profiles =
-                    users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
-                QueryResponse::Profiles { profiles: profiles.collect(), next: None }
-            }
+            Query::Profiles(accounts) => shared_profiles(view, accounts),
             Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
             Query::SearchAccounts { text, after } => directory::search(viewer, text, after),
             Query::Notifications { read, before, limit } => notifications::read(viewer, *read, *before, *limit),
             Query::Related { accounts, before, limit } => graph::lists::read(viewer, accounts, *before, *limit)?,
+            // A list must have one order at every host, or a client that fails over would lose its place.
+            Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
+                if meta::version(rows) < limits::VERSION_5 =>
+            {
+                return Err(needs_upgrade());
+            }
+            Query::RelatedByTime(of, range, last) => graph::lists::read_by_time(viewer, of, *range, last.as_deref())?,
+            Query::FollowedTagsByTime(range) => graph::lists::followed_tags(viewer, *range),
+            Query::Directory { order, offset, limit } => ranking::read(viewer, *order, *offset, *limit),
+            Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(Collection::Password, _) => {
                 QueryResponse::Value(devices::password(rows, user).map_or(Value::Off, Value::Text))
@@ -109,6 +113,14 @@ impl QueryRequest {
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })
     }
+}
+
+/// Profiles as an anonymous reader sees them, because gateways share them among their users.
+fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
+    let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
+    let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
+    let profiles = users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
+    QueryResponse::Profiles { profiles: profiles.collect(), next: None }
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]

@@ -17,14 +17,19 @@ pub(crate) struct ApiError {
     message: String,
     /// The value of the `Retry-After` header, in seconds.
     retry_after: Option<u64>,
+    /// The value of the `WWW-Authenticate` header, if it says more than that a bearer token is needed.
+    challenge: Option<String>,
 }
+
+/// The challenge of a request without credentials (RFC 6750, section 3).
+const BEARER: &str = "Bearer realm=\"Gaggle\"";
 
 /// The result of a handler.
 pub(crate) type ApiResult<T = Response> = Result<T, ApiError>;
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> Self {
-        Self { status, code: None, message: message.into(), retry_after: None }
+        Self { status, code: None, message: message.into(), retry_after: None, challenge: None }
     }
 
     /// A parameter is missing or invalid.
@@ -43,14 +48,6 @@ impl ApiError {
         Self::unprocessable(format!("This server does not support {feature}"))
     }
 
-    /// Fails with the first of these unsupported features that the request uses.
-    pub(crate) fn reject_unsupported<const N: usize>(features: [(bool, &str); N]) -> ApiResult<()> {
-        features
-            .into_iter()
-            .find(|(is_used, _)| *is_used)
-            .map_or(Ok(()), |(_, feature)| Err(Self::unsupported(feature)))
-    }
-
     pub(crate) fn not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "Record not found")
     }
@@ -60,8 +57,20 @@ impl ApiError {
         Self::new(StatusCode::FORBIDDEN, format!("This request is only accepted from the web UI at {base}"))
     }
 
+    /// The request has a token that is not valid.
     pub(crate) fn unauthorized() -> Self {
+        Self { challenge: Some(format!("{BEARER}, error=\"invalid_token\"")), ..Self::unauthenticated() }
+    }
+
+    /// The request needs a token and has none. The message is the one that Mastodon uses.
+    pub(crate) fn unauthenticated() -> Self {
         Self::new(StatusCode::UNAUTHORIZED, "The access token is invalid")
+    }
+
+    /// The token lacks this scope.
+    pub(crate) fn outside_scopes(scope: &str) -> Self {
+        let challenge = Some(format!("{BEARER}, error=\"insufficient_scope\", scope=\"{scope}\""));
+        Self { challenge, ..Self::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes") }
     }
 
     /// The request cannot be parsed.
@@ -76,7 +85,25 @@ impl ApiError {
 
     /// An error with an OAuth error code.
     pub(crate) fn oauth(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
-        Self { status, code: Some(code), message: message.into(), retry_after: None }
+        Self { code: Some(code), ..Self::new(status, message) }
+    }
+
+    /// The same error for an OAuth endpoint, where every malformed request is a 400 with a code.
+    pub(crate) fn into_oauth(self) -> Self {
+        match (self.code, self.status.as_u16()) {
+            (None, 400 | 422) => Self::oauth(StatusCode::BAD_REQUEST, "invalid_request", self.message),
+            (_, _) => self,
+        }
+    }
+
+    /// The same error for a client that used HTTP basic authentication.
+    pub(crate) fn with_basic_challenge(self) -> Self {
+        Self { challenge: self.is_unauthorized().then(|| "Basic realm=\"Gaggle\"".to_owned()), ..self }
+    }
+
+    /// The OAuth error code, if there is one.
+    pub(crate) fn code(&self) -> Option<&'static str> {
+        self.code
     }
 
     /// A rate limit was exceeded.
@@ -88,6 +115,11 @@ impl ApiError {
     /// Whether the request was rejected (4xx), as opposed to failed.
     pub(crate) fn is_client_error(&self) -> bool {
         self.status.is_client_error()
+    }
+
+    /// Whether the thing that was asked for does not exist.
+    pub(crate) fn is_not_found(&self) -> bool {
+        self.status == StatusCode::NOT_FOUND
     }
 
     /// Whether the same request may succeed later.
@@ -157,6 +189,10 @@ impl IntoResponse for ApiError {
             .into_response();
         if let Some(seconds) = self.retry_after {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(seconds));
+        }
+        let challenge = self.challenge.as_deref().or((self.status == StatusCode::UNAUTHORIZED).then_some(BEARER));
+        if let Some(challenge) = challenge.and_then(|challenge| HeaderValue::from_str(challenge).ok()) {
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
         }
         response
     }

@@ -44,9 +44,14 @@ pub(crate) fn of_timestamp(hlc: Hlc) -> String {
 /// The timestamp in an id. Client libraries also build ids from dates, in Mastodon's millisecond format. Those are
 /// recognised by their size: as Gaggle ids they would date from 1970.
 pub(crate) fn timestamp(id: &str) -> Option<Hlc> {
-    match id.parse().ok()? {
-        date @ 0x0100_0000_0000_0000..0x1000_0000_0000_0000 => Some(Hlc::at(Wall((date >> 16) * 1_000))),
-        timestamp => Some(Hlc(timestamp)),
+    id.parse().ok().map(timestamp_of)
+}
+
+/// [`timestamp`] for an id that is already a number.
+pub(crate) fn timestamp_of(id: u64) -> Hlc {
+    match id {
+        date @ 0x0100_0000_0000_0000..0x1000_0000_0000_0000 => Hlc::at(Wall((date >> 16) * 1_000)),
+        timestamp => Hlc(timestamp),
     }
 }
 

@@ -18,7 +18,7 @@
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `entities` | the JSON that apps receive |
-//! | `params`, `response`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
+//! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
 mod acme;
 mod api;
@@ -33,6 +33,7 @@ mod oauth;
 mod params;
 mod readiness;
 mod response;
+mod scopes;
 mod server;
 mod token;
 mod ui;

@@ -228,7 +228,7 @@ fn check_hashtags(ann: &App) {
     assert_eq!(page(&format!("since_id={}&min_id", text(&ids[5])), 0), [3, 2], "as elsewhere, `min_id` counts");
 }
 
-/// People have no order in which new ones come first, so there is nothing before the first page. Some libraries fail without a link to it.
+/// There is nothing before the first page. Some libraries fail without a link to it.
 fn check_followers(ann: &App, others: [&App; 2]) {
     for other in others {
         other.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &Value::Null);
@@ -323,7 +323,7 @@ fn check_service(ann: &App) {
     let (_, app) = ann.ask("POST", "/api/v1/apps", &app);
     check("an app", &app, APPLICATION);
     let (_, token) = grant(ann, &app, "read write:statuses");
-    assert_eq!(token["scope"], "read write");
+    assert_eq!(token["scope"], "read write:statuses");
     let app = App { token: text(&token["access_token"]), ..ann.clone() };
     let known = app.get("/api/v1/apps/verify_credentials");
     check("the app of a token", &known, APPLICATION);
@@ -345,12 +345,11 @@ fn check_scopes(ann: &App) {
         let (status, answer) = grant(ann, &app, scope);
         assert_eq!((status, &answer["error"]), (400, &json!("invalid_scope")), "{scope}: {answer}");
     }
-    for (scope, told, expected) in [("read:accounts", "read", [200, 200, 403]), ("profile", "profile", [200, 403, 403])]
-    {
+    for (scope, expected) in [("read:accounts", [200, 200, 403]), ("profile", [200, 403, 403])] {
         let token = grant(ann, &app, scope).1;
-        assert_eq!(token["scope"], told);
+        assert_eq!(token["scope"], scope);
         let app = App { token: text(&token["access_token"]), ..ann.clone() };
-        let [me, read, write] = [("GET", "accounts/verify_credentials"), ("GET", "blocks"), ("POST", "statuses")]
+        let [me, read, write] = [("GET", "accounts/verify_credentials"), ("GET", "preferences"), ("POST", "statuses")]
             .map(|(method, path)| app.ask(method, &format!("/api/v1/{path}"), "{\"status\": \"x\"}").0);
         assert_eq!([me, read, write], expected, "{scope}");
     }

@@ -491,6 +491,7 @@ async fn a_new_gateway_works_with_old_processes() {
     tokio::task::block_in_place(|| {
         let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.doors()[0].clone()], name));
         check_released_features(&ann, &bob);
+        crate::api_routes::check_fallbacks(&ann, &bob);
         for (method, path, body) in [
             ("POST", "/api/v1/statuses", json!({"status": "secret", "visibility": "private"})),
             ("POST", "/api/v1/statuses", json!({"status": "@bob secret", "visibility": "direct"})),

@@ -11,6 +11,7 @@
 mod acme;
 mod alarms;
 mod api;
+mod api_routes;
 mod api_visibility;
 mod backups;
 mod bench;

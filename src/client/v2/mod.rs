@@ -55,7 +55,9 @@ pub use crate::social::model::payload::Payload;
 pub use crate::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };
-pub use crate::social::model::query::{ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, Timeline};
+pub use crate::social::model::query::{
+    DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
+};
 pub use crate::social::model::record::{Record, RecordKey, Value};
 pub use crate::social::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,

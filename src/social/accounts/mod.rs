@@ -2,6 +2,7 @@
 
 pub(crate) mod directory;
 pub(crate) mod profile;
+pub(crate) mod ranking;
 pub(crate) mod register;
 
 use crate::error::Refusal;

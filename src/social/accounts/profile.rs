@@ -105,7 +105,8 @@ fn count_posts(viewer: &Viewer<'_>, author: UserId) -> u32 {
     })
 }
 
-fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
+/// The timestamp of an account's newest post or boost that the viewer may know of.
+pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
     let is_known = |item: &Item| {
         if item.kind == Kind::Post {
             return is_counted(viewer, author, &item.subject);

@@ -133,4 +133,7 @@ pub struct Relationship {
     /// Whether the viewer has blocked it.
     #[n(4)]
     pub blocked: bool,
+    /// `Some(true)` if it is suspended or deleted.
+    #[n(5)]
+    pub suspended: Option<bool>,
 }

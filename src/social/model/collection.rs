@@ -219,6 +219,10 @@ collections! {
     Avatar: Own, Media, Owner(ANY), Public, ("set a picture for", "set a picture for"), limits::VERSION_5;
     /// The banner of the profile.
     Header: Own, Media, Owner(ANY), Public, ("set a header for", "set a header for"), limits::VERSION_5;
+    /// Whether an app's own token is valid or revoked. The token is an owner without a name.
+    AppToken: Own, Text(10), Owner(ANY), Local, ("issue", "issued"), limits::VERSION_5;
+    /// `public` or `unlisted`, if the owner's boost of a post has another visibility than the post.
+    BoostVisibility: Post, Text(10), Owner(ANY), Local, ("boost", "boosted"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

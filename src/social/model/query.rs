@@ -9,6 +9,7 @@ use super::files::MediaId;
 use super::post::{ConversationId, PostId};
 use super::record::RecordKey;
 use super::tagged::positional;
+use crate::convert::to_usize;
 use crate::id::{Hashtag, UserId, VersionVector, spelling};
 use crate::limits;
 use crate::replica::keys::Timestamp;
@@ -182,6 +183,57 @@ pub enum Related {
     /// The accounts whose follow requests the viewer has not decided.
     #[n(3)]
     FollowRequests,
+    /// The followers of this account whom the viewer follows.
+    #[n(4)]
+    FamiliarFollowers(#[n(0)] String),
+}
+
+/// One page of a list that is ordered by time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct TimeRange {
+    /// Only items before this timestamp.
+    #[n(0)]
+    pub before: Option<Hlc>,
+    /// Only items after this timestamp.
+    #[n(1)]
+    pub after: Option<Hlc>,
+    /// Whether the page holds the oldest items of the range instead of the newest.
+    #[n(2)]
+    pub from_oldest: bool,
+    /// The most items to return.
+    #[n(3)]
+    pub limit: u32,
+}
+
+impl TimeRange {
+    /// The page of these items, the newest first. `load` is called only until the page is full, and may omit an item.
+    pub(crate) fn select<K, T>(&self, mut items: Vec<(Hlc, K)>, load: impl Fn(K) -> Option<T>) -> Vec<(Hlc, T)> {
+        items.retain(|(at, _)| self.before.is_none_or(|before| *at < before) && Some(*at) > self.after);
+        items.sort_by_key(|(at, _)| if self.from_oldest { at.0 } else { u64::MAX - at.0 });
+        let loaded = items.into_iter().filter_map(|(at, key)| Some((at, load(key)?)));
+        let mut page: Vec<_> = loaded.take(to_usize(self.limit)).collect();
+        if self.from_oldest {
+            page.reverse();
+        }
+        page
+    }
+}
+
+/// The order of the directory of accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DirectoryOrder {
+    /// The account that posted last comes first.
+    #[default]
+    #[n(0)]
+    Active,
+    /// The account that registered last comes first.
+    #[n(1)]
+    New,
 }
 
 /// Whether a response includes notifications that were marked as read.
@@ -320,6 +372,30 @@ pub enum Query {
     /// The bytes of media that the caller uses at a time, as a value.
     #[n(21)]
     MediaUsage(#[n(0)] Wall),
+    /// One page of profiles, by the time at which each relation began. If an account is named, the page continues after
+    /// it. Only for gateways.
+    #[n(30)]
+    RelatedByTime(#[n(0)] Related, #[n(1)] TimeRange, #[n(2)] Option<String>),
+    /// One page of the hashtags that the caller follows, by the time of the follow.
+    #[n(31)]
+    FollowedTagsByTime(#[n(0)] TimeRange),
+    /// One page of the discoverable accounts.
+    #[n(32)]
+    #[non_exhaustive]
+    Directory {
+        /// The order of the accounts.
+        #[n(0)]
+        order: DirectoryOrder,
+        /// The number of accounts to skip.
+        #[n(1)]
+        offset: u32,
+        /// The most to return.
+        #[n(2)]
+        limit: u32,
+    },
+    /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
+    #[n(33)]
+    AppToken(#[n(0)] UserId),
 }
 
 impl Query {
@@ -355,6 +431,8 @@ impl Query {
             Self::Names { part, .. } => *part == ListPart::JoinedBy,
             Self::Notifications { before, .. } => before.is_some(),
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
+            Self::RelatedByTime(..) | Self::Directory { .. } => true,
+            Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::MediaFiles(..) => false,
             Self::ClusterRecords(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
@@ -364,12 +442,12 @@ impl Query {
 
     /// Whether only a process of the cluster or an operator may send it.
     pub(crate) fn is_for_operators(&self) -> bool {
-        matches!(self, Self::Export(..) | Self::MediaFiles(..)) || self.reads_secrets()
+        matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..)) || self.reads_secrets()
     }
 
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
-        matches!(self, Self::ClusterRecords(..))
+        matches!(self, Self::ClusterRecords(..) | Self::AppToken(_))
             || matches!(self, Self::Record(collection, _) if collection.is_secret())
     }
 }

@@ -65,6 +65,9 @@ pub struct PostDetails {
     /// The name of the account that boosted it. The view's `timestamp` and `seq` are then those of the boost.
     #[n(5)]
     pub boosted_by: Option<String>,
+    /// The visibility that the boost was given, if it differs from the post's. The audience is the same.
+    #[n(30)]
+    pub boost_visibility: Option<Visibility>,
     /// The number of likes.
     #[n(6)]
     pub likes: u32,
@@ -429,4 +432,10 @@ pub enum QueryResponse {
         #[n(1)]
         next: Option<UserId>,
     },
+    /// Profiles with their positions in a list, the newest first.
+    #[n(30)]
+    DatedProfiles(#[n(0)] Vec<(Hlc, Profile)>),
+    /// Hashtags with their positions in a list, the newest first.
+    #[n(31)]
+    DatedTags(#[n(0)] Vec<(Hlc, String)>),
 }

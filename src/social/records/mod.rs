@@ -20,8 +20,8 @@ use crate::social::{graph, uploads};
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
     // An app has no account, and a user sets the password before registering. Only a gateway may write these, because it
     // limits them per address: any other client could generate keys without end.
-    let precedes_account =
-        source == Source::Door && matches!(request.collection, Collection::App | Collection::Password);
+    let precedes_account = source == Source::Door
+        && matches!(request.collection, Collection::App | Collection::AppToken | Collection::Password);
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
 

@@ -9,7 +9,7 @@ use crate::replica::memo::{Cached, Memo};
 use crate::replica::rows::{self, Rows, Table};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
-use crate::social::model::post::{Audience, Post, PostId};
+use crate::social::model::post::{Audience, Post, PostId, Visibility};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{PostDetails, PostView, shown_text};
 use crate::social::moderation::Hidden;
@@ -135,7 +135,13 @@ impl<'a> Renderer<'a> {
         let (at, row) = posts::find(rows, id).filter(|_| last == item.timestamp)?;
         let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
         let mut post = self.post(item, (id.author, at), row);
-        post.0.details.boosted_by = (record.collection == Collection::Boost).then(|| self.name(item.user));
+        if record.collection == Collection::Boost {
+            let details = &mut post.0.details;
+            details.boosted_by = Some(self.name(item.user));
+            let chosen = self.view.value(item.user, Collection::BoostVisibility, &record.key).into_text();
+            let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
+            details.boost_visibility = chosen.filter(|chosen| !chosen.is_restricted() && details.audience.is_none());
+        }
         Some(post)
     }
 

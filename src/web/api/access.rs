@@ -37,7 +37,7 @@ struct Passwords {
 /// The caller's token, which must be that of a browser session.
 fn session_token(caller: &Caller) -> ApiResult<&Token> {
     let error = || ApiError::new(StatusCode::FORBIDDEN, "Log in to the web UI again to do this");
-    caller.token.as_ref().filter(|token| token.scopes.account).ok_or_else(error)
+    caller.token.as_ref().filter(|token| token.is_session()).ok_or_else(error)
 }
 
 /// Lists the user's devices, and says whether a password is set.

@@ -4,23 +4,26 @@ use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::get;
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::client::v2::{Collection, Query, Related, Timeline};
 use crate::id::Hashtag;
-use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::paging::{PageParams, PageSize};
 use crate::web::api::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::web::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
 use crate::web::entities::account::account;
 use crate::web::entities::tag;
 use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
 use crate::web::params::Params;
 use crate::web::response::json;
-use crate::web::server::caller::Caller;
+use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/accounts", get(read_several))
+        .route("/api/v1/accounts/familiar_followers", get(familiar_followers))
         .route("/api/v1/accounts/lookup", get(lookup))
         .route("/api/v1/accounts/{id}", get(read))
         .route("/api/v1/accounts/{id}/statuses", get(statuses))
@@ -39,7 +42,26 @@ struct Ids {
 }
 
 async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    accounts_response(&caller, &caller.client.profiles(Query::Profiles(user_refs(&id))).await?)
+    let mut profiles = Vec::new();
+    for names in user_refs(&caller, &id)? {
+        profiles.extend(caller.client.profiles(Query::Profiles(names)).await?);
+    }
+    accounts_response(&caller, &profiles)
+}
+
+/// For each of these accounts, its newest followers among the accounts that the user follows.
+async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let (page, mut found) = (PageParams::default().page(PageSize::ACCOUNTS), Vec::new());
+    for names in user_refs(&caller, &id)? {
+        for profile in caller.client.profiles(Query::Profiles(names)).await? {
+            caller.gateway.rate_limits.request(caller.principal)?;
+            let list = Related::FamiliarFollowers(profile.name);
+            let followers = users::related(&caller, &list, &page, None).await?.unwrap_or_default();
+            let accounts: Vec<_> = followers.iter().map(|(_, follower)| account(follower, &caller.base)).collect();
+            found.push(json!({"id": ids::of_user(profile.user), "accounts": accounts}));
+        }
+    }
+    json(&found)
 }
 
 #[derive(Deserialize)]

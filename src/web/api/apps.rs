@@ -10,12 +10,15 @@ use crate::client::token_key;
 use crate::client::v2::{Collection, Operation, Value};
 use crate::id::{PostText, UserId};
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::apps::{App, bearer, find_app};
+use crate::web::oauth::apps::{App, find_app};
+use crate::web::oauth::redirects;
 use crate::web::params::Params;
 use crate::web::response::json;
+use crate::web::scopes::Scopes;
+use crate::web::server::app_tokens::AppToken;
 use crate::web::server::caller::{Caller, Visitor};
 use crate::web::server::state::Routes;
-use crate::web::token::{SCOPES, Token, app_of_token, granted, secret};
+use crate::web::token::{Token, secret};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/apps", post(register)).route("/api/v1/apps/verify_credentials", get(verify))
@@ -34,13 +37,19 @@ struct RegisterParams {
 async fn register(visitor: Visitor, Params(params): Params<RegisterParams>) -> ApiResult {
     let uris: Vec<String> =
         params.redirect_uris.iter().flat_map(|uris| uris.split_whitespace()).map(str::to_owned).collect();
-    if uris.is_empty() || uris.iter().any(|uri| uri.contains('#') || uri.contains(char::is_control)) {
-        return Err(ApiError::invalid("Redirect URI can't be blank, or contain a fragment or a control character"));
+    let blank = uris.is_empty().then_some("can't be blank");
+    if let Some(problem) = uris.iter().find_map(|uri| redirects::problem(uri)).or(blank) {
+        return Err(ApiError::invalid(format!("Redirect URI {problem}")));
+    }
+    if params.website.as_deref().is_some_and(redirects::has_forbidden_scheme) {
+        return Err(ApiError::invalid("Website is not a valid URL"));
     }
     let scopes = params.scopes.unwrap_or_else(|| "read".to_owned());
     let app = App { name: params.client_name, website: params.website, redirect_uris: uris, scopes };
-    if granted(&app.scopes).is_none() {
-        return Err(ApiError::invalid(format!("Scopes must be among: {}", SCOPES.join(", "))));
+    if let Some(unknown) = Scopes::first_unknown(&app.scopes) {
+        return Err(ApiError::invalid(format!(
+            "Scopes must be Mastodon's, such as read or write:media, not {unknown:.50}"
+        )));
     }
     let secret = secret()?;
     let text = serde_json::to_string(&app).map_err(ApiError::internal)?;
@@ -58,10 +67,10 @@ async fn register(visitor: Visitor, Params(params): Params<RegisterParams>) -> A
 
 /// The app that holds a token, which may be its own or a user's.
 async fn verify(visitor: Visitor) -> ApiResult {
-    let Visitor { gateway, base, headers, addr, .. } = visitor;
-    let token = bearer(&headers).ok_or_else(ApiError::unauthorized)?;
-    let id = match (app_of_token(token), Token::parse(token)) {
-        (Some(app), _) => app.to_string(),
+    let Visitor { gateway, base, bearer, addr, .. } = visitor;
+    let token = bearer.ok_or_else(ApiError::unauthenticated)?;
+    let id = match (AppToken::parse(&token), Token::parse(&token)) {
+        (Some(token), _) => token.authenticate(&gateway, addr).await.map(|()| token.app.to_owned())?,
         (None, Some(token)) => {
             let id = token.app().ok_or_else(ApiError::unauthorized)?.to_owned();
             Caller::authenticate(Arc::clone(&gateway), base, token, addr).await?;

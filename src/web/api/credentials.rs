@@ -14,15 +14,17 @@ use crate::web::api::common::writes::{text_op, toggle};
 use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, default_visibility, own_account};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::{form, uploads};
-use crate::web::oauth::apps::{App, bearer, find_app};
+use crate::web::oauth::apps::{App, find_app};
 use crate::web::oauth::login::{Credentials, name_device, sign_up};
 use crate::web::oauth::tokens::token_response;
-use crate::web::params::{Params, Present, Records, Verbatim, required};
+use crate::web::params::{Params, Records, Verbatim, required};
 use crate::web::response::json;
+use crate::web::scopes::Scopes;
+use crate::web::server::app_tokens::AppToken;
 use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, set_cookie};
 use crate::web::server::caller::{Caller, User, Visitor};
 use crate::web::server::state::Routes;
-use crate::web::token::{SCOPES, Scopes, Token, app_of_token, granted};
+use crate::web::token::Token;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -42,24 +44,27 @@ async fn register(visitor: Visitor, Params(credentials): Params<Credentials>) ->
         ));
     }
     required(credentials.password.as_ref(), "password")?;
-    let id = bearer(&visitor.headers).and_then(app_of_token).map(|app| app.to_string());
-    let app = match &id {
-        Some(id) => find_app(&visitor.gateway, id).await?,
-        None => App { scopes: SCOPES.join(" "), ..App::default() },
+    let (id, app) = match visitor.bearer.as_deref().and_then(AppToken::parse) {
+        Some(token) => {
+            token.authenticate(&visitor.gateway, visitor.addr).await?;
+            (token.app, find_app(&visitor.gateway, token.app).await?)
+        }
+        None => ("", App { scopes: "read write follow push profile".to_owned(), ..App::default() }),
     };
-    let scope = granted(&app.scopes).unwrap_or_default();
-    let token = Token::new(Scopes::from_names(&scope), id.as_deref())?;
+    let token = Token::new(Scopes::of(&app.scopes), id)?;
     sign_up(&visitor, &credentials, &token).await?;
     name_device(&visitor.gateway, &token, &app.name).await?;
-    token_response(token.text(), &scope)
+    token_response(token.text(), token.scopes)
 }
 
 async fn verify(User(caller): User, headers: HeaderMap) -> ApiResult {
     let mut response = own(&caller).await?;
     // The web UI calls this on every load, so renew its cookie here. The cookie expires after a year, and a user without
     // a password has no other credential.
-    if let Some(token) = caller.token.as_ref().filter(|token| cookie(&headers).as_deref() == Some(token.text())) {
-        set_cookie(&mut response, &caller.base, Some(token));
+    if let Some(token) =
+        caller.token.as_ref().filter(|token| cookie(&headers, &caller.base).as_deref() == Some(token.text()))
+    {
+        set_cookie(&mut response, &headers, &caller.base, Some(token));
     }
     Ok(response)
 }
@@ -74,15 +79,9 @@ async fn own(caller: &Caller) -> ApiResult {
 struct UpdateParams {
     display_name: Verbatim,
     note: Verbatim,
-    avatar: Option<String>,
-    header: Option<String>,
-    avatar_description: Present,
-    header_description: Present,
     locked: Option<bool>,
     bot: Option<bool>,
     discoverable: Option<bool>,
-    hide_collections: Option<bool>,
-    indexable: Option<bool>,
     fields_attributes: Records<FieldParams>,
     source: SourceParams,
 }
@@ -106,12 +105,6 @@ struct SourceParams {
 async fn update(User(caller): User, request: Request) -> ApiResult {
     let names = [("avatar", Purpose::Avatar), ("header", Purpose::Header)];
     let (params, [avatar, header]) = form::read::<UpdateParams, 2>(&caller, request, names).await?;
-    ApiError::reject_unsupported([
-        (params.avatar.is_some() || params.header.is_some(), "pictures as text. Send the file as multipart/form-data"),
-        (params.avatar_description.0 || params.header_description.0, "descriptions of avatars and headers"),
-        (params.hide_collections == Some(true), "hiding followers and follows"),
-        (params.indexable == Some(false), "hiding an account from search. Use unlisted posts instead"),
-    ])?;
     // The cached profile may be stale, and only what differs is written.
     let me = caller.client.profile(None).await?;
     let before = Preferences::of(&me);

@@ -12,9 +12,9 @@ use crate::web::entities::account::handle;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
 use crate::web::response::json;
+use crate::web::scopes;
 use crate::web::server::caller::{Caller, Visitor};
 use crate::web::server::state::Routes;
-use crate::web::token::SCOPES;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -38,12 +38,12 @@ async fn authorization_server(visitor: Visitor) -> ApiResult {
         "token_endpoint": format!("{base}/oauth/token"),
         "app_registration_endpoint": format!("{base}/api/v1/apps"),
         "revocation_endpoint": format!("{base}/oauth/revoke"),
-        "scopes_supported": SCOPES,
+        "scopes_supported": scopes::NAMES,
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
         "code_challenge_methods_supported": ["S256"],
         "grant_types_supported": ["authorization_code", "client_credentials", "password"],
-        "token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"],
+        "token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post", "none"],
     }))
 }
 

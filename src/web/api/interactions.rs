@@ -5,6 +5,7 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
+use crate::client::ErrorCode;
 use crate::client::v2::{Collection, Operation, PostView, Related, Timeline, Value, Visibility};
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Page, PageParams};
@@ -15,6 +16,7 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
+use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));
@@ -53,9 +55,13 @@ struct BoostParams {
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     caller.check_read_scope(&post)?;
-    // A boost has the visibility of its post, so it cannot honour a request for a smaller audience.
-    let is_narrower = params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility());
-    ApiError::reject_unsupported([(is_narrower, "boosts with a smaller audience than their post")])?;
+    // A boost has the audience of its post, so it cannot honour a request for a smaller one.
+    if params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility()) {
+        return Err(ApiError::unsupported("boosts with a smaller audience than their post"));
+    }
+    if !post.details.marks.contains(&Collection::Boost) && !post.visibility().is_restricted() {
+        set_boost_visibility(&caller, &post, params.visibility).await?;
+    }
     let boost = match toggle(&caller.client, Operation::set_post(Collection::Boost, post.post_id(), Value::On)).await? {
         Some(timestamp) => at(&caller.client, timestamp).await,
         None => earlier_boost(&caller, &post).await,
@@ -65,6 +71,18 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
         // The boost has another timestamp if a host that crashed had accepted it too.
         Ok(None) | Err(_) => updated(&caller, &post).await,
     }
+}
+
+/// Stores whether the coming boost of a post is public or unlisted, if that differs from the post. Before cluster version 5,
+/// it has the post's visibility.
+async fn set_boost_visibility(caller: &Caller, post: &PostView, wanted: Option<Visibility>) -> ApiResult<()> {
+    let value = match wanted.filter(|wanted| *wanted != post.visibility()) {
+        Some(wanted) => Value::Text(wanted.name().parse().map_err(ApiError::internal)?),
+        // An earlier boost may have left a value.
+        None => Value::Off,
+    };
+    let op = Operation::set_post(Collection::BoostVisibility, post.post_id(), value);
+    if_upgraded(caller.client.write_unless(ErrorCode::NotJoined, op).await).map(drop)
 }
 
 /// The user's existing boost of a post.

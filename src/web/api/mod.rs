@@ -1,7 +1,8 @@
 //! The client API: Mastodon's, plus a few routes under `/api/gaggle` for the web UI.
 //!
-//! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module; a new
-//! resource also needs its lines in this file. A handler takes a [`User`](crate::web::server::caller::User) or a
+//! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module and add a row
+//! to [`table`]; a new resource also needs its lines in this file.
+//! A handler takes a [`User`](crate::web::server::caller::User) or a
 //! [`Caller`](crate::web::server::caller::Caller) and queries the cluster through that caller's client.
 
 mod access;
@@ -24,6 +25,7 @@ mod relationships;
 mod search;
 mod statuses;
 mod streaming;
+mod table;
 mod tags;
 mod threads;
 mod timelines;
@@ -31,8 +33,13 @@ mod unsupported;
 
 use crate::web::server::state::Routes;
 
-/// The routes of all resources.
+/// The routes of the API, and those of uploaded files.
 pub(crate) fn routes() -> Routes {
+    resources().route_layer(axum::middleware::from_fn(table::apply)).merge(crate::web::media::routes())
+}
+
+/// The handlers of all resources.
+fn resources() -> Routes {
     Routes::new()
         .merge(access::routes())
         .merge(accounts::routes())
@@ -46,7 +53,6 @@ pub(crate) fn routes() -> Routes {
         .merge(interactions::routes())
         .merge(markers::routes())
         .merge(media::routes())
-        .merge(crate::web::media::routes())
         .merge(notification_groups::routes())
         .merge(notifications::routes())
         .merge(preferences::routes())

@@ -41,19 +41,52 @@ struct Grouping {
     /// The types to group. Empty means all.
     #[serde(default)]
     grouped_types: Vec<String>,
+    expand_accounts: Option<Expansion>,
+}
+
+/// Which accounts a response holds in full.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Expansion {
+    Full,
+    /// Only the newest of each group.
+    PartialAvatars,
+}
+
+impl Grouping {
+    fn key_of(&self, one: &Notification) -> String {
+        let kinds = &self.grouped_types;
+        let is_grouped = kinds.iter().all(String::is_empty) || kinds.iter().any(|kind| kind == type_name(one.kind));
+        if is_grouped { group_key(one) } else { ungrouped_key(one) }
+    }
 }
 
 async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
-    let (page, filter, Grouping { grouped_types: kinds }) = params;
-    let is_grouped = |one: &Notification| kinds.is_empty() || kinds.iter().any(|kind| kind == type_name(one.kind));
-    let key_of = |one: &Notification| if is_grouped(one) { group_key(one) } else { ungrouped_key(one) };
+    let (page, filter, grouping) = params;
+    let key_of = |one: &Notification| grouping.key_of(one);
     let (mut found, links) = inbox::page(&caller, &page, &filter, key_of).await?;
     // Some apps pass the numeric id of their last group as `max_id`. They already have that group.
-    let before = page.max_id.and_then(|id| id.parse().ok());
+    let before = page.max_id.0;
     let is_last = |one: &&Notification| before.is_some_and(|before| has_numeric_id(one, before));
     let delivered: BTreeSet<String> = found.iter().filter(is_last).map(key_of).collect();
     found.retain(|one| !delivered.contains(&key_of(one)));
-    Ok(with_links(json(&results(&caller, &found, key_of).await?)?, &caller, &uri, links))
+    let mut results = results(&caller, &found, key_of).await?;
+    if grouping.expand_accounts == Some(Expansion::PartialAvatars) {
+        strip_accounts(&mut results);
+    }
+    Ok(with_links(json(&results)?, &caller, &uri, links))
+}
+
+/// Moves the accounts that are not the newest of any group to `partial_accounts`.
+fn strip_accounts(results: &mut Value) {
+    let groups = results["notification_groups"].as_array().into_iter().flatten();
+    let newest: Vec<&Value> = groups.map(|group| &group["sample_account_ids"][0]).collect();
+    let accounts = results["accounts"].as_array().into_iter().flatten().cloned();
+    let (full, others): (Vec<Value>, Vec<Value>) = accounts.partition(|account| newest.contains(&&account["id"]));
+    let keys = ["id", "acct", "url", "avatar", "avatar_static", "avatar_description", "locked", "bot"];
+    let strip = |account: &Value| keys.into_iter().map(|key| (key, account[key].clone())).collect::<Value>();
+    results["partial_accounts"] = others.iter().map(strip).collect();
+    results["accounts"] = full.into();
 }
 
 /// The notifications in a group, newest first.
@@ -75,9 +108,9 @@ async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {
     json(&results(&caller, &found, ungrouped_key).await?["accounts"])
 }
 
-async fn unread_count(User(caller): User, Params(filter): Params<Filter>) -> ApiResult {
-    let groups: BTreeSet<String> = inbox::unread(&caller, &filter).await?.iter().map(group_key).collect();
-    json(&json!({"count": groups.len()}))
+async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
+    let (page, filter, grouping) = params;
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, |one| grouping.key_of(one)).await?}))
 }
 
 /// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.

@@ -43,8 +43,8 @@ async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
     json(&notification(&one, &accounts, &caller.base))
 }
 
-async fn unread_count(User(caller): User, Params(filter): Params<Filter>) -> ApiResult {
-    json(&json!({"count": inbox::unread(&caller, &filter).await?.len()}))
+async fn unread_count(User(caller): User, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, ungrouped_key).await?}))
 }
 
 /// The fixed policy: no notification is filtered.

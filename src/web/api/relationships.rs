@@ -11,8 +11,8 @@ use crate::web::api::common::paging::PageParams;
 use crate::web::api::common::users::{related_response, relationship_with, user_ref, user_refs};
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::relationship::relationship;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Number, Params};
+use crate::web::error::ApiResult;
+use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
@@ -43,10 +43,16 @@ pub(super) fn routes() -> Routes {
 struct Ids {
     #[serde(default)]
     id: Vec<String>,
+    with_suspended: Option<bool>,
 }
 
-async fn read(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    json(&caller.client.relationships(user_refs(&id)).await?.iter().map(relationship).collect::<Vec<_>>())
+async fn read(User(caller): User, Params(Ids { id, with_suspended }): Params<Ids>) -> ApiResult {
+    let mut found = Vec::new();
+    for names in user_refs(&caller, &id)? {
+        found.extend(caller.client.relationships(names).await?);
+    }
+    found.retain(|one| with_suspended == Some(true) || one.suspended != Some(true));
+    json(&found.iter().map(relationship).collect::<Vec<_>>())
 }
 
 /// The accounts that the user has muted or blocked.
@@ -54,35 +60,17 @@ async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>, co
     related_response(&caller, &uri, &page, Related::Of(None, collection)).await
 }
 
-/// Mastodon's options for a follow or a mute. Only their default values are supported.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Options {
-    notifications: Option<bool>,
-    notify: Option<bool>,
-    reblogs: Option<bool>,
-    duration: Number,
-}
-
-impl Options {
-    fn check(&self) -> ApiResult<()> {
-        ApiError::reject_unsupported([
-            (self.notifications == Some(false), "muting an account without muting its notifications"),
-            (self.notify == Some(true), "notifications for every post of an account"),
-            (self.reblogs == Some(false), "hiding the boosts of an account"),
-            (self.duration.0.is_some_and(|seconds| seconds > 0), "mutes that expire"),
-        ])
-    }
-}
+/// The options of a follow or a mute have only their defaults. Reading them applies the rules of the route table.
+#[derive(Deserialize)]
+struct Options {}
 
 /// Applies the writes for an account in order, and responds with the new relationship.
 async fn change<const N: usize>(
     User(caller): User,
     Path(id): Path<String>,
-    Params(options): Params<Options>,
+    _: Params<Options>,
     writes: impl FnOnce(String) -> [Operation; N],
 ) -> ApiResult {
-    options.check()?;
     let name = user_ref(&id)?;
     for write in writes(name.clone()) {
         toggle(&caller.client, write).await?;

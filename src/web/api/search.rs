@@ -4,7 +4,7 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::v2::{PostView, Profile, Query, QueryResponse, Timeline};
+use crate::client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline};
 use crate::client::{Part, parts};
 use crate::convert::to_usize;
 use crate::id::Hashtag;
@@ -21,6 +21,7 @@ use crate::web::params::{Number, Params};
 use crate::web::response::json;
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Routes;
+use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -35,6 +36,8 @@ struct SearchParams {
     /// `accounts`, `statuses` or `hashtags`. The default is all three.
     r#type: Option<String>,
     resolve: Option<bool>,
+    /// Only accounts that the user follows.
+    following: Option<bool>,
     /// Only posts by this account.
     account_id: Option<String>,
 }
@@ -76,9 +79,13 @@ async fn search(
         // An outage must not look like an empty result.
         lookup
             .or_else(|error| if error.is_client_error() && !error.is_rate_limited() { Ok(()) } else { Err(error) })?;
+        // The one result is on the first page.
+        found.retain(|_| is_wanted("statuses") && window.skip == 0);
+        users.retain(|_| is_wanted("accounts") && window.skip == 0);
+        users = keep_followed(&caller, query.following, users).await?;
     } else if !is_resolving_url {
         if is_wanted("accounts") && !text.starts_with(crate::id::spelling::SIGNS) {
-            users = find_users(&caller, text, window).await?;
+            users = find_users(&caller, &query, window).await?;
         }
         if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
             found = find_posts(&caller, &query, &page, window).await?;
@@ -97,13 +104,38 @@ async fn search_accounts(
     Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
 ) -> ApiResult {
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
-    accounts_response(&caller, &find_users(&caller, query.q.trim(), window).await?)
+    accounts_response(&caller, &find_users(&caller, &query, window).await?)
 }
 
-/// All discoverable accounts, ordered by name.
-async fn directory(caller: Caller, Params((offset, page)): Params<(Offset, PageParams)>) -> ApiResult {
+#[derive(Deserialize)]
+struct DirectoryParams {
+    order: Option<DirectoryOrder>,
+}
+
+/// All discoverable accounts. Before cluster version 5 they are ordered by name.
+async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offset, PageParams)>) -> ApiResult {
+    let (DirectoryParams { order }, offset, page) = params;
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
-    accounts_response(&caller, &scan_users(&caller, "", window, |profile| Preferences::of(profile).discoverable).await?)
+    let (offset, limit) = (u32::try_from(window.skip).unwrap_or(u32::MAX), page.limit(PageSize::ACCOUNTS));
+    let query = Query::Directory { order: order.unwrap_or_default(), offset, limit };
+    let found = match if_upgraded(caller.client.profiles(query).await)? {
+        Some(found) => found,
+        None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,
+    };
+    accounts_response(&caller, &found)
+}
+
+/// The users that a search with this `following` parameter returns.
+async fn keep_followed(caller: &Caller, following: Option<bool>, mut users: Vec<Profile>) -> ApiResult<Vec<Profile>> {
+    if following == Some(true) {
+        caller.me()?;
+        let mut followed = Vec::new();
+        for users in users.chunks(limits::ANSWER_PEOPLE_MAX) {
+            followed.extend(caller.client.relationships(users.iter().map(|user| user.name.clone()).collect()).await?);
+        }
+        users.retain(|user| followed.iter().any(|one| one.user == user.user && one.outgoing == FollowState::Following));
+    }
+    Ok(users)
 }
 
 /// The name, and the status id if there is one, in a URL of this server.
@@ -117,6 +149,7 @@ fn local_url(caller: &Caller, text: &str) -> Option<(String, Option<String>)> {
 async fn scan_users(
     caller: &Caller,
     text: &str,
+    following: Option<bool>,
     Window { mut skip, limit }: Window,
     is_wanted: impl Fn(&Profile) -> bool,
 ) -> ApiResult<Vec<Profile>> {
@@ -126,7 +159,8 @@ async fn scan_users(
             // Each further query counts as a request.
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let (mut users, next) = caller.client.search_accounts(text.to_owned(), last).await?;
+        let (users, next) = caller.client.search_accounts(text.to_owned(), last).await?;
+        let mut users = keep_followed(caller, following, users).await?;
         users.retain(&is_wanted);
         let skipped = skip.min(users.len());
         skip -= skipped;
@@ -137,13 +171,14 @@ async fn scan_users(
     Ok(found)
 }
 
-/// The users who match `text`. An exact match comes first.
-async fn find_users(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Profile>> {
-    let Some(name) = local_name(caller, text) else { return Ok(Vec::new()) };
-    let exact = caller.client.profile(Some(name.clone())).await.ok();
+/// The users who match a query. An exact match comes first.
+async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
+    let Some(name) = local_name(caller, query.q.trim()) else { return Ok(Vec::new()) };
+    let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
+    let exact = keep_followed(caller, query.following, exact).await?.pop();
     let is_other = |profile: &Profile| exact.as_ref().is_none_or(|exact| exact.user != profile.user);
     let skip = window.skip.saturating_sub(usize::from(exact.is_some()));
-    let others = scan_users(caller, &name, Window { skip, ..window }, is_other).await?;
+    let others = scan_users(caller, &name, query.following, Window { skip, ..window }, is_other).await?;
     Ok(exact.into_iter().filter(|_| window.skip == 0).chain(others).take(window.limit).collect())
 }
 
@@ -158,8 +193,7 @@ async fn find_posts(
     if window.skip >= to_usize(limits::ANSWER_POSTS_MAX) {
         return Ok(Vec::new());
     }
-    let (mut page, author) = (page.page(PageSize::POSTS).downwards(), query.account_id.as_deref());
-    page.limit = u32::try_from(window.skip + window.limit).unwrap_or(u32::MAX);
+    let (page, author) = (page.page(PageSize::POSTS), query.account_id.as_deref());
     let text = query.q.trim();
     let mut lists = vec![Timeline::searched(text)];
     let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));
@@ -170,8 +204,25 @@ async fn find_posts(
             && (!posts::is_unlisted(post) || caller.me().is_ok_and(|me| is_involved(me, post)))
             && hashtag.as_ref().is_none_or(|hashtag| tag::has(post, hashtag))
     };
-    let found = posts::scan(caller, &page, &lists, is_wanted).await?;
-    Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect())
+    let count = window.skip + window.limit;
+    if !page.is_upwards() {
+        let page = page.downwards(None, u32::try_from(count).unwrap_or(u32::MAX));
+        let found = posts::scan(caller, &page, &lists, is_wanted).await?;
+        return Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect());
+    }
+    // A search returns the newest posts first, so read down to `min_id` and keep the oldest.
+    let mut found: Vec<PostView> = Vec::new();
+    loop {
+        let rest = page.downwards(found.last().map(|post| post.timestamp.hlc), limits::ANSWER_POSTS_MAX);
+        let older = posts::scan(caller, &rest, &lists, is_wanted).await?.posts;
+        if older.is_empty() {
+            found.truncate(found.len().saturating_sub(window.skip));
+            return Ok(found);
+        }
+        found.extend(older);
+        found.drain(..found.len().saturating_sub(count));
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
 }
 
 /// Whether the user wrote a post, marked it or is mentioned in it.

@@ -20,7 +20,7 @@ use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids::{self, StatusId};
 use crate::web::media::uploads;
-use crate::web::params::{Params, Present};
+use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
@@ -48,8 +48,11 @@ struct Ids {
 }
 
 async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    if id.len() > IDS_MAX {
+        return Err(ApiError::invalid(format!("A request can read at most {IDS_MAX} statuses")));
+    }
     let mut posts = Vec::new();
-    for id in id.iter().take(IDS_MAX).filter_map(|id| StatusId::parse(id)) {
+    for id in id.iter().filter_map(|id| StatusId::parse(id)) {
         // Apps treat an omitted status as deleted, so an error must fail the whole request.
         posts.extend(lookup(&caller.client, &id).await?);
     }
@@ -83,29 +86,9 @@ struct StatusParams {
     language: Option<String>,
     visibility: Option<Visibility>,
     in_reply_to_id: Option<String>,
-    poll: PollParams,
-    scheduled_at: Present,
-    quoted_status_id: Present,
-    quote_id: Present,
-}
-
-/// Only the options make a poll: some apps send its other fields with every edit.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct PollParams {
-    options: Present,
 }
 
 impl StatusParams {
-    /// Rejects what would otherwise be dropped from the post silently.
-    fn check_supported(&self) -> ApiResult<()> {
-        ApiError::reject_unsupported([
-            (self.poll.options.0, "polls"),
-            (self.scheduled_at.0, "scheduled posts"),
-            (self.quoted_status_id.0 || self.quote_id.0, "quotes"),
-        ])
-    }
-
     /// The post's presentation, with the defaults for whatever the app did not send.
     fn presentation(
         &self,
@@ -178,7 +161,6 @@ async fn create(
     Params((params, media)): Params<(StatusParams, AttachmentParams)>,
 ) -> ApiResult {
     let me = caller.me()?;
-    params.check_supported()?;
     let request = request_id(&caller.client, &headers);
     let parent = match &params.in_reply_to_id {
         Some(id) => match find(&caller.client, id).await {
@@ -214,7 +196,11 @@ async fn create(
     }
     written?;
     uploads::release(&caller, used).await;
-    created_by(&caller, request).await
+    let gone = "The post with this Idempotency-Key was already published, and has since been deleted. \
+                Use a new key to post it again";
+    created_by(&caller, request)
+        .await
+        .map_err(|error| if error.is_not_found() { ApiError::unprocessable(gone) } else { error })
 }
 
 async fn edit(
@@ -222,7 +208,6 @@ async fn edit(
     Path(id): Path<String>,
     Params((params, media)): Params<(StatusParams, AttachmentParams)>,
 ) -> ApiResult {
-    params.check_supported()?;
     let shown = find(&caller.client, &id).await?;
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
@@ -241,8 +226,14 @@ async fn edit(
     read(caller, Path(id)).await
 }
 
+#[derive(Deserialize)]
+struct DeleteParams {
+    /// `false` asks to keep the attachments for a new post.
+    delete_media: Option<bool>,
+}
+
 /// Deletes a post or undoes a boost. The response includes the text, for "delete and redraft".
-async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+async fn delete(User(caller): User, Path(id): Path<String>, Params(params): Params<DeleteParams>) -> ApiResult {
     let me = caller.me()?;
     let post = match find(&caller.client, &id).await {
         Ok(post) => post,
@@ -250,6 +241,11 @@ async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
     };
     caller.check_read_scope(&post)?;
     let op = match &post.details.boosted_by {
+        None if params.delete_media == Some(false) && !post.attachments().is_empty() => {
+            return Err(ApiError::unsupported(
+                "keeping the attachments of a deleted post. Edit the post, or delete it whole",
+            ));
+        }
         None => {
             // Their gateway may have died before it ended them, and they would be served again.
             uploads::release(&caller, added(post.attachments(), &[])).await;

@@ -1,16 +1,20 @@
 //! Hashtags, and following them.
 
 use axum::extract::Path;
+use axum::http::Uri;
 use axum::routing::{get, post};
 
-use crate::client::v2::{Collection, Operation, RecordKey, Value};
+use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value};
 use crate::id::Hashtag;
+use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::tag::{is_same, tag};
 use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
+use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -20,9 +24,17 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/tags/{name}/unfollow", post(|user, name| follow(user, name, Value::Off)))
 }
 
-async fn followed(User(caller): User) -> ApiResult {
-    let followed = caller.client.followed_tags().await?;
-    json(&followed.iter().map(|name| tag(name, &caller.base, &followed)).collect::<Vec<_>>())
+/// The followed hashtags, the newest follow first. Before cluster version 5, all are on one page, in order of their names.
+async fn followed(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let page = params.page(PageSize::TAGS);
+    let take = |response| if let QueryResponse::DatedTags(found) = response { Some(found) } else { None };
+    let (links, followed) = match if_upgraded(caller.client.query(Query::FollowedTagsByTime(page.range()), take).await)?
+    {
+        Some(found) => (page.links(&found), found.into_iter().map(|(_, name)| name).collect()),
+        None => (Links::default(), caller.client.followed_tags().await?),
+    };
+    let tags: Vec<_> = followed.iter().map(|name| tag(name, &caller.base, &followed)).collect();
+    Ok(with_links(json(&tags)?, &caller, &uri, links))
 }
 
 async fn read(caller: Caller, Path(name): Path<String>) -> ApiResult {

@@ -38,13 +38,20 @@ async fn personal(User(caller): User, uri: Uri, Params(page): Params<PageParams>
 
 #[derive(Deserialize)]
 struct PublicFilter {
+    local: Option<bool>,
     remote: Option<bool>,
     only_media: Option<bool>,
 }
 
+impl PublicFilter {
+    /// Whether it selects only remote posts, of which there are none.
+    fn is_remote(&self) -> bool {
+        self.remote == Some(true) && self.local != Some(true)
+    }
+}
+
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
-    // There are no remote posts.
-    if filter.remote == Some(true) {
+    if filter.is_remote() {
         return Ok(empty_list());
     }
     // Replies are omitted, because few readers would have their context.
@@ -60,15 +67,17 @@ struct TagFilter {
     any: Vec<String>,
     all: Vec<String>,
     none: Vec<String>,
-    only_media: Option<bool>,
 }
 
 async fn hashtag(
     caller: Caller,
     Path(name): Path<String>,
     uri: Uri,
-    Params((page, filter)): Params<(PageParams, TagFilter)>,
+    Params((page, filter, public)): Params<(PageParams, TagFilter, PublicFilter)>,
 ) -> ApiResult {
+    if public.is_remote() {
+        return Ok(empty_list());
+    }
     if filter.any.len().max(filter.all.len()).max(filter.none.len()) > MORE_TAGS_MAX {
         return Err(ApiError::unprocessable(format!(
             "any, all and none can each have at most {MORE_TAGS_MAX} hashtags"
@@ -80,7 +89,7 @@ async fn hashtag(
     let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {
         !is_unlisted(post)
-            && passes_media_filter(filter.only_media, post)
+            && passes_media_filter(public.only_media, post)
             && all.iter().all(|name| tag::has(post, name))
             && !none.iter().any(|name| tag::has(post, name))
     })

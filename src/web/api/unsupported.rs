@@ -29,7 +29,6 @@ const PUBLIC_LISTS: &[&str] = &[
 
 /// Lists that need a user, each with the feature to name if an app tries to add to it.
 const USER_LISTS: &[(&str, Option<&str>)] = &[
-    ("v1/accounts/familiar_followers", None),
     ("v1/domain_blocks", Some("domain blocks")),
     ("v1/endorsements", None),
     ("v1/featured_tags", Some("featured hashtags")),

@@ -114,6 +114,7 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
         in_reply_to_id: None,
         in_reply_to_account_id: None,
         edited_at: None,
+        visibility: post.details.boost_visibility.unwrap_or(original.visibility),
         reblog: Some(Box::new(original.clone())),
         ..original
     })

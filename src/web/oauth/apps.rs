@@ -1,6 +1,5 @@
 //! Registered apps.
 
-use axum::http::{HeaderMap, header};
 use serde::{Deserialize, Serialize};
 
 use crate::client::v2::{Query, QueryResponse};
@@ -8,8 +7,8 @@ use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::web::error::ApiResult;
 use crate::web::oauth::error::oauth_error;
+use crate::web::scopes::Scopes;
 use crate::web::server::state::Gateway;
-use crate::web::token::granted;
 
 /// An app's registration. The cluster stores it as JSON.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -21,12 +20,19 @@ pub(crate) struct App {
 }
 
 impl App {
-    /// The scopes granted for a request. An app cannot request more than it registered.
-    pub(super) fn scope(&self, requested: Option<&str>) -> ApiResult<String> {
-        let registered = granted(&self.scopes).unwrap_or_default();
-        let is_registered = |asked: &String| asked.split(' ').all(|word| registered.split(' ').any(|one| one == word));
-        let asked = granted(requested.unwrap_or("read")).filter(is_registered);
-        asked.ok_or_else(|| oauth_error("invalid_scope", "The app has not registered this scope"))
+    /// The scopes granted for a request. An app cannot request more than it registered. The default is `read`, or the part of
+    /// it that the app registered.
+    pub(super) fn scope(&self, requested: Option<&str>) -> ApiResult<Scopes> {
+        let registered = Scopes::of(&self.scopes);
+        let asked = requested.map_or(registered.reading(), Scopes::of);
+        // Earlier releases registered granular scopes that do not exist.
+        let is_known =
+            |word| Scopes::first_unknown(word).is_none() || self.scopes.split_whitespace().any(|own| own == word);
+        let are_known = requested.unwrap_or_default().split_whitespace().all(is_known);
+        match are_known && !asked.is_empty() && registered.covers(asked) {
+            true => Ok(asked),
+            false => Err(oauth_error("invalid_scope", "The app has not registered this scope")),
+        }
     }
 }
 
@@ -40,9 +46,4 @@ pub(crate) async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
         return Err(unknown());
     }
     serde_json::from_str(text?.ok_or_else(unknown)?.as_str()).map_err(|_| unknown())
-}
-
-/// The token in the `Authorization` header.
-pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
-    headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")
 }

@@ -14,15 +14,17 @@ use crate::id::UserId;
 use crate::web::entities::account::handle;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::apps::{App, find_app};
-use crate::web::oauth::codes::{OUT_OF_BAND, device_code, new_code};
-use crate::web::oauth::error::oauth_error;
+use crate::web::oauth::codes::{device_code, new_code};
+use crate::web::oauth::error::{Values, check_unambiguous, oauth_error};
 use crate::web::oauth::login::{Credentials, log_in, session_user};
 use crate::web::oauth::pages::{self, Authorization};
+use crate::web::oauth::redirects::{self, OUT_OF_BAND};
 use crate::web::params::{Params, required};
+use crate::web::scopes::Scopes;
 use crate::web::server::browser::is_cross_origin;
 use crate::web::server::caller::Visitor;
 use crate::web::server::state::{Gateway, Routes};
-use crate::web::token::{Scopes, Token};
+use crate::web::token::Token;
 
 /// How long an authorization code is valid.
 const CODE_LIFETIME: Duration = Duration::from_secs(600);
@@ -51,36 +53,50 @@ struct AuthorizeParams {
     refused: Option<bool>,
 }
 
-/// A validated authorization request.
+/// An authorization request from a known app, with a redirect URI that the app has registered.
 struct Request<'a> {
     params: &'a AuthorizeParams,
     client_id: &'a str,
-    redirect_uri: &'a str,
-    scope: String,
+    redirect_uri: String,
     app: App,
 }
 
 impl<'a> Request<'a> {
-    async fn validate(gateway: &Gateway, params: &'a AuthorizeParams) -> ApiResult<Self> {
+    /// Errors at this stage are never redirected, because the target may not be the app's.
+    async fn identify(gateway: &Gateway, params: &'a AuthorizeParams, values: &Values) -> ApiResult<Self> {
+        check_unambiguous(values)?;
+        let client_id = required(params.client_id.as_ref(), "client_id").map_err(ApiError::into_oauth)?;
+        let app = find_app(gateway, client_id).await?;
+        let redirect_uri = redirects::resolve(&app.redirect_uris, params.redirect_uri.as_deref())
+            .ok_or_else(|| oauth_error("invalid_grant", "The app has not registered this redirect_uri"))?
+            .to_owned();
+        Ok(Self { params, client_id, redirect_uri, app })
+    }
+
+    /// Validates the rest of the request, and returns the scopes to grant.
+    fn scopes(&self) -> ApiResult<Scopes> {
+        let params = self.params;
         if params.response_type.as_ref().is_some_and(|kind| kind != "code") {
             return Err(oauth_error("unsupported_response_type", "response_type must be code"));
-        }
-        let client_id = required(params.client_id.as_ref(), "client_id")?;
-        let app = find_app(gateway, client_id).await?;
-        let redirect_uri = params.redirect_uri.as_deref().unwrap_or(OUT_OF_BAND);
-        if !app.redirect_uris.iter().any(|uri| uri == redirect_uri) {
-            return Err(oauth_error("invalid_grant", "The app has not registered this redirect_uri"));
         }
         if params.code_challenge.is_some() && params.code_challenge_method.as_deref() != Some("S256") {
             return Err(oauth_error("invalid_request", "code_challenge_method must be S256"));
         }
-        Ok(Self { params, client_id, redirect_uri, scope: app.scope(params.scope.as_deref())?, app })
+        self.app.scope(params.scope.as_deref())
+    }
+
+    /// Reports an invalid request to the app (RFC 6749, section 4.1.2.1), or to the user if the app takes no redirect.
+    fn reject(&self, error: ApiError) -> Response {
+        match error.code().filter(|_| self.redirect_uri != OUT_OF_BAND) {
+            Some(code) => self.redirect(&[("error", code), ("error_description", error.message())]),
+            None => error.into_response(),
+        }
     }
 
     /// Redirects to the app with the result: a `code` or an `error`.
-    fn redirect(&self, name: &str, value: &str) -> Response {
+    fn redirect(&self, result: &[(&str, &str)]) -> Response {
         let query = form_urlencoded::Serializer::new(String::new())
-            .append_pair(name, value)
+            .extend_pairs(result)
             .extend_pairs(self.params.state.as_ref().map(|state| ("state", state)))
             .finish();
         let mark = if self.redirect_uri.contains('?') { '&' } else { '?' };
@@ -88,7 +104,7 @@ impl<'a> Request<'a> {
     }
 
     /// The authorization page.
-    fn page(&self, me: Option<&str>, error: Option<&str>) -> Response {
+    fn page(&self, scopes: Scopes, me: Option<&str>, error: Option<&str>) -> Response {
         let params = self.params;
         let request = [
             ("response_type", &params.response_type),
@@ -103,11 +119,11 @@ impl<'a> Request<'a> {
         // whole URI.
         let url =
             self.redirect_uri.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
-        let destination = url.as_ref().and_then(Uri::host).unwrap_or(self.redirect_uri);
+        let destination = url.as_ref().and_then(Uri::host).unwrap_or(&self.redirect_uri);
         let page = Authorization {
             app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
             destination: (destination != OUT_OF_BAND).then_some(destination),
-            permissions: Scopes::from_names(&self.scope).description(),
+            permissions: &scopes.description(),
             request: request.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?))).collect(),
             me,
             username: params.username.as_deref(),
@@ -118,8 +134,8 @@ impl<'a> Request<'a> {
 }
 
 /// `GET /oauth/authorize`: shows the authorization page.
-async fn show(visitor: Visitor, Params(params): Params<AuthorizeParams>) -> ApiResult {
-    let request = match Request::validate(&visitor.gateway, &params).await {
+async fn show(visitor: Visitor, Params((params, values)): Params<(AuthorizeParams, Values)>) -> ApiResult {
+    let request = match Request::identify(&visitor.gateway, &params, &values).await {
         // A user is looking at this response, and can fix the problem.
         Err(error) if error.is_unauthorized() => {
             let advice = "Remove this server from the app and add it again. The app will then register again.";
@@ -127,21 +143,32 @@ async fn show(visitor: Visitor, Params(params): Params<AuthorizeParams>) -> ApiR
         }
         request => request?,
     };
+    let scopes = match request.scopes() {
+        Ok(scopes) => scopes,
+        Err(error) => return Ok(request.reject(error)),
+    };
     let me = if params.force_login == Some(true) { None } else { session_user(&visitor).await };
     let me = me.and_then(|caller| Some(handle(&caller.me().ok()?.name)));
-    Ok(request.page(me.as_deref(), None))
+    Ok(request.page(scopes, me.as_deref(), None))
 }
 
 /// `POST /oauth/authorize`: the user allows or cancels the request.
-async fn grant(visitor: Visitor, Params((params, credentials)): Params<(AuthorizeParams, Credentials)>) -> ApiResult {
+async fn grant(
+    visitor: Visitor,
+    Params((params, credentials, values)): Params<(AuthorizeParams, Credentials, Values)>,
+) -> ApiResult {
     if is_cross_origin(&visitor.headers, &visitor.base) {
         return Err(ApiError::cross_origin(&visitor.base));
     }
-    let request = Request::validate(&visitor.gateway, &params).await?;
+    let request = Request::identify(&visitor.gateway, &params, &values).await?;
+    let scopes = match request.scopes() {
+        Ok(scopes) => scopes,
+        Err(error) => return Ok(request.reject(error)),
+    };
     if params.refused == Some(true) {
-        return Ok(match request.redirect_uri {
+        return Ok(match request.redirect_uri.as_str() {
             OUT_OF_BAND => Redirect::to("/").into_response(),
-            _ => request.redirect("error", "access_denied"),
+            _ => request.redirect(&[("error", "access_denied")]),
         });
     }
     let session = session_user(&visitor).await.filter(|_| credentials.username.is_none());
@@ -149,12 +176,12 @@ async fn grant(visitor: Visitor, Params((params, credentials)): Params<(Authoriz
         Some(caller) => caller,
         None => match log_in(&visitor, &credentials, Token::of_browser()?).await {
             Ok(caller) => caller,
-            Err(error) => return Ok(request.page(None, Some(error.message()))),
+            Err(error) => return Ok(request.page(scopes, None, Some(error.message()))),
         },
     };
-    let code = new_code(caller.me()?.user, &request.scope)?;
+    let code = new_code(caller.me()?.user, scopes)?;
     let challenge = params.code_challenge.as_deref().unwrap_or_default();
-    let offered = device_code(&code, request.client_id, request.redirect_uri, challenge);
+    let offered = device_code(&code, request.client_id, &request.redirect_uri, challenge);
     let op = Operation::offer_code(&offered, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::bad_request)?;
     caller.client.write(op).await?;
     // The user authorized the app, not this browser, which may belong to someone else. Revoke the temporary session.
@@ -166,8 +193,8 @@ async fn grant(visitor: Visitor, Params((params, credentials)): Params<(Authoriz
         }
         caller.gateway.forget(&caller.me()?.name);
     }
-    Ok(match request.redirect_uri {
+    Ok(match request.redirect_uri.as_str() {
         OUT_OF_BAND => pages::code(&code),
-        _ => request.redirect("code", &code),
+        _ => request.redirect(&[("code", &code)]),
     })
 }

@@ -4,21 +4,21 @@ use crate::client::GRANT;
 use crate::id::UserId;
 use crate::web::error::ApiResult;
 use crate::web::ids;
+use crate::web::scopes::Scopes;
 use crate::web::token::secret;
 
-/// The redirect URI of apps that cannot receive a redirect. The user copies the code into the app.
-pub(super) const OUT_OF_BAND: &str = "urn:ietf:wg:oauth:2.0:oob";
-
-/// Creates a code that names its user and scopes.
-pub(super) fn new_code(user: UserId, scope: &str) -> ApiResult<String> {
+/// Creates a code that names its user and scopes. A gateway without granular scopes reads only the top-level ones.
+pub(super) fn new_code(user: UserId, scopes: Scopes) -> ApiResult<String> {
     // No scope contains a hyphen, and no encoding changes one.
-    Ok(format!("{}.{}.{}", ids::of_user(user), scope.replace(' ', "-"), secret()?))
+    let top_level = scopes.widened().to_string().replace(' ', "-");
+    Ok(format!("{}.{top_level}.{}.{}", ids::of_user(user), secret()?, scopes.to_hex()))
 }
 
 /// The user and the scopes that a code names.
-pub(super) fn parse_code(code: &str) -> Option<(String, String)> {
+pub(super) fn parse_code(code: &str) -> Option<(String, Scopes)> {
     let mut parts = code.split('.');
-    Some((ids::user_ref(parts.next()?)?, parts.next()?.replace('-', " ")))
+    let (user, top_level) = (ids::user_ref(parts.next()?)?, Scopes::of(&parts.next()?.replace('-', " ")));
+    Some((user, parts.nth(1).map_or(Some(top_level), Scopes::from_hex)?))
 }
 
 /// Derives the device code from a code and its request. The app could derive it too, but only a gateway may redeem it.

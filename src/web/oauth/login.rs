@@ -33,9 +33,9 @@ pub(crate) struct Credentials {
 pub(super) async fn session_user(visitor: &Visitor) -> Option<Caller> {
     let Visitor { gateway, base, method, headers, .. } = visitor;
     // A user who follows an app's link arrives from another site. That is safe, because a GET only shows a form.
-    let token = cookie(headers).filter(|_| method.is_safe() || is_same_origin(method, headers, base))?;
+    let token = cookie(headers, base).filter(|_| method.is_safe() || is_same_origin(method, headers, base))?;
     // Otherwise an app could send its own token as a cookie, and grant itself more scopes.
-    let token = Token::parse(&token).filter(|token| token.scopes.account)?;
+    let token = Token::parse(&token).filter(Token::is_session)?;
     Caller::of_token(Arc::clone(gateway), Arc::clone(base), token).await.ok()
 }
 

@@ -10,6 +10,7 @@ mod codes;
 mod error;
 pub(crate) mod login;
 mod pages;
+pub(crate) mod redirects;
 mod session;
 pub(crate) mod tokens;
 

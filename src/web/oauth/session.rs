@@ -95,7 +95,7 @@ async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Resp
     if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await {
         tracing::warn!(?error, "cannot name the browser in the list of devices");
     }
-    set_cookie(&mut response, &visitor.base, Some(token));
+    set_cookie(&mut response, &visitor.headers, &visitor.base, Some(token));
     response
 }
 
@@ -135,7 +135,7 @@ async fn log_out(visitor: Visitor, caller: ApiResult<Caller>) -> ApiResult {
         });
     }
     let mut response = empty_object();
-    set_cookie(&mut response, &visitor.base, None);
+    set_cookie(&mut response, &visitor.headers, &visitor.base, None);
     Ok(response)
 }
 

@@ -1,36 +1,82 @@
-//! `/oauth/token` and `/oauth/revoke`: issuing and revoking the tokens of apps.
+//! `/oauth/token` (RFC 6749) and `/oauth/revoke` (RFC 7009): issuing and revoking the tokens of apps.
 
-use axum::http::{HeaderMap, StatusCode, header};
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::routing::post;
-use data_encoding::BASE64URL_NOPAD;
+use data_encoding::{BASE64, BASE64URL_NOPAD};
 use ring::digest;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::client::v2::Operation;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::apps::find_app;
-use crate::web::oauth::codes::{OUT_OF_BAND, device_code, parse_code};
-use crate::web::oauth::error::oauth_error;
+use crate::web::oauth::apps::{App, find_app};
+use crate::web::oauth::codes::{device_code, parse_code};
+use crate::web::oauth::error::{Values, check_unambiguous, oauth_error};
 use crate::web::oauth::login::{Credentials, add_device, log_in, log_out, name_device};
+use crate::web::oauth::redirects;
 use crate::web::params::{Params, required};
 use crate::web::response::{empty_object, json};
+use crate::web::scopes::Scopes;
+use crate::web::server::app_tokens::{self, AppToken};
+use crate::web::server::bearer::authorization;
 use crate::web::server::browser::is_cross_origin;
 use crate::web::server::caller::{Caller, Visitor};
 use crate::web::server::state::Routes;
-use crate::web::token::{Scopes, Token, app_of_secret, app_token};
+use crate::web::token::{Token, app_of_secret};
 
 const INVALID_CODE: &str = "The authorization code is invalid, expired, already used, or was issued to another app";
 
 pub(super) fn routes() -> Routes {
+    let issue = async |visitor: Visitor, params| respond(&visitor.headers, issue(&visitor, params).await);
+    let revoke = async |visitor: Visitor, params| respond(&visitor.headers, revoke(&visitor, params).await);
     Routes::new().route("/oauth/token", post(issue)).route("/oauth/revoke", post(revoke))
+}
+
+/// Gives an error the form of RFC 6749, section 5.2.
+fn respond(headers: &HeaderMap, result: ApiResult) -> ApiResult {
+    let is_basic = authorization(headers, "basic").is_some();
+    result.map_err(|error| if is_basic { error.into_oauth().with_basic_challenge() } else { error.into_oauth() })
+}
+
+/// How an app identifies itself.
+#[derive(Deserialize)]
+struct ClientParams {
+    client_id: Option<String>,
+    client_secret: Option<String>,
+}
+
+impl ClientParams {
+    /// The app's id if it sent one, and its secret if it sent that too. A wrong secret is an error.
+    fn verify(self, headers: &HeaderMap) -> ApiResult<(Option<String>, Option<String>)> {
+        let (id, secret) = match basic_credentials(headers) {
+            Some((id, _)) if self.client_id.as_ref().is_some_and(|other| *other != id) => {
+                return Err(oauth_error(
+                    "invalid_request",
+                    "client_id differs from the one in the Authorization header",
+                ));
+            }
+            Some((id, secret)) => (Some(id), Some(secret).filter(|secret| !secret.is_empty())),
+            None => (self.client_id, self.client_secret),
+        };
+        if secret.as_ref().is_some_and(|secret| Some(app_of_secret(secret).to_string()) != id) {
+            return Err(oauth_error("invalid_client", "The client_id or the client_secret is wrong"));
+        }
+        Ok((id, secret))
+    }
+}
+
+/// The id and the secret in HTTP basic authentication. Each is encoded like a value in a form.
+fn basic_credentials(headers: &HeaderMap) -> Option<(String, String)> {
+    let text = String::from_utf8(BASE64.decode(authorization(headers, "basic")?.as_bytes()).ok()?).ok()?;
+    let decode = |text: &str| form_urlencoded::parse(text.as_bytes()).map(|(text, _)| text).collect::<String>();
+    text.split_once(':').map(|(id, secret)| (decode(id), decode(secret)))
 }
 
 #[derive(Deserialize)]
 struct TokenParams {
-    grant_type: Option<String>,
-    client_id: Option<String>,
-    client_secret: Option<String>,
+    grant_type: String,
     scope: Option<String>,
     code: Option<String>,
     code_verifier: Option<String>,
@@ -38,70 +84,65 @@ struct TokenParams {
 }
 
 /// `POST /oauth/token`
-async fn issue(visitor: Visitor, Params((params, credentials)): Params<(TokenParams, Credentials)>) -> ApiResult {
-    let (id, secret) = client_credentials(&visitor.headers, &params)?;
-    let is_proved = secret.as_ref().is_some_and(|secret| app_of_secret(secret).to_string() == id);
-    let kind = params.grant_type.as_deref().ok_or_else(|| oauth_error("invalid_request", "grant_type is missing"))?;
-    // With PKCE, an app may exchange a code without its secret.
-    if !is_proved && (secret.is_some() || params.code_verifier.is_none() || kind != "authorization_code") {
-        return Err(oauth_error("invalid_client", "The client_secret is wrong"));
-    }
-    if kind == "authorization_code" {
-        return exchange(&visitor, &params, &id).await;
-    }
+async fn issue(
+    visitor: &Visitor,
+    params: ApiResult<Params<(TokenParams, ClientParams, Credentials, Values)>>,
+) -> ApiResult {
+    let Params((params, client, credentials, values)) = params?;
+    check_unambiguous(&values)?;
+    let (id, secret) = client.verify(&visitor.headers)?;
+    let id = id.ok_or_else(|| oauth_error("invalid_client", "client_id is missing"))?;
     let app = find_app(&visitor.gateway, &id).await?;
-    let scope = app.scope(params.scope.as_deref())?;
-    let token = match kind {
-        "client_credentials" => app_token(&id, &secret.unwrap_or_default()),
+    match (params.grant_type.as_str(), secret) {
+        // With PKCE, an app may exchange a code without its secret.
+        ("authorization_code", secret) if secret.is_some() || params.code_verifier.is_some() => {
+            exchange(visitor, &params, &id, &app).await
+        }
+        ("authorization_code" | "client_credentials" | "password", None) => {
+            Err(oauth_error("invalid_client", "client_secret is missing"))
+        }
+        ("client_credentials", Some(secret)) => {
+            let scopes = app.scope(params.scope.as_deref())?;
+            visitor.gateway.rate_limits.app_token(visitor.addr)?;
+            token_response(&app_tokens::issue(&visitor.gateway, &id, &secret).await?, scopes)
+        }
         // Another site could guess passwords through a user's browser. Web apps must use `/oauth/authorize`.
-        "password" if is_cross_origin(&visitor.headers, &visitor.base) => {
-            return Err(oauth_error(
-                "unauthorized_client",
-                "The password grant is not allowed in cross-origin requests",
-            ));
+        ("password", _) if is_cross_origin(&visitor.headers, &visitor.base) => {
+            Err(oauth_error("unauthorized_client", "The password grant is not allowed in cross-origin requests"))
         }
-        "password" => {
-            let caller = log_in(&visitor, &credentials, Token::new(Scopes::from_names(&scope), Some(&id))?).await?;
-            let token = caller.token.ok_or_else(ApiError::unauthorized)?;
+        ("password", _) => {
+            let token = Token::new(app.scope(params.scope.as_deref())?, &id)?;
+            log_in(visitor, &credentials, token.clone()).await?;
             name_device(&visitor.gateway, &token, &app.name).await?;
-            token.text().to_owned()
+            token_response(token.text(), token.scopes)
         }
-        _ => return Err(oauth_error("unsupported_grant_type", "This server does not support this grant_type")),
-    };
-    token_response(&token, &scope)
-}
-
-/// The app's id and secret, from HTTP basic authentication or from the parameters.
-fn client_credentials(headers: &HeaderMap, params: &TokenParams) -> ApiResult<(String, Option<String>)> {
-    let basic = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Basic "));
-    let basic = basic.and_then(|text| data_encoding::BASE64.decode(text.as_bytes()).ok());
-    let basic = basic.and_then(|text| String::from_utf8(text).ok());
-    if let Some((id, secret)) = basic.as_ref().and_then(|text| text.split_once(':')) {
-        return Ok((id.to_owned(), Some(secret.to_owned())));
+        (_, _) => Err(oauth_error("unsupported_grant_type", "This server does not support this grant_type")),
     }
-    let id = params.client_id.as_deref().ok_or_else(|| oauth_error("invalid_client", "client_id is missing"))?;
-    Ok((id.to_owned(), params.client_secret.clone()))
 }
 
 /// Exchanges an authorization code for a token.
-async fn exchange(visitor: &Visitor, params: &TokenParams, client_id: &str) -> ApiResult {
+async fn exchange(visitor: &Visitor, params: &TokenParams, client_id: &str, app: &App) -> ApiResult {
+    let invalid = || oauth_error("invalid_grant", INVALID_CODE);
     let code = required(params.code.as_ref(), "code")?;
-    let redirect_uri = params.redirect_uri.as_deref().unwrap_or(OUT_OF_BAND);
-    let (user, scope) = parse_code(code).ok_or_else(|| oauth_error("invalid_grant", INVALID_CODE))?;
+    let redirect_uri = redirects::resolve(&app.redirect_uris, params.redirect_uri.as_deref()).ok_or_else(invalid)?;
+    let (user, scopes) = parse_code(code).ok_or_else(invalid)?;
     let hash = |verifier: &str| BASE64URL_NOPAD.encode(digest::digest(&digest::SHA256, verifier.as_bytes()).as_ref());
     let offered =
         device_code(code, client_id, redirect_uri, &params.code_verifier.as_deref().map(hash).unwrap_or_default());
-    let token = Token::new(Scopes::from_names(&scope), Some(client_id))?;
+    let token = Token::new(scopes, client_id)?;
     let op = Operation::add_device(user, offered.parse().map_err(ApiError::bad_request)?);
     add_device(visitor, token.clone(), op, INVALID_CODE).await?;
-    name_device(&visitor.gateway, &token, &find_app(&visitor.gateway, client_id).await?.name).await?;
-    token_response(token.text(), &scope)
+    name_device(&visitor.gateway, &token, &app.name).await?;
+    token_response(token.text(), scopes)
 }
 
 /// The `Token` entity.
-pub(crate) fn token_response(token: &str, scope: &str) -> ApiResult {
-    let now = jiff::Timestamp::now().as_second();
-    json(&json!({"access_token": token, "token_type": "Bearer", "scope": scope, "created_at": now}))
+pub(crate) fn token_response(token: &str, scopes: Scopes) -> ApiResult {
+    let (now, scope) = (jiff::Timestamp::now().as_second(), scopes.to_string());
+    let mut response =
+        json(&json!({"access_token": token, "token_type": "Bearer", "scope": scope, "created_at": now}))?;
+    response.headers_mut().insert(header::PRAGMA, HeaderValue::from_static("no-cache"));
+    Ok(response)
 }
 
 #[derive(Deserialize)]
@@ -109,18 +150,36 @@ struct RevokeParams {
     token: Option<String>,
 }
 
-/// `POST /oauth/revoke`
-async fn revoke(visitor: Visitor, Params(params): Params<RevokeParams>) -> ApiResult {
-    let Visitor { gateway, base, addr, .. } = visitor;
-    let token = params.token.as_deref().ok_or_else(|| {
-        ApiError::oauth(StatusCode::FORBIDDEN, "unauthorized_client", "You are not authorized to revoke this token")
-    })?;
-    let Some(token) = Token::parse(token) else { return Ok(empty_object()) };
-    match Caller::authenticate(gateway, base, token, addr).await {
-        Ok(caller) => log_out(&caller).await?,
-        // The token is already revoked. After any other error it is still valid, and the app must be told.
-        Err(error) if error.is_unauthorized() => {}
-        Err(error) => return Err(error),
+/// `POST /oauth/revoke`. Whoever holds a token may revoke it, but an app that identifies itself only its own. A token that is
+/// unknown or already revoked is no error.
+async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, ClientParams, Values)>>) -> ApiResult {
+    let (Params((params, client, values)), gateway) = (params?, &visitor.gateway);
+    check_unambiguous(&values)?;
+    let (client_id, _) = client.verify(&visitor.headers)?;
+    let forbidden =
+        || ApiError::oauth(StatusCode::FORBIDDEN, "unauthorized_client", "You are not authorized to revoke this token");
+    let check_holder = |app: Option<&str>| match client_id.as_deref().zip(app) {
+        Some((client, app)) if client != app => Err(forbidden()),
+        Some(_) | None => Ok(()),
+    };
+    let text = params.token.as_deref().ok_or_else(forbidden)?;
+    let revoked = async {
+        if let Some(token) = AppToken::parse(text) {
+            token.authenticate(gateway, visitor.addr).await?;
+            // Anyone can make up a token of the older form, but not its app.
+            find_app(gateway, token.app).await?;
+            check_holder(Some(token.app))?;
+            return token.revoke(gateway).await;
+        }
+        let token = Token::parse(text).ok_or_else(ApiError::unauthorized)?;
+        let (gateway, base) = (Arc::clone(gateway), Arc::clone(&visitor.base));
+        let caller = Caller::authenticate(gateway, base, token.clone(), visitor.addr).await?;
+        check_holder(token.app())?;
+        log_out(&caller).await
+    };
+    match revoked.await {
+        // After any other error the token is still valid, and the app must be told.
+        Err(error) if !error.is_unauthorized() => Err(error),
+        Ok(()) | Err(_) => Ok(empty_object()),
     }
-    Ok(empty_object())
 }

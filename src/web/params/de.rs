@@ -27,6 +27,11 @@ pub(super) fn from_input<T: DeserializeOwned>(input: &Input) -> Result<T, Error>
     T::deserialize(Node { input, name: String::new() })
 }
 
+/// The meaning of a boolean parameter.
+pub(super) fn is_true(text: &str) -> bool {
+    !matches!(text.to_ascii_lowercase().as_str(), "false" | "0" | "f" | "off" | "no")
+}
+
 /// One parameter with everything nested in it. The root has the empty name.
 #[derive(Clone)]
 struct Node<'a> {
@@ -81,7 +86,7 @@ impl<'de> Deserializer<'de> for Node<'_> {
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_bool(!matches!(self.text()?.to_ascii_lowercase().as_str(), "false" | "0" | "f" | "off" | "no"))
+        visitor.visit_bool(is_true(self.text()?))
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {

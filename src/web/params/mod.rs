@@ -10,19 +10,20 @@
 //! | `bool` | true, except for `false`, `0`, `f`, `off` and `no` |
 //! | `Vec<String>` | all values of `name` and `name[]` |
 //! | a struct | its fields are `name[field]` |
-//! | [`Number`], [`Verbatim`], [`Present`], [`Records`] | see each type |
+//! | [`Number`], [`Verbatim`], [`Cursor`], [`Records`] | see each type |
 //!
-//! Unknown parameters are ignored. Combine structs with a tuple, as in `Params<(PageParams, Filter)>`;
+//! Unknown parameters are ignored, unless the route has [`rules`] for them.
+//! Combine structs with a tuple, as in `Params<(PageParams, Filter)>`;
 //! `#[serde(flatten)]` does not work, because it discards the field types.
 
 mod de;
 mod input;
+pub(crate) mod rules;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use axum::extract::{FromRequest, Request};
-use serde::de::{DeserializeOwned, SeqAccess, Visitor};
+use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 
 use crate::web::error::{ApiError, ApiResult};
@@ -34,7 +35,9 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
+        let rules = request.extensions().get::<rules::Rules>().copied();
         let input = input::Input::read(request).await?;
+        rules.map_or(Ok(()), |rules| rules.check(&input))?;
         de::from_input(&input).map(Self).map_err(|error| ApiError::unprocessable(error.to_string()))
     }
 }
@@ -64,28 +67,21 @@ impl<'de> Deserialize<'de> for Verbatim {
     }
 }
 
-/// Whether a parameter of any shape has a non-empty value. Used to reject unsupported features.
+/// An optional id that bounds a page. Apps send `null`, `undefined` or a negative number when they have none.
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Present(pub(crate) bool);
+pub(crate) struct Cursor(pub(crate) Option<u64>);
 
-impl<'de> Deserialize<'de> for Present {
+impl<'de> Deserialize<'de> for Cursor {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Self(false))
-    }
-}
-
-impl<'de> Visitor<'de> for Present {
-    type Value = Self;
-
-    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("any values")
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(mut self, mut values: A) -> Result<Self, A::Error> {
-        while let Some(value) = values.next_element::<String>()? {
-            self.0 |= !value.is_empty();
+        let text = Verbatim::deserialize(deserializer)?.0.unwrap_or_default();
+        match text.trim() {
+            "" | "null" | "undefined" => Ok(Self(None)),
+            digits if digits.bytes().all(|byte| byte.is_ascii_digit()) => {
+                Ok(Self(digits.parse().ok().or(Some(u64::MAX))))
+            }
+            negative if negative.parse::<i64>().is_ok() => Ok(Self(None)),
+            _ => Err(D::Error::custom("max_id, since_id and min_id must be numeric ids")),
         }
-        Ok(self)
     }
 }
 
@@ -124,7 +120,6 @@ mod tests {
         status: Option<String>,
         note: Verbatim,
         source: Source,
-        poll: Present,
         id: Vec<String>,
         limit: Number,
         fields: Records<Source>,
@@ -149,6 +144,7 @@ mod tests {
 
     async fn read<T: DeserializeOwned>(kind: &str, body: &str) -> ApiResult<T> {
         let request = Request::builder().uri("/x?id[]=1&id[]=2&limit=5").header(CONTENT_TYPE, kind);
+        let request = request.extension(rules::Rules(&[rules::Rule("poll", rules::Only::Empty, "polls")]));
         Ok(Params::from_request(request.body(Body::from(body.to_owned())).unwrap(), &()).await?.0)
     }
 
@@ -165,21 +161,18 @@ mod tests {
         ] {
             let params: Example = read(kind, body).await.unwrap();
             assert_eq!(params.status.as_deref(), Some("a b"), "{kind}");
-            assert_eq!(
-                (params.source.sensitive, params.limit.0, params.poll.0),
-                (Some(true), Some(5), false),
-                "{kind}"
-            );
+            assert_eq!((params.source.sensitive, params.limit.0), (Some(true), Some(5)), "{kind}");
             assert_eq!(params.id, ["1", "2"], "{kind}");
         }
     }
 
     #[tokio::test]
     async fn empty_and_odd_values_are_tolerated() {
-        let body = "status=&note=&limit=many&source[sensitive]=OFF&poll[a][b]=1&fields=&unknown=1";
+        let body = "status=&note=&limit=many&source[sensitive]=OFF&poll[a][b]=&fields=&unknown=1";
         let params: Example = read(FORM, body).await.unwrap();
         assert_eq!((params.status, params.note.0.as_deref(), params.limit.0), (None, Some(""), None));
-        assert_eq!((params.source.sensitive, params.poll.0), (Some(false), true));
+        assert_eq!(params.source.sensitive, Some(false));
+        assert!(read::<Example>(FORM, "poll[a][b]=1").await.is_err(), "the rule covers nested values");
         assert_eq!(params.fields.0.map(|fields| fields.len()), Some(0));
 
         let params: Example = read(FORM, "fields[10][sensitive]=0&fields[9][sensitive]=1&statuses=x").await.unwrap();
@@ -201,7 +194,7 @@ mod tests {
     #[tokio::test]
     async fn names_are_limited_in_length_and_number() {
         let (long, parts) = ("k".repeat(10_000), r#"{"": 1}, "#.repeat(1_000));
-        let names: BTreeMap<String, Present> = read(JSON, &format!(r#"{{"{long}": [{parts}{{}}]}}"#)).await.unwrap();
+        let names: BTreeMap<String, Verbatim> = read(JSON, &format!(r#"{{"{long}": [{parts}{{}}]}}"#)).await.unwrap();
         assert_eq!(names.keys().collect::<Vec<_>>(), ["id", "limit"], "only those of the query string");
         assert!(read::<Example>(JSON, &format!(r#"{{"k": [{parts}{{}}]}}"#)).await.is_err());
     }

@@ -7,23 +7,46 @@ use axum::response::Response;
 
 use crate::web::token::Token;
 
-/// The name of the session cookie. Its value is an access token.
+/// The name of the session cookie, whose value is an access token. Release 2f6f3f83 used it with HTTPS too.
 const COOKIE: &str = "gaggle";
+/// Its name with HTTPS. Browsers let no other host set a cookie with this prefix, not even a sibling domain.
+const HOST_COOKIE: &str = "__Host-gaggle";
 
-/// The token in the session cookie.
-pub(crate) fn cookie(headers: &HeaderMap) -> Option<String> {
-    let cookies = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
-    let mut pairs = cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    pairs.find(|(name, _)| *name == COOKIE).map(|(_, value)| value.to_owned())
+fn is_https(base: &str) -> bool {
+    base.starts_with("https")
 }
 
-/// Sets the session cookie, or clears it.
-pub(crate) fn set_cookie(response: &mut Response, base: &str, token: Option<&Token>) {
-    let secure = if base.starts_with("https") { "; Secure" } else { "" };
-    let (text, age) = token.map_or(("", 0), |token| (token.text(), 365 * 24 * 3_600));
-    let cookie = format!("{COOKIE}={text}; Path=/; Max-Age={age}; HttpOnly; SameSite=Lax{secure}");
-    if let Ok(cookie) = HeaderValue::from_str(&cookie) {
-        response.headers_mut().append(header::SET_COOKIE, cookie);
+fn named_cookie<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
+    let cookies = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
+    let mut pairs = cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
+    pairs.find(|(name, _)| *name == wanted).map(|(_, value)| value)
+}
+
+/// Whether the browser may be logged in.
+pub(crate) fn has_cookie(headers: &HeaderMap) -> bool {
+    [HOST_COOKIE, COOKIE].iter().any(|name| named_cookie(headers, name).is_some())
+}
+
+/// The token in the session cookie. With HTTPS, the older name counts only if the browser lacks the newer one.
+pub(crate) fn cookie(headers: &HeaderMap, base: &str) -> Option<String> {
+    let protected = named_cookie(headers, HOST_COOKIE).filter(|_| is_https(base));
+    protected.or_else(|| named_cookie(headers, COOKIE)).map(str::to_owned)
+}
+
+/// Sets the session cookie, or clears it. A cookie with the older name is cleared unless it holds the same token: gateways
+/// that are not upgraded yet still need it then.
+pub(crate) fn set_cookie(response: &mut Response, request: &HeaderMap, base: &str, token: Option<&Token>) {
+    let secure = if is_https(base) { "; Secure" } else { "" };
+    let mut set = |name: &str, token: Option<&Token>| {
+        let (text, age) = token.map_or(("", 0), |token| (token.text(), 365 * 24 * 3_600));
+        let cookie = format!("{name}={text}; Path=/; Max-Age={age}; HttpOnly; SameSite=Lax{secure}");
+        if let Ok(cookie) = HeaderValue::from_str(&cookie) {
+            response.headers_mut().append(header::SET_COOKIE, cookie);
+        }
+    };
+    set(if is_https(base) { HOST_COOKIE } else { COOKIE }, token);
+    if is_https(base) && named_cookie(request, COOKIE).is_some_and(|older| Some(older) != token.map(Token::text)) {
+        set(COOKIE, None);
     }
 }
 

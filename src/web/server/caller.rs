@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, Method, StatusCode, header};
+use axum::http::{HeaderMap, Method, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::client::v2::{Client, PostView, Profile};
@@ -15,14 +15,25 @@ use crate::topology::Readers;
 use crate::web::entities::account::Accounts;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
+use crate::web::server::app_tokens::AppToken;
+use crate::web::server::bearer::explicit_token;
 use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
 use crate::web::server::rate_limits::{Principal, address};
 use crate::web::server::state::Gateway;
-use crate::web::token::{Token, app_of_token};
+use crate::web::token::Token;
 
 /// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
 const ACCOUNT: &str = "x-account";
 const NOBODY: &str = "nobody";
+
+/// What a route requires of a user's token. A route without this extension needs `read`, or `write` for an unsafe method.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Access {
+    /// One of these scopes, which are separated by spaces.
+    Scope(&'static str),
+    /// Nothing, but a token without this scope reads as an anonymous client.
+    Public(&'static str),
+}
 
 /// The sender of a request: a user if it has an access token, otherwise an anonymous client.
 #[derive(Clone)]
@@ -55,6 +66,8 @@ pub(crate) struct Visitor {
     pub(crate) addr: IpAddr,
     pub(crate) method: Method,
     pub(crate) headers: HeaderMap,
+    /// The access token that the client sent, which has not been checked. A cookie does not count.
+    pub(crate) bearer: Option<String>,
     _in_flight: Place<Principal>,
 }
 
@@ -66,7 +79,8 @@ impl FromRequestParts<Arc<Gateway>> for Visitor {
         let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
         let _in_flight = gateway.rate_limits.begin(Principal::Address(addr))?;
         let (method, headers) = (parts.method.clone(), parts.headers.clone());
-        Ok(Self { gateway: Arc::clone(gateway), base, addr, method, headers, _in_flight })
+        let bearer = explicit_token(parts).filter(|token| !token.is_empty());
+        Ok(Self { gateway: Arc::clone(gateway), base, addr, method, headers, bearer, _in_flight })
     }
 }
 
@@ -89,18 +103,26 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         let anonymous = Principal::Address(addr);
         let token = match find_token(parts, &base) {
             None => None,
-            // An app's own token belongs to no user.
-            Some(text) if app_of_token(&text).is_some() => None,
-            Some(text) => Some(Token::parse(&text).ok_or_else(|| gateway.reject_token(addr))?),
+            Some(text) => match AppToken::parse(&text) {
+                // An app's own token belongs to no user.
+                Some(token) => token.authenticate(gateway, addr).await.map(|()| None)?,
+                None => Some(Token::parse(&text).ok_or_else(|| gateway.reject_token(addr))?),
+            },
+        };
+        let no_anonymous = why_not_anonymous(gateway, parts, &base);
+        let by_method = Access::Scope(if parts.method.is_safe() { "read" } else { "write" });
+        let token = match (token, parts.extensions.get::<Access>().copied().unwrap_or(by_method)) {
+            (Some(token), Access::Public(scope)) if !token.scopes.allows(scope) && no_anonymous.is_none() => None,
+            (Some(token), Access::Public(scopes) | Access::Scope(scopes)) => {
+                check_scope(&token, scopes)?;
+                Some(token)
+            }
+            (None, _) => None,
         };
         let Some(token) = token else {
             let place = gateway.rate_limits.begin(anonymous)?;
-            if is_loopback(&base) && is_cross_origin(&parts.headers, &base) {
-                let message = "Cross-origin requests to a loopback address need an access token";
+            if let Some(message) = no_anonymous {
                 return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
-            }
-            if gateway.topology.readers == Readers::People {
-                return Err(ApiError::new(StatusCode::UNAUTHORIZED, "This method requires an authenticated user"));
             }
             // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
             // address gives each its own limits on streams and searches.
@@ -117,15 +139,6 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
             };
             return Ok(caller.with_permits(place, &parts.method).await);
         };
-        let is_allowed = match parts.uri.path() {
-            // Any token may look up its own user.
-            "/api/v1/accounts/verify_credentials" => true,
-            _ if parts.method.is_safe() => token.scopes.read,
-            _ => token.scopes.write,
-        };
-        if !is_allowed {
-            return Err(outside_scopes());
-        }
         // Until the cluster has identified the user, the lookup counts against the address.
         let lookup = gateway.rate_limits.in_flight(anonymous)?;
         let caller = Self::authenticate(Arc::clone(gateway), base, token, addr).await;
@@ -170,20 +183,24 @@ impl Caller {
     pub(crate) async fn of_token(gateway: Arc<Gateway>, base: Arc<str>, token: Token) -> ApiResult<Self> {
         let client = gateway.client().on_behalf_of(token.key());
         let me = gateway.token_owner(&client, &token).await?;
-        let principal = if token.scopes.account { Principal::Browsers(me.user) } else { Principal::Apps(me.user) };
+        let principal = if token.is_session() { Principal::Browsers(me.user) } else { Principal::Apps(me.user) };
         Ok(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None })
     }
 
     /// The user's profile, up to a second old. Fails with 401 for an anonymous client.
     pub(crate) fn me(&self) -> ApiResult<&Profile> {
-        self.me.as_deref().ok_or_else(ApiError::unauthorized)
+        self.me.as_deref().ok_or_else(ApiError::unauthenticated)
     }
 
-    /// Requires the `read` scope for a restricted post. A write whose response contains the post calls this first, because
+    /// Fails if the caller has a token without this scope.
+    pub(crate) fn check_scope(&self, scope: &str) -> ApiResult<()> {
+        self.token.as_ref().map_or(Ok(()), |token| check_scope(token, scope))
+    }
+
+    /// Requires `read:statuses` for a restricted post. A write whose response contains the post calls this first, because
     /// otherwise a token that may only write could read direct messages.
     pub(crate) fn check_read_scope(&self, post: &PostView) -> ApiResult<()> {
-        let may_read = !post.visibility().is_restricted() || self.token.as_ref().is_some_and(|token| token.scopes.read);
-        may_read.then_some(()).ok_or_else(outside_scopes)
+        if post.visibility().is_restricted() { self.check_scope("read:statuses") } else { Ok(()) }
     }
 
     /// Looks up accounts by name.
@@ -192,27 +209,25 @@ impl Caller {
     }
 }
 
-fn outside_scopes() -> ApiError {
-    ApiError::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes")
+/// Fails unless a token has one of these scopes.
+fn check_scope(token: &Token, scopes: &str) -> ApiResult<()> {
+    let is_allowed = scopes.split(' ').any(|scope| token.scopes.allows(scope));
+    is_allowed.then_some(()).ok_or_else(|| ApiError::outside_scopes(scopes))
+}
+
+/// The reason why this request is not served without a token, if it is not.
+fn why_not_anonymous(gateway: &Gateway, parts: &Parts, base: &str) -> Option<&'static str> {
+    if is_loopback(base) && is_cross_origin(&parts.headers, base) {
+        return Some("Cross-origin requests to a loopback address need an access token");
+    }
+    (gateway.topology.readers == Readers::People).then_some("This method requires an authenticated user")
 }
 
 fn find_token(parts: &Parts, base: &str) -> Option<String> {
-    let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
-    if let Some(value) = header(header::AUTHORIZATION) {
-        return value
-            .split_once(' ')
-            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
-            .map(|(_, t)| t.into());
-    }
-    // Browsers cannot set headers on a stream.
-    let query = parts.uri.query().unwrap_or_default().as_bytes();
-    if let Some((_, token)) = form_urlencoded::parse(query).find(|(name, _)| name == "access_token") {
-        return Some(token.into_owned()).filter(|token| !token.is_empty());
-    }
-    if let Some(protocol) = header(header::SEC_WEBSOCKET_PROTOCOL) {
-        return Some(protocol.split(',').next()?.trim().to_owned());
+    if let Some(token) = explicit_token(parts) {
+        return Some(token).filter(|token| !token.is_empty());
     }
     // The cookie may belong to a suspended user. The web UI then reads as an anonymous client.
     let is_nobody = parts.headers.get(ACCOUNT).is_some_and(|id| id == NOBODY);
-    cookie(&parts.headers).filter(|_| !is_nobody && is_same_origin(&parts.method, &parts.headers, base))
+    cookie(&parts.headers, base).filter(|_| !is_nobody && is_same_origin(&parts.method, &parts.headers, base))
 }

@@ -24,6 +24,7 @@ use crate::convert::to_usize;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
 use crate::web::server::state::{Gateway, Routes};
+use crate::web::server::{bearer, rate_headers};
 
 /// The most bytes in a request body: a post, with a generous margin.
 pub(crate) const BODY_MAX: usize = 64 << 10;
@@ -41,6 +42,10 @@ const UPLOAD_DROPPED_MAX: usize = 256 << 20;
 /// The starts of the paths whose handlers read multipart bodies themselves.
 const UPLOAD_PATHS: [&str; 3] = ["/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
 
+/// The response headers that a web app at another origin may read.
+const EXPOSED_HEADERS: &str =
+    "Link, Retry-After, WWW-Authenticate, X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset";
+
 /// Wraps the routes in all middleware.
 pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
     let routes = routes
@@ -48,6 +53,7 @@ pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
         .layer(middleware::from_fn_with_state(Arc::clone(&gateway), buffer_body))
         .layer(middleware::from_fn_with_state(Arc::clone(&gateway), limit_responses))
         .layer(middleware::from_fn(errors_as_json))
+        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), rate_limit_headers))
         .layer(middleware::from_fn(security_headers))
         .layer(CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()))
         .with_state(gateway);
@@ -80,7 +86,7 @@ fn is_compressed() -> impl Predicate {
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
 async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> ApiResult {
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
     let sender = Principal::Address(address(&parts.extensions, &parts.headers, &gateway.topology.web));
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
@@ -101,6 +107,7 @@ async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next
     }
     drop(arriving);
     if length <= BODY_MAX {
+        bearer::note_form_token(&mut parts, &kept);
         return Ok(next.run(Request::from_parts(parts, Body::from(kept))).await);
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {BODY_MAX} bytes")))
@@ -138,7 +145,18 @@ async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
 /// against the limits, and an operation with several writes must not stop halfway.
 async fn run_to_completion(State(tasks): State<TaskTracker>, request: Request, next: Next) -> ApiResult {
-    tasks.spawn(next.run(request)).await.map_err(ApiError::internal)
+    tasks.spawn(rate_headers::track(next.run(request))).await.map_err(ApiError::internal)
+}
+
+/// Reports the client's rate limit with every response of the API.
+async fn rate_limit_headers(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> Response {
+    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
+    let is_api = ["/api/", "/oauth/"].iter().any(|start| request.uri().path().starts_with(start));
+    let mut response = next.run(request).await;
+    if is_api {
+        rate_headers::add(&mut response, || gateway.rate_limits.anonymous_allowance(addr));
+    }
+    response
 }
 
 /// Limits the memory that clients can hold by not reading large responses.
@@ -185,7 +203,7 @@ pub(crate) async fn security_headers(request: Request, next: Next) -> Response {
             (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
             (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE, OPTIONS"),
             (header::ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type, Idempotency-Key"),
-            (header::ACCESS_CONTROL_EXPOSE_HEADERS, "Link, Retry-After"),
+            (header::ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED_HEADERS),
             // Browsers may cache the preflight response for two hours.
             (header::ACCESS_CONTROL_MAX_AGE, "7200"),
             // Otherwise the back button could show what the previous user read.

@@ -1,13 +1,17 @@
 //! What all routes share: the gateway's state, authentication, middleware, TLS and rate limits.
 
 mod account_cache;
+pub(crate) mod app_tokens;
+pub(crate) mod bearer;
 pub(crate) mod browser;
 pub(crate) mod caller;
 pub(crate) mod listener;
 pub(crate) mod middleware;
 pub(crate) mod passwords;
+mod rate_headers;
 pub(crate) mod rate_limits;
 pub(crate) mod restart;
 pub(crate) mod state;
 pub(crate) mod tls;
 pub(crate) mod upload_slots;
+pub(crate) mod versions;

@@ -19,6 +19,7 @@ use crate::id::{PublicKey, UserId};
 use crate::limits;
 use crate::topology::Web;
 use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::rate_headers::{self, Allowance};
 
 /// The most streams per user or address, and also the most WebSockets.
 const STREAMS_MAX: usize = limits::PERSON_FEEDS_MAX;
@@ -53,6 +54,8 @@ pub(crate) struct RateLimits {
     registrations: Mutex<Budget<IpAddr>>,
     /// App registrations per address. Some apps register at every login.
     apps: Mutex<Budget<IpAddr>>,
+    /// Tokens that apps obtain for themselves, per address. They are stored forever, but a bot may ask at every start.
+    app_tokens: Mutex<Budget<IpAddr>>,
     /// Sign-ups and app registrations of all addresses together, because they are stored forever. One address can use half.
     all_new: Mutex<Budget<()>>,
     /// Login attempts per address: a burst of 300, then one a second.
@@ -80,6 +83,7 @@ impl RateLimits {
             users: Mutex::new(Budget::new(2_000, Duration::from_secs(4))),
             registrations: budget(registrations_per_hour, 3_600),
             apps: budget(registrations_per_hour, 3_600),
+            app_tokens: budget(registrations_per_hour.max(300), 3_600),
             all_new: Mutex::new(Budget::new(registrations_per_hour.saturating_mul(4), Duration::from_secs(3_600))),
             logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
             new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
@@ -103,9 +107,20 @@ impl RateLimits {
     }
 
     /// Takes one unit, or fails with the time to wait.
-    fn take<K: Ord>(&self, budget: &Mutex<Budget<K>>, user: K) -> ApiResult<()> {
+    fn take<K: Ord + Copy>(&self, budget: &Mutex<Budget<K>>, user: K) -> ApiResult<()> {
         let taken = budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), user, 1);
+        rate_headers::note(self.allowance(budget, user));
         taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
+    }
+
+    fn allowance<K: Ord + Copy>(&self, budget: &Mutex<Budget<K>>, user: K) -> Allowance {
+        let (limit, remaining, refill) = budget.lock().unwrap_or_else(PoisonError::into_inner).level(self.now(), &user);
+        Allowance { limit, remaining, refill }
+    }
+
+    /// What an address has left for requests without a token.
+    pub(super) fn anonymous_allowance(&self, addr: IpAddr) -> Allowance {
+        self.allowance(&self.anonymous, addr)
     }
 
     /// Counts a request.
@@ -169,6 +184,11 @@ impl RateLimits {
     pub(crate) fn app(&self, addr: IpAddr) -> ApiResult<()> {
         self.take(&self.apps, addr)?;
         self.take(&self.all_new, ())
+    }
+
+    /// Counts a token that an app obtains for itself.
+    pub(crate) fn app_token(&self, addr: IpAddr) -> ApiResult<()> {
+        self.take(&self.app_tokens, addr)
     }
 
     /// Counts an attempt to log in with a password or a code.

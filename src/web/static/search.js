@@ -125,11 +125,11 @@ export function Search({ text }) {
 
 const DIRECTORY_PAGE = 80;
 
-/** All people, by name. */
+/** All people, the newest first. */
 function Directory() {
   const [{ accounts, hasMore }, setFound] = useAnswer("directory", { accounts: [], hasMore: false });
   const more = async () => {
-    const page = await get(`/api/v1/directory?limit=${DIRECTORY_PAGE}&offset=${accounts.length}`);
+    const page = await get(`/api/v1/directory?order=new&limit=${DIRECTORY_PAGE}&offset=${accounts.length}`);
     page.forEach(keepPerson);
     // Somebody may have registered meanwhile, and moved the others down.
     const isNew = ({ id }) => !accounts.some((known) => known.id === id);

@@ -17,7 +17,7 @@ use flate2::write::GzEncoder;
 use maud::html;
 
 use crate::web::error::ApiError;
-use crate::web::server::browser::cookie;
+use crate::web::server::browser::has_cookie;
 
 macro_rules! embed {
     ($($name:literal),*) => {
@@ -166,7 +166,7 @@ async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     if !matches!(method, Method::GET | Method::HEAD) || !is_ui_path(uri.path()) && !wants_html {
         return ApiError::not_found().into_response();
     }
-    let session = if cookie(&headers).is_some() { "yes" } else { "no" };
+    let session = if has_cookie(&headers) { "yes" } else { "no" };
     let text = PAGE.replace(SESSION_MARK, session);
     let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
     (status, respond("index.html", text, &Cache::Never)).into_response()

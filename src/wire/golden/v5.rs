@@ -3,7 +3,7 @@
 use super::tagged::{post_id, post_view, text};
 use super::{Sample, host, process, sample, status, unhex, user, vector};
 use crate::id::PublicKey;
-use crate::social::model::account::Profile;
+use crate::social::model::account::{Profile, Relationship};
 use crate::social::model::acme;
 use crate::social::model::attachment::{Attachment, Processing};
 use crate::social::model::collection::Collection;
@@ -12,7 +12,7 @@ use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, Remo
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
-use crate::social::model::query::Query;
+use crate::social::model::query::{DirectoryOrder, Query, Related, TimeRange};
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::model::tagged;
@@ -53,6 +53,32 @@ fn membership() -> Vec<Sample> {
         record(&Grant { founder: user(), name: host(), issued: 400, expires: 500, configuration: user() }),
         record(&Removal { id: user() }),
         record(&ConfigurationPart { configuration: user(), index: 1, bytes: vec![1, 2] }),
+    ]
+}
+
+fn lists_and_tokens() -> Vec<Sample> {
+    let range = TimeRange { before: Some(Hlc(500)), after: Some(Hlc(400)), from_oldest: true, limit: 20 };
+    let query = |name, query| sample(name, RequestBody::Query(query));
+    let response = |name, response| sample(name, Response::Queried(response));
+    let record = |collection: Collection, key| {
+        let record = Record { collection, key, value: Value::Text(text()) };
+        sample(&format!("Record.{collection:?}"), Payload::Record(record))
+    };
+    let familiar = Related::FamiliarFollowers("ann".into());
+    let suspended = Relationship { suspended: Some(true), ..Relationship::default() };
+    let mut boost = post_view();
+    boost.details.boost_visibility = "unlisted".parse().ok();
+    vec![
+        query("Query.RelatedByTime", Query::RelatedByTime(familiar, range, Some("bob".into()))),
+        query("Query.FollowedTagsByTime", Query::FollowedTagsByTime(range)),
+        query("Query.Directory", Query::Directory { order: DirectoryOrder::New, offset: 40, limit: 20 }),
+        query("Query.AppToken", Query::AppToken(user())),
+        response("Queried.DatedProfiles", QueryResponse::DatedProfiles(vec![(Hlc(400), Profile::default())])),
+        response("Queried.DatedTags", QueryResponse::DatedTags(vec![(Hlc(400), "tea".into())])),
+        response("Queried.Relationships.suspended", QueryResponse::Relationships(vec![suspended])),
+        response("Queried.Posts.boost", QueryResponse::Posts { posts: vec![boost], more: false, cursor: vector() }),
+        record(Collection::AppToken, RecordKey::Own),
+        record(Collection::BoostVisibility, RecordKey::Post(post_id())),
     ]
 }
 
@@ -188,6 +214,7 @@ fn every_version_5_message_is_read_from_its_bytes() {
     let samples = [
         // One list for each feature.
         cluster_records(),
+        lists_and_tokens(),
         health(),
         membership(),
         attachments(),

@@ -10,6 +10,7 @@ use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Links, Page, PageParams, PageSize};
+use crate::web::api::common::users;
 use crate::web::entities::notification::{KINDS, has_numeric_id, type_name};
 use crate::web::error::ApiResult;
 use crate::web::ids;
@@ -31,7 +32,15 @@ pub(crate) struct Filter {
 impl Filter {
     fn wants(&self, kind: &str) -> bool {
         let has = |kinds: &[String]| kinds.iter().any(|one| one == kind);
-        (self.types.is_empty() || has(&self.types)) && !has(&self.exclude_types)
+        (self.types.iter().all(String::is_empty) || has(&self.types)) && !has(&self.exclude_types)
+    }
+
+    /// The name of the account that `account_id` selects.
+    async fn account(&self, caller: &Caller) -> ApiResult<Option<String>> {
+        match &self.account_id {
+            Some(id) => Ok(Some(users::find(caller, id).await?.name)),
+            None => Ok(None),
+        }
     }
 }
 
@@ -42,10 +51,7 @@ pub(crate) async fn page(
     filter: &Filter,
     group: impl Fn(&Notification) -> String + Copy,
 ) -> ApiResult<(Vec<Notification>, Links)> {
-    let of = match filter.account_id.as_deref().and_then(ids::user_ref) {
-        Some(name) => Some(caller.client.profile(Some(name)).await?.name),
-        None => None,
-    };
+    let of = filter.account(caller).await?;
     let is_kind = |kind| filter.wants(kind);
     if !KINDS.into_iter().any(is_kind) {
         // Searching for an unsupported type would scan every notification.
@@ -119,12 +125,29 @@ pub(crate) async fn find(caller: &Caller, timestamp: Hlc) -> ApiResult<Option<No
     Ok(one.or_else(|| found.iter().find(|one| has_numeric_id(one, timestamp.0))).cloned())
 }
 
-/// The notifications of the requested types that are neither read nor cleared.
-pub(crate) async fn unread(caller: &Caller, filter: &Filter) -> ApiResult<Vec<Notification>> {
+/// The number of groups among the selected notifications that are neither read nor cleared, up to the requested limit.
+pub(crate) async fn unread_count(
+    caller: &Caller,
+    params: &PageParams,
+    filter: &Filter,
+    group: impl Fn(&Notification) -> String,
+) -> ApiResult<usize> {
+    let (limit, of) = (to_usize(params.limit(PageSize::UNREAD)), filter.account(caller).await?);
     let cleared = stored_timestamp(&caller.client, Collection::NotificationsCleared).await?;
-    let mut found = caller.client.notifications(ReadOnes::LeftOut, None).await?.0;
-    found.retain(|one| one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)));
-    Ok(found)
+    let is_wanted = |one: &&Notification| {
+        one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by)
+    };
+    let (mut groups, mut before) = (BTreeSet::new(), None);
+    for _ in 0..QUERIES_MAX {
+        let batch = caller.client.notifications(ReadOnes::LeftOut, before).await?.0;
+        groups.extend(batch.iter().filter(is_wanted).map(&group));
+        if groups.len() >= limit || batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX) {
+            break;
+        }
+        before = batch.last().map(|last| last.timestamp);
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+    Ok(groups.len().min(limit))
 }
 
 /// The timestamp in one of the user's settings, or zero if it is not set.

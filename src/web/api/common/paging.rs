@@ -7,9 +7,11 @@ use axum::http::{HeaderValue, Uri, header};
 use axum::response::Response;
 use serde::Deserialize;
 
+use crate::client::v2::TimeRange;
+use crate::convert::to_usize;
 use crate::time::{Hlc, micros};
 use crate::web::ids;
-use crate::web::params::Number;
+use crate::web::params::{Cursor, Number};
 use crate::web::server::caller::Caller;
 
 /// How much later than a newer post an older post from another host may arrive.
@@ -19,9 +21,9 @@ const LATE: Duration = Duration::from_millis(500);
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct PageParams {
-    pub(crate) max_id: Option<String>,
-    pub(crate) since_id: Option<String>,
-    pub(crate) min_id: Option<String>,
+    pub(crate) max_id: Cursor,
+    pub(crate) since_id: Cursor,
+    pub(crate) min_id: Cursor,
     limit: Number,
 }
 
@@ -37,6 +39,10 @@ impl PageSize {
     pub(crate) const POSTS: Self = Self { default: 20, max: 40 };
     /// For accounts.
     pub(crate) const ACCOUNTS: Self = Self { default: 40, max: 80 };
+    /// For followed hashtags.
+    pub(crate) const TAGS: Self = Self { default: 100, max: 200 };
+    /// For the notifications that an unread count includes.
+    pub(crate) const UNREAD: Self = Self { default: 100, max: 1_000 };
     /// For notifications and their groups.
     pub(crate) const NOTIFICATIONS: Self = Self { default: 40, max: 80 };
 }
@@ -49,7 +55,7 @@ impl PageParams {
 
     /// The requested page of a list that is ordered by time.
     pub(crate) fn page(&self, size: PageSize) -> Page {
-        let timestamp = |id: &Option<String>| id.as_deref().and_then(ids::timestamp);
+        let timestamp = |id: &Cursor| id.0.map(ids::timestamp_of);
         let min = timestamp(&self.min_id);
         // `min_id` overrides `since_id`.
         let since = timestamp(&self.since_id).filter(|_| min.is_none());
@@ -74,9 +80,22 @@ impl Page {
         Self { max: Some(max), since: Some(since), min: None, until: None, limit }
     }
 
-    /// The same range, for a list that can only be read from its newest end.
-    pub(crate) fn downwards(self) -> Self {
-        Self { since: self.since.or(self.min), min: None, ..self }
+    /// The same range read from its newest end, and only below `before`, for a list that cannot be read otherwise.
+    pub(crate) fn downwards(self, before: Option<Hlc>, limit: u32) -> Self {
+        Self { max: before.or(self.max), since: self.since.or(self.min), min: None, limit, ..self }
+    }
+
+    /// The page as the cluster takes it.
+    pub(crate) fn range(&self) -> TimeRange {
+        let before = self.until.map(|until| Hlc(until.0.saturating_add(1))).or(self.max);
+        TimeRange { before, after: self.min.or(self.since), from_oldest: self.is_upwards(), limit: self.limit }
+    }
+
+    /// The links of the items that [`Self::range`] selected. The last page has no `next`.
+    pub(crate) fn links<T>(&self, items: &[(Hlc, T)]) -> Links {
+        let has_older = items.len() >= to_usize(self.limit) || self.min.or(self.since).is_some();
+        let at = |(at, _): &(Hlc, T)| *at;
+        Links::of_timestamps(items.first().map(at), items.last().filter(|_| has_older).map(at))
     }
 
     /// The exclusive upper bound.

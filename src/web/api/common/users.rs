@@ -2,24 +2,29 @@
 
 use axum::http::Uri;
 
-use crate::client::v2::{Profile, Query, Related, Relationship};
+use crate::client::v2::{Profile, Query, QueryResponse, Related, Relationship};
 use crate::convert::to_usize;
 use crate::limits;
-use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::time::Hlc;
+use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::web::entities::account::account;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::response::{empty_list, json};
 use crate::web::server::caller::Caller;
+use crate::web::server::versions::if_upgraded;
 
 /// The reference to the user with this account id. A malformed id is a 404.
 pub(crate) fn user_ref(id: &str) -> ApiResult<String> {
     ids::user_ref(id).ok_or_else(ApiError::not_found)
 }
 
-/// The references for as many of these account ids as one query can hold. Malformed ids are skipped.
-pub(crate) fn user_refs(ids: &[String]) -> Vec<String> {
-    ids.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|id| ids::user_ref(id)).collect()
+/// The references for these account ids, in batches that one query can hold. Malformed ids are skipped. Each further batch
+/// counts as a request.
+pub(crate) fn user_refs(caller: &Caller, ids: &[String]) -> ApiResult<Vec<Vec<String>>> {
+    let batches = ids.chunks(limits::ANSWER_PEOPLE_MAX);
+    batches.clone().skip(1).try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
+    Ok(batches.map(|batch| batch.iter().filter_map(|id| ids::user_ref(id)).collect()).collect())
 }
 
 /// The profile with this account id.
@@ -46,14 +51,40 @@ pub(crate) fn accounts_response(caller: &Caller, profiles: &[Profile]) -> ApiRes
     json(&profiles.iter().map(|profile| account(profile, &caller.base)).collect::<Vec<_>>())
 }
 
+/// One page of related users, the newest relation first. `None` before cluster version 5.
+pub(crate) async fn related(
+    caller: &Caller,
+    accounts: &Related,
+    page: &Page,
+    last: Option<String>,
+) -> ApiResult<Option<Vec<(Hlc, Profile)>>> {
+    let take = |response| if let QueryResponse::DatedProfiles(found) = response { Some(found) } else { None };
+    if_upgraded(caller.client.query(Query::RelatedByTime(accounts.clone(), page.range(), last), take).await)
+}
+
 /// Responds with one page of the users who are related to a user or a post.
 pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
-    // The list is ordered by account id, not by time, so nothing new appears before the first page.
-    if params.since_id.is_some() || params.min_id.is_some() {
+    let page = params.page(PageSize::ACCOUNTS);
+    // Programs written for earlier releases pass the id of the last account that they got.
+    let last = params.max_id.0.and_then(|id| ids::user_ref(&id.to_string()));
+    let Some(mut found) = related(caller, &accounts, &page, last).await? else {
+        return by_account_id(caller, uri, params, accounts).await;
+    };
+    if let Some(page) = page.wait_for_late_items(found.first().map(|(at, _)| *at)).await {
+        found = related(caller, &accounts, &page, None).await?.unwrap_or(found);
+    }
+    let links = page.links(&found);
+    let profiles: Vec<Profile> = found.into_iter().map(|(_, profile)| profile).collect();
+    Ok(with_links(accounts_response(caller, &profiles)?, caller, uri, links))
+}
+
+/// [`related_response`] before cluster version 5. The list is ordered by account id, and can only be read downwards.
+async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
+    if params.since_id.0.or(params.min_id.0).is_some() {
         return Ok(empty_list());
     }
     let limit = params.limit(PageSize::ACCOUNTS);
-    let before = params.max_id.as_deref().and_then(ids::first_user);
+    let before = params.max_id.0.and_then(|id| ids::first_user(&id.to_string()));
     let found = caller.client.profiles(Query::Related { accounts, before, limit }).await?;
     let id = |profile: &Profile| ids::of_user(profile.user);
     // The `prev` link is always empty, but some libraries fail on a page without links.

@@ -37,7 +37,7 @@ pub(super) async fn upgrade(
     // Apps send a plain GET to learn whether streaming is on another host. A 404 says that it is not.
     let upgrade = upgrade.map_err(|_| ApiError::not_found())?;
     if !subscription.stream.is_empty() {
-        subscription.list()?;
+        subscription.list(&caller)?;
     }
     // A browser sends its token as the subprotocol, and requires it to be echoed.
     let protocol = headers.get(header::SEC_WEBSOCKET_PROTOCOL).and_then(|value| value.to_str().ok());

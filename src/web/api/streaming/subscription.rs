@@ -38,8 +38,9 @@ pub(super) struct Event {
 }
 
 impl Subscription {
-    /// The list that feeds the stream. Fails for an unsupported stream.
-    pub(super) fn list(&self) -> ApiResult<StreamKind> {
+    /// The list that feeds the stream. Fails for an unsupported stream, or one outside the caller's scopes.
+    pub(super) fn list(&self, caller: &Caller) -> ApiResult<StreamKind> {
+        caller.check_scope(if self.stream == "user:notification" { "read:notifications" } else { "read:statuses" })?;
         let tag = || self.tag.clone().ok_or_else(|| ApiError::unprocessable("tag is missing"));
         Ok(match self.stream.as_str() {
             "user" => StreamKind::Home,
@@ -71,7 +72,7 @@ impl Subscription {
 
     /// Opens the feed, at the requested cursor or at the present.
     pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Stream> {
-        let list = self.list()?;
+        let list = self.list(caller)?;
         if matches!(list, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct) {
             caller.me()?;
         }
@@ -147,6 +148,7 @@ async fn event(
         StreamEvent::Deleted { created, .. } | StreamEvent::Gone { created, .. } => {
             Some(("delete", ids::of_timestamp(*created)))
         }
+        StreamEvent::Notification { .. } if caller.check_scope("read:notifications").is_err() => None,
         StreamEvent::Notification { notification: one, .. } => {
             let accounts = caller.accounts(notification::names([one])).await?;
             match notification::notification(one, &accounts, &caller.base) {

@@ -93,7 +93,7 @@ impl Related {
             Self::Of(name, collection) => v1::Related::Of(name, Setting::of(collection)?),
             Self::To(name, collection) => v1::Related::To(name, Setting::of(collection)?),
             Self::ToPost(post, collection) => v1::Related::ToPost(post, Setting::of(collection)?),
-            Self::FollowRequests => return None,
+            Self::FollowRequests | Self::FamiliarFollowers(_) => return None,
         })
     }
 }
@@ -145,6 +145,9 @@ impl Query {
             Self::FollowedTags => Question::FollowedTags,
             Self::Totals => Question::Totals,
             Self::MediaFiles(..) | Self::MediaUsage(_) => return None,
+            Self::RelatedByTime(..) | Self::FollowedTagsByTime(_) | Self::Directory { .. } | Self::AppToken(_) => {
+                return None;
+            }
             Self::Export(cursor, _) => Question::Export(cursor),
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;

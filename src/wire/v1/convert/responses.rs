@@ -196,7 +196,7 @@ impl From<Relation> for Relationship {
     fn from(Relation { user, joined, joined_by, muted, blocked }: Relation) -> Self {
         let [outgoing, incoming] =
             [joined, joined_by].map(|follows| if follows { FollowState::Following } else { FollowState::None });
-        Self { user, outgoing, incoming, muted, blocked }
+        Self { user, outgoing, incoming, muted, blocked, suspended: None }
     }
 }
 
@@ -268,6 +268,7 @@ impl QueryResponse {
                 Answer::Exported { lines: down(items, ExportItem::into_v1), cursor, more }
             }
             Self::OnlyHidden { upto } => Answer::OnlyHidden { upto },
+            Self::DatedProfiles(_) | Self::DatedTags(_) => return None,
             Self::Conversations { .. } | Self::ClusterRecords { .. } => return None,
         })
     }

@@ -1,0 +1,263 @@
+//! Every route of the API, with the scope that it needs and the parameters of which only the default is supported.
+//!
+//! The resource modules bind handlers to these routes. [`apply`] runs before each of them, and a handler without a row is
+//! unreachable. `tests/it/api_routes` checks the table against Mastodon's documentation.
+
+use axum::extract::Request;
+use axum::http::{Method, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+
+use crate::web::params::rules::{Only, Rule, Rules};
+use crate::web::server::caller::Access::{self, Public, Scope};
+
+/// The methods, the path, what a user's token needs, and the rules for parameters.
+struct Route(&'static str, &'static str, Access, &'static [Rule]);
+
+/// For handlers that never act as a user: they serve everyone, or always fail. No token has this scope.
+const NO_USER: Access = Public("none");
+
+const SIGN_UP: &[Rule] = &[Rule("agreement", Only::True, "signing up without agreeing to its rules")];
+
+const PROFILE: &[Rule] = &[
+    Rule("avatar", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
+    Rule("header", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
+    Rule("avatar_description", Only::Empty, "descriptions of avatars and headers"),
+    Rule("header_description", Only::Empty, "descriptions of avatars and headers"),
+    Rule("hide_collections", Only::False, "hiding followers and follows"),
+    Rule("indexable", Only::True, "hiding an account from search. Use unlisted posts instead"),
+    Rule("attribution_domains", Only::Empty, "author attribution"),
+    Rule("source[quote_policy]", Only::Word("nobody"), "quotes. The quote policy must be nobody"),
+];
+
+const FOLLOW: &[Rule] = &[
+    Rule("reblogs", Only::True, "hiding the boosts of an account"),
+    Rule("notify", Only::False, "notifications for every post of an account"),
+    Rule("languages", Only::Empty, "following an account in some languages only"),
+];
+
+const MUTE: &[Rule] = &[
+    Rule("notifications", Only::True, "muting an account without muting its notifications"),
+    Rule("duration", Only::Zero, "mutes that expire"),
+];
+
+const STATUS: &[Rule] = &[
+    // Only the options make a poll: some apps send its other fields with every edit.
+    Rule("poll[options]", Only::Empty, "polls"),
+    Rule("scheduled_at", Only::Empty, "scheduled posts"),
+    Rule("quoted_status_id", Only::Empty, "quotes"),
+    Rule("quote_id", Only::Empty, "quotes"),
+    Rule("quote_approval_policy", Only::WordIfPublic("nobody"), "quotes. The quote policy must be nobody"),
+];
+
+const ROUTES: &[Route] = &[
+    // Accounts
+    Route("POST", "/api/v1/accounts", NO_USER, SIGN_UP),
+    Route("GET", "/api/v1/accounts", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/familiar_followers", Scope("read:follows"), &[]),
+    Route("GET", "/api/v1/accounts/lookup", Scope("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/relationships", Scope("read:follows"), &[]),
+    Route("GET", "/api/v1/accounts/search", Scope("read:accounts"), &[]),
+    Route("PATCH", "/api/v1/accounts/update_credentials", Scope("write:accounts"), PROFILE),
+    Route("GET", "/api/v1/accounts/verify_credentials", Scope("read:accounts profile"), &[]),
+    Route("GET", "/api/v1/accounts/{id}", Public("read:accounts"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/block", Scope("write:blocks"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/endorse", Scope("write:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/endorsements", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/featured_tags", Public("read:accounts"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/follow", Scope("write:follows"), FOLLOW),
+    Route("GET", "/api/v1/accounts/{id}/followers", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/following", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/identity_proofs", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/lists", Scope("read:lists"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/mute", Scope("write:mutes"), MUTE),
+    Route("POST", "/api/v1/accounts/{id}/note", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/pin", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/remove_from_followers", Scope("write:follows"), &[]),
+    Route("GET", "/api/v1/accounts/{id}/statuses", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/unblock", Scope("write:blocks"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/unendorse", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/unfollow", Scope("write:follows"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/unmute", Scope("write:mutes"), &[]),
+    Route("POST", "/api/v1/accounts/{id}/unpin", Scope("write:accounts"), &[]),
+    Route("GET", "/api/v1/blocks", Scope("read:blocks"), &[]),
+    Route("GET", "/api/v1/directory", Public("read:accounts"), &[]),
+    Route("GET", "/api/v1/domain_blocks", Scope("read:blocks"), &[]),
+    Route("POST", "/api/v1/domain_blocks", NO_USER, &[]),
+    Route("GET", "/api/v1/endorsements", Scope("read:accounts"), &[]),
+    Route("GET", "/api/v1/follow_requests", Scope("read:follows"), &[]),
+    Route("POST", "/api/v1/follow_requests/{id}/authorize", Scope("write:follows"), &[]),
+    Route("POST", "/api/v1/follow_requests/{id}/reject", Scope("write:follows"), &[]),
+    Route("GET", "/api/v1/mutes", Scope("read:mutes"), &[]),
+    Route("GET", "/api/v1/preferences", Scope("read:accounts"), &[]),
+    Route("DELETE", "/api/v1/profile/avatar", Scope("write:accounts"), &[]),
+    Route("DELETE", "/api/v1/profile/header", Scope("write:accounts"), &[]),
+    Route("GET", "/api/v1/suggestions", Scope("read:accounts"), &[]),
+    Route("GET", "/api/v2/suggestions", Scope("read:accounts"), &[]),
+    // Statuses and media
+    Route("GET", "/api/v1/statuses", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/statuses", Scope("write:statuses"), STATUS),
+    Route("GET", "/api/v1/statuses/{id}", Scope("read:statuses"), &[]),
+    Route("PUT", "/api/v1/statuses/{id}", Scope("write:statuses"), STATUS),
+    Route("DELETE", "/api/v1/statuses/{id}", Scope("write:statuses"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/bookmark", Scope("write:bookmarks"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/context", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/favourite", Scope("write:favourites"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/favourited_by", Scope("read:statuses read:accounts"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/history", Scope("read:statuses"), &[]),
+    Route("GET POST PUT DELETE", "/api/v1/statuses/{id}/interaction_policy", NO_USER, &[]),
+    Route("POST", "/api/v1/statuses/{id}/mute", Scope("write:mutes"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/pin", Scope("write:accounts"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/quotes", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/reblog", Scope("write:statuses"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/reblogged_by", Scope("read:statuses read:accounts"), &[]),
+    Route("GET", "/api/v1/statuses/{id}/source", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/translate", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/unbookmark", Scope("write:bookmarks"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/unfavourite", Scope("write:favourites"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/unmute", Scope("write:mutes"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/unpin", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/statuses/{id}/unreblog", Scope("write:statuses"), &[]),
+    Route("GET", "/api/v1/scheduled_statuses", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/scheduled_statuses", NO_USER, &[]),
+    Route("POST", "/api/v1/media", Scope("write:media"), &[]),
+    Route("POST", "/api/v2/media", Scope("write:media"), &[]),
+    Route("GET", "/api/v1/media/{id}", Scope("write:media read"), &[]),
+    Route("PUT PATCH DELETE", "/api/v1/media/{id}", Scope("write:media"), &[]),
+    // Timelines, hashtags and search
+    Route("GET", "/api/v1/bookmarks", Scope("read:bookmarks"), &[]),
+    Route("GET", "/api/v1/conversations", Scope("read:statuses"), &[]),
+    Route("DELETE", "/api/v1/conversations/{id}", Scope("write:conversations"), &[]),
+    Route("POST", "/api/v1/conversations/{id}/read", Scope("write:conversations"), &[]),
+    Route("POST", "/api/v1/conversations/{id}/unread", Scope("write:conversations"), &[]),
+    Route("GET", "/api/v1/favourites", Scope("read:favourites"), &[]),
+    Route("GET", "/api/v1/featured_tags", Scope("read:accounts"), &[]),
+    Route("POST", "/api/v1/featured_tags", NO_USER, &[]),
+    Route("GET", "/api/v1/featured_tags/suggestions", Scope("read:accounts"), &[]),
+    Route("GET", "/api/v1/filters", Scope("read:filters"), &[]),
+    Route("POST", "/api/v1/filters", NO_USER, &[]),
+    Route("GET", "/api/v2/filters", Scope("read:filters"), &[]),
+    Route("POST", "/api/v2/filters", NO_USER, &[]),
+    Route("GET", "/api/v1/followed_tags", Scope("read:follows"), &[]),
+    Route("GET", "/api/v1/lists", Scope("read:lists"), &[]),
+    Route("POST", "/api/v1/lists", NO_USER, &[]),
+    Route("GET", "/api/v1/markers", Scope("read:statuses"), &[]),
+    Route("POST", "/api/v1/markers", Scope("write:statuses"), &[]),
+    Route("GET", "/api/v2/search", Scope("read:search"), &[]),
+    Route("GET", "/api/v1/streaming", Scope("read:statuses read:notifications"), &[]),
+    Route("GET", "/api/v1/streaming/health", NO_USER, &[]),
+    Route("GET", "/api/v1/streaming/{*stream}", Scope("read:statuses read:notifications"), &[]),
+    Route("GET", "/api/v1/tags/{name}", Public("read:follows"), &[]),
+    Route("POST", "/api/v1/tags/{name}/feature", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/tags/{name}/follow", Scope("write:follows"), &[]),
+    Route("POST", "/api/v1/tags/{name}/unfeature", Scope("write:accounts"), &[]),
+    Route("POST", "/api/v1/tags/{name}/unfollow", Scope("write:follows"), &[]),
+    Route("GET", "/api/v1/timelines/home", Scope("read:statuses"), &[]),
+    Route("GET", "/api/v1/timelines/public", Scope("read:statuses"), &[]),
+    Route("GET", "/api/v1/timelines/tag/{tag}", Scope("read:statuses"), &[]),
+    // Notifications
+    Route("GET", "/api/v1/notifications", Scope("read:notifications"), &[]),
+    Route("POST", "/api/v1/notifications/clear", Scope("write:notifications"), &[]),
+    Route("GET", "/api/v1/notifications/policy", Scope("read:notifications"), &[]),
+    Route("PUT", "/api/v1/notifications/policy", NO_USER, &[]),
+    Route("GET", "/api/v1/notifications/requests", Scope("read:notifications"), &[]),
+    Route("POST", "/api/v1/notifications/requests", NO_USER, &[]),
+    Route("GET", "/api/v1/notifications/unread_count", Scope("read:notifications"), &[]),
+    Route("GET", "/api/v1/notifications/{id}", Scope("read:notifications"), &[]),
+    Route("GET POST PUT DELETE", "/api/v1/notifications/{id}/dismiss", NO_USER, &[]),
+    Route("GET", "/api/v2/notifications", Scope("read:notifications"), &[]),
+    Route("GET", "/api/v2/notifications/policy", Scope("read:notifications"), &[]),
+    Route("PATCH", "/api/v2/notifications/policy", NO_USER, &[]),
+    Route("GET", "/api/v2/notifications/unread_count", Scope("read:notifications"), &[]),
+    Route("GET", "/api/v2/notifications/{group}", Scope("read:notifications"), &[]),
+    Route("GET", "/api/v2/notifications/{group}/accounts", Scope("read:notifications"), &[]),
+    Route("GET POST PUT DELETE", "/api/v2/notifications/{group}/dismiss", NO_USER, &[]),
+    Route("GET POST PUT DELETE", "/api/v1/push/subscription", NO_USER, &[]),
+    // The server and its apps
+    Route("GET", "/api/v1/announcements", NO_USER, &[]),
+    Route("POST", "/api/v1/apps", NO_USER, &[]),
+    Route("GET", "/api/v1/apps/verify_credentials", NO_USER, &[]),
+    Route("GET", "/api/v1/custom_emojis", NO_USER, &[]),
+    Route("GET", "/api/v1/instance", NO_USER, &[]),
+    Route("GET", "/api/v2/instance", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/activity", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/domain_blocks", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/extended_description", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/languages", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/peers", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/privacy_policy", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/rules", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/translation_languages", NO_USER, &[]),
+    Route("GET POST PUT DELETE", "/api/v1/reports", NO_USER, &[]),
+    Route("GET", "/api/v1/trends", NO_USER, &[]),
+    Route("GET", "/api/v1/trends/links", NO_USER, &[]),
+    Route("GET", "/api/v1/trends/statuses", NO_USER, &[]),
+    Route("GET", "/api/v1/trends/tags", NO_USER, &[]),
+    Route("GET", "/.well-known/host-meta", NO_USER, &[]),
+    Route("GET", "/.well-known/nodeinfo", NO_USER, &[]),
+    Route("GET", "/.well-known/oauth-authorization-server", NO_USER, &[]),
+    Route("GET", "/.well-known/webfinger", Public("read:accounts"), &[]),
+    Route("GET", "/health", NO_USER, &[]),
+    Route("GET", "/nodeinfo/2.0", NO_USER, &[]),
+    // Gaggle's own. The handlers of all but the status require a browser session.
+    Route("GET", "/api/gaggle/access", Scope("read"), &[]),
+    Route("DELETE", "/api/gaggle/access/{id}", Scope("write"), &[]),
+    Route("DELETE", "/api/gaggle/account", Scope("write"), &[]),
+    Route("POST", "/api/gaggle/password", Scope("write"), &[]),
+    Route("GET", "/api/gaggle/status", Scope("read"), &[]),
+];
+
+/// Whether a path fits a pattern, which has at most one placeholder.
+fn fits(pattern: &str, path: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('{') else { return pattern == path };
+    let end = rest.split_once('}').map_or("", |(_, end)| end);
+    let value = path.strip_prefix(start).and_then(|path| path.strip_suffix(end));
+    value.is_some_and(|value| rest.starts_with('*') || !value.contains('/'))
+}
+
+/// The rows for a path. As in the router, a fixed segment takes precedence over a placeholder.
+fn rows(path: &str) -> impl Iterator<Item = &'static Route> + use<> {
+    let patterns = ROUTES.iter().map(|route| route.1).filter(|pattern| fits(pattern, path));
+    let pattern = patterns.max_by_key(|pattern| pattern.find('{').unwrap_or(usize::MAX));
+    ROUTES.iter().filter(move |route| Some(route.1) == pattern)
+}
+
+/// Attaches a request's row to it, for the extractors that enforce the row.
+pub(super) async fn apply(mut request: Request, next: Next) -> Response {
+    let method = if request.method() == Method::HEAD { "GET" } else { request.method().as_str() };
+    let row = rows(request.uri().path()).find(|route| route.0.split(' ').any(|allowed| allowed == method));
+    let Some(Route(_, _, access, rules)) = row else {
+        let allowed: Vec<&str> = rows(request.uri().path()).flat_map(|route| route.0.split(' ')).collect();
+        let allowed = allowed.join(",").replace("GET", "GET,HEAD");
+        return (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]).into_response();
+    };
+    request.extensions_mut().insert(*access);
+    request.extensions_mut().insert(Rules(rules));
+    next.run(request).await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::web::scopes::NAMES;
+
+    /// The router lists its paths only in its debug output.
+    #[test]
+    fn the_table_has_the_paths_of_the_router() {
+        let router = format!("{:?}", crate::web::api::resources());
+        let served: BTreeSet<&str> = router
+            .split('"')
+            .filter(|text| text.starts_with('/') && text.len() > 1 && !text.contains("axum"))
+            .collect();
+        assert_eq!(served, ROUTES.iter().map(|route| route.1).collect());
+    }
+
+    #[test]
+    fn every_scope_exists() {
+        for Route(_, path, Scope(scopes) | Public(scopes), _) in ROUTES {
+            assert!(scopes.split(' ').all(|scope| NAMES.contains(&scope) || scope == "none"), "{path}");
+        }
+    }
+}

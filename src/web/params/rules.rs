@@ -1,0 +1,52 @@
+//! Rules for documented parameters of which Gaggle supports only the default.
+
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::de::is_true;
+use crate::web::params::input::Input;
+
+/// The values of a parameter that match what Gaggle does. An empty value always does.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Only {
+    Empty,
+    True,
+    False,
+    /// Any number up to zero.
+    Zero,
+    Word(&'static str),
+    /// This word, or anything for a post that is followers-only or direct, where Mastodon ignores the parameter too.
+    WordIfPublic(&'static str),
+}
+
+/// A parameter, its supported values, and the feature that any other value asks for.
+#[derive(Debug)]
+pub(crate) struct Rule(pub(crate) &'static str, pub(crate) Only, pub(crate) &'static str);
+
+/// The rules of a route, as an extension of the request.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Rules(pub(crate) &'static [Rule]);
+
+impl Rules {
+    /// Rejects the first parameter that has an unsupported value.
+    pub(super) fn check(self, input: &Input) -> ApiResult<()> {
+        self.0.iter().find(|rule| !rule.holds(input)).map_or(Ok(()), |rule| Err(ApiError::unsupported(rule.2)))
+    }
+}
+
+impl Rule {
+    fn holds(&self, input: &Input) -> bool {
+        let last = |name: &str| input.0.get(name)?.last().map(String::as_str).filter(|value| !value.is_empty());
+        let value = last(self.0);
+        match self.1 {
+            Only::Empty => {
+                let is_part =
+                    |name: &str| name.strip_prefix(self.0).is_some_and(|rest| rest.is_empty() || rest.starts_with('['));
+                input.0.iter().filter(|(name, _)| is_part(name)).flat_map(|(_, values)| values).all(String::is_empty)
+            }
+            Only::True => value.is_none_or(is_true),
+            Only::False => !value.is_some_and(is_true),
+            Only::Zero => !value.is_some_and(|value| value.parse::<f64>().is_ok_and(|number| number > 0.0)),
+            Only::WordIfPublic(_) if matches!(last("visibility"), Some("private" | "direct")) => true,
+            Only::Word(word) | Only::WordIfPublic(word) => value.is_none_or(|value| value == word),
+        }
+    }
+}

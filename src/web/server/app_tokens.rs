@@ -1,0 +1,70 @@
+//! An app's own tokens, which the `client_credentials` grant issues. They belong to no user.
+//!
+//! A token is `app.ID.SECRET` with a random secret, and is valid while its record says so. Before cluster version 5 there are
+//! no such records, and `SECRET` is the client secret. That older form is valid until a record revokes it.
+
+use std::net::IpAddr;
+
+use axum::http::StatusCode;
+
+use crate::client::v2::{Collection, Operation, Query, QueryResponse, Value};
+use crate::client::{AckLevel, token_key};
+use crate::id::UserId;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::rate_limits::Principal;
+use crate::web::server::state::Gateway;
+use crate::web::server::versions::if_upgraded;
+use crate::web::token::{app_of_secret, secret};
+
+const VALID: &str = "valid";
+const REVOKED: &str = "revoked";
+
+/// A text that has the form of an app's own token.
+pub(crate) struct AppToken<'a> {
+    text: &'a str,
+    /// The app's client id.
+    pub(crate) app: &'a str,
+    secret: &'a str,
+}
+
+impl<'a> AppToken<'a> {
+    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+        let (app, secret) = text.strip_prefix("app.")?.split_once('.')?;
+        Some(Self { text, app, secret })
+    }
+
+    /// Whether the token was issued and not revoked.
+    pub(crate) async fn is_valid(&self, gateway: &Gateway) -> ApiResult<bool> {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
+        let state = gateway.client().query(Query::AppToken(UserId::of(&token_key(self.text))), take).await;
+        Ok(match if_upgraded(state)?.flatten() {
+            Some(state) => state.as_str() == VALID,
+            None => app_of_secret(self.secret).to_string() == self.app,
+        })
+    }
+
+    /// Fails unless the token is valid. The lookup counts against the address.
+    pub(crate) async fn authenticate(&self, gateway: &Gateway, addr: IpAddr) -> ApiResult<()> {
+        let _lookup = gateway.rate_limits.in_flight(Principal::Address(addr))?;
+        if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(addr).await) }
+    }
+
+    pub(crate) async fn revoke(&self, gateway: &Gateway) -> ApiResult<()> {
+        let message = "This token cannot be revoked until every process of the cluster is upgraded. Try again later";
+        let is_stored = store(gateway, self.text, REVOKED).await?;
+        is_stored.then_some(()).ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message))
+    }
+}
+
+/// Issues a token to an app that has proved its client secret.
+pub(crate) async fn issue(gateway: &Gateway, app: &str, client_secret: &str) -> ApiResult<String> {
+    let token = format!("app.{app}.{}", secret()?);
+    Ok(if store(gateway, &token, VALID).await? { token } else { format!("app.{app}.{client_secret}") })
+}
+
+/// Writes the state of a token to every reachable host. Returns `false` if the cluster is too old for that.
+async fn store(gateway: &Gateway, token: &str, state: &str) -> ApiResult<bool> {
+    let op = Operation::set_own(Collection::AppToken, Value::Text(state.parse().map_err(ApiError::internal)?));
+    let client = gateway.client().on_behalf_of(token_key(token));
+    Ok(if_upgraded(client.write(op).ack(AckLevel::All).await)?.is_some())
+}

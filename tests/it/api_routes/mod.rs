@@ -1,0 +1,140 @@
+//! The API against its specifications: Mastodon's documentation of every route, paging, and the OAuth RFCs.
+//!
+//! Each test has one process behind a declared proxy, so that its base URL is HTTPS.
+
+mod documented;
+mod oauth;
+mod paging;
+
+use std::net::Ipv4Addr;
+use std::thread;
+
+use serde_json::Value;
+use tokio::time::Instant;
+use ureq::Agent;
+use ureq::http::{HeaderMap, Request};
+
+use crate::harness::app::text;
+use crate::harness::site::Site;
+use crate::harness::{App, LOOK, PATIENCE};
+
+const OWN_PAGE: (&str, &str) = ("sec-fetch-site", "same-origin");
+
+/// A response. `json` is null if the body is something else.
+#[derive(Debug)]
+struct Reply {
+    status: u16,
+    headers: HeaderMap,
+    json: Value,
+}
+
+impl Reply {
+    fn header(&self, name: &str) -> &str {
+        self.headers.get(name).map_or("", |value| value.to_str().unwrap())
+    }
+
+    /// The status and the error code.
+    fn error(&self) -> (u16, &str) {
+        (self.status, self.json["error"].as_str().unwrap_or_default())
+    }
+
+    /// The path and the query of a link.
+    fn link(&self, rel: &str) -> Option<String> {
+        let link = self.header("link").split(", ").find(|link| link.ends_with(&format!("rel=\"{rel}\"")))?;
+        Some(link[link.find("/api/")?..link.find('>')?].to_owned())
+    }
+}
+
+/// Sends a request to the app's first gateway, with its token if it has one. The body is a form, unless a header differs.
+fn send(app: &App, method: &str, path: &str, headers: &[(&str, &str)], body: impl AsRef<[u8]>) -> Reply {
+    let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).timeout_global(Some(PATIENCE));
+    let agent: Agent = config.build().into();
+    let mut request = Request::builder().method(method).uri(format!("http://{}{path}", app.doors[0]));
+    let bearer = format!("Bearer {}", app.token);
+    let token = (!app.token.is_empty()).then_some(("authorization", bearer.as_str()));
+    for (name, value) in token.iter().chain(&[("content-type", "application/x-www-form-urlencoded")]).chain(headers) {
+        request.headers_mut().unwrap().insert(name.parse::<ureq::http::HeaderName>().unwrap(), value.parse().unwrap());
+    }
+    let (parts, mut body) = agent.run(request.body(body.as_ref().to_vec()).unwrap()).unwrap().into_parts();
+    // A stream never ends.
+    let is_json = parts.headers.get("content-type").is_some_and(|kind| kind.to_str().unwrap().contains("json"));
+    let json = if is_json { serde_json::from_str(&body.read_to_string().unwrap()).unwrap() } else { Value::Null };
+    Reply { status: parts.status.as_u16(), headers: parts.headers, json }
+}
+
+/// Posts a form to a path under `/api/v1`, and returns the id in the response.
+fn act(app: &App, path: &str, form: &str) -> String {
+    let reply = send(app, "POST", &format!("/api/v1/{path}"), &[], form);
+    assert_eq!(reply.status, 200, "{path}: {reply:?}");
+    reply.json["id"].as_str().unwrap_or_default().to_owned()
+}
+
+/// The same gateway with another token.
+fn with_token(app: &App, token: &str) -> App {
+    App { token: token.to_owned(), ..app.clone() }
+}
+
+/// Registers an app, and returns its credentials as a form.
+fn register_app(anonymous: &App, redirect_uris: &str, scopes: &str) -> String {
+    let form = format!("client_name=it&redirect_uris={redirect_uris}&scopes={scopes}");
+    let app = send(anonymous, "POST", "/api/v1/apps", &[], form).json;
+    format!("client_id={}&client_secret={}", text(&app["client_id"]), text(&app["client_secret"]))
+}
+
+/// Logs a browser in.
+fn log_in(user: &App, cookie: &str) -> Reply {
+    let form = format!("username={}&password=correct+horse", user.name);
+    send(&with_token(user, ""), "POST", "/login", &[OWN_PAGE, ("cookie", cookie)], form)
+}
+
+/// The cookie that a response sets first, as a browser sends it back.
+fn cookie_of(reply: &Reply) -> String {
+    reply.header("set-cookie").split(';').next().unwrap().to_owned()
+}
+
+/// Allows an authorization request in a browser.
+fn authorize(anonymous: &App, cookie: &str, request: &str) -> Reply {
+    send(anonymous, "POST", "/oauth/authorize", &[OWN_PAGE, ("cookie", cookie)], request)
+}
+
+/// The authorization code in a redirect.
+fn code_of(reply: &Reply) -> &str {
+    let code = reply.header("location").split_once("code=").unwrap_or_else(|| panic!("{reply:?}")).1;
+    code.split('&').next().unwrap()
+}
+
+/// Starts a site at cluster version 5, and returns it with an anonymous client.
+async fn start() -> (Site, App) {
+    let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
+    site.start(&["A1"]).await;
+    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    tokio::task::block_in_place(|| {
+        anonymous.get("/api/v2/instance");
+        let (app, deadline) = (register_app(&anonymous, "urn:x", "read"), Instant::now() + PATIENCE);
+        // Before that version, an app's token holds its secret.
+        let token = || send(&anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
+        while text(&token().json["access_token"]).contains(app.rsplit('=').next().unwrap()) {
+            assert!(Instant::now() < deadline, "the cluster version does not rise");
+            thread::sleep(10 * LOOK);
+        }
+    });
+    (site, anonymous)
+}
+
+/// What needs cluster version 5 falls back to the released behaviour in an older cluster.
+pub(crate) fn check_fallbacks(ann: &App, bob: &App) {
+    act(ann, &format!("accounts/{}/follow", bob.id), "");
+    act(ann, "tags/older/follow", "");
+    act(ann, &format!("statuses/{}/reblog", act(bob, "statuses", "status=older")), "visibility=unlisted");
+    assert_eq!(ann.get(&format!("/api/v1/accounts/{}/followers", bob.id))[0]["id"], ann.id);
+    assert!(ann.get("/api/v1/followed_tags").to_string().contains("older"));
+    assert_eq!(ann.get("/api/v1/directory")[0]["id"], ann.id);
+    let anonymous = with_token(ann, "");
+    let app = register_app(&anonymous, "urn:x", "read");
+    let token = send(&anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
+    let token = text(&token.json["access_token"]);
+    assert_eq!(with_token(ann, &token).get("/api/v1/apps/verify_credentials")["name"], "it");
+    let revoked = send(&anonymous, "POST", "/oauth/revoke", &[], format!("{app}&token={token}"));
+    assert_eq!(revoked.status, 503, "the app must not believe that it is revoked");
+}
