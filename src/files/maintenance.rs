@@ -28,7 +28,7 @@ use crate::social::tables::files as references;
 use crate::social::uploads::{self, Needed};
 use crate::time::micros;
 use crate::topology::Role;
-use crate::wire::files::Content;
+use crate::wire::files::{Content, Proposal};
 
 /// The pause between passes, and what each stored file adds to it, so that large sites spend little time on them.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -40,6 +40,8 @@ const PAUSE_MICROS_PER_CACHED_FILE: u64 = 100;
 const PAUSE_MICROS_PER_OBJECT: u64 = 10_000;
 /// The longest pause between two checks that the bucket works.
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(20);
+/// The time for a proposal's entries to reach all hosts. Without it, a busy cluster would hardly ever consent.
+const REPLICATION_PAUSE: Duration = Duration::from_millis(500);
 /// A file that has been needed for this long is reported as missing even before its repair was tried.
 const OVERDUE: Duration = Duration::from_secs(600);
 /// The scrub reads this many bytes per microsecond, which is megabytes per second.
@@ -229,20 +231,28 @@ impl FileServer {
         while tried != inner.hosts {
             peers.push(inner.peers.next(&mut tried).await.ok_or_else(|| io::Error::other("a host is unreachable"))?);
         }
-        let (server, store, hosts) = (self.clone(), Arc::clone(&self.store), inner.hosts.clone());
-        let (own, proposal) = blocking(move || {
-            let proposal = read(&*store, |rows| plan::propose(rows, &hosts, &unused, disk::now()))?;
-            Ok((server.consent(&proposal)?, proposal))
-        })
-        .await?;
+        let (store, hosts) = (Arc::clone(&self.store), inner.hosts.clone());
+        let proposal =
+            blocking(move || read(&*store, |rows| plan::propose(rows, &hosts, &unused, disk::now()))).await?;
+        let confirmed = self.round(&peers, self.round(&peers, proposal).await?).await?;
+        Ok(confirmed.files.into_iter().map(|(hash, _)| hash).collect())
+    }
+
+    /// Asks all hosts once, and returns what they agree to.
+    async fn round(&self, peers: &[Peer], proposal: Proposal) -> io::Result<Proposal> {
+        if proposal.files.is_empty() {
+            return Ok(proposal);
+        }
+        sleep(REPLICATION_PAUSE).await;
         let mut requests = Vec::new();
-        for peer in &peers {
+        for peer in peers {
             requests.push(peer.consent(&proposal));
         }
         let others = try_join_all(requests).await?;
         let mut consents: BTreeMap<_, _> = peers.iter().map(|peer| peer.host).zip(others).collect();
-        consents.insert(inner.host, own.into_iter().collect());
-        Ok(plan::collectable(&inner.hosts, &proposal, &consents))
+        let (server, own) = (self.clone(), proposal.clone());
+        consents.insert(self.files.0.host, blocking(move || server.consent(&own)).await?);
+        Ok(plan::agreed(&self.files.0.hosts, proposal, &consents))
     }
 
     async fn scrub(&self) {

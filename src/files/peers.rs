@@ -20,9 +20,8 @@ use super::transfer::{self, blocking};
 use crate::id::HostId;
 use crate::limits;
 use crate::net::{ClientEndpoint, Identity, Keyring, Link, RecvStream, SendStream};
-use crate::social::model::files::FileHash;
 use crate::topology::{HostSpec, Role};
-use crate::wire::files::{Content, Copies, FileRequest, FileResponse, Proposal};
+use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
 
 /// How long one process of a host has to respond before the next one is tried as well.
 const NEXT_PROCESS_AFTER: Duration = Duration::from_millis(150);
@@ -75,14 +74,10 @@ impl Peer {
     }
 
     /// The proposed files to whose deletion the host consents.
-    pub(super) async fn consent(&self, proposal: &Proposal) -> io::Result<BTreeSet<FileHash>> {
+    pub(super) async fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
         let (_out, mut input) = self.request(&FileRequest::Collect(proposal.clone())).await?;
         let response = transfer::receive(&mut input).await?;
-        if let FileResponse::Consent(files) = response {
-            Ok(files.into_iter().collect())
-        } else {
-            Err(unexpected(response))
-        }
+        if let FileResponse::Consent(consent) = response { Ok(consent) } else { Err(unexpected(response)) }
     }
 }
 
@@ -166,7 +161,9 @@ impl Peers {
     pub(super) async fn delegate(&self, request: &FileRequest) -> Option<FileResponse> {
         let peer = tokio::time::timeout(NEXT_PROCESS_AFTER, self.next(&mut BTreeSet::new())).await.ok()??;
         let (_out, mut input) = peer.request(request).await.ok()?;
-        transfer::receive_after(&mut input, RELAY_TIME_MAX).await.ok()
+        let response = transfer::receive_after(&mut input, RELAY_TIME_MAX).await;
+        tracing::debug!(?request, ?response, "the connector has relayed a file");
+        response.ok()
     }
 
     /// Copies a file to `wanted` hosts, or to all that take it if those are fewer.

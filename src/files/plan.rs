@@ -5,6 +5,9 @@
 //! - it has no live reference itself, so it has admitted no post that the proposer has yet to see;
 //! - it knows the same released references, so no upload can reach it later and be attached there.
 //!
+//! A deleted post leaves no reference, so a host may consent while it alone holds a post and its delete. All hosts are
+//! therefore asked a second time, about the entries that any of them held at first ([`agreed`]).
+//!
 //! Released references stay released, so after that only a new upload can refer to the file. That stores the file again
 //! before it writes its record, and a copy that is younger than the grace period is never deleted.
 //! A bucket's objects need the same consent. A new upload creates a new object, so only the listed ones are deleted.
@@ -20,7 +23,7 @@ use crate::replica::rows::Rows;
 use crate::social::model::files::FileHash;
 use crate::social::uploads::{self, Needed};
 use crate::time::{Wall, micros};
-use crate::wire::files::Proposal;
+use crate::wire::files::{Consent, Proposal};
 
 /// The number of shards. A file's shard is the first byte of its hash.
 const SHARDS: u64 = 256;
@@ -144,26 +147,31 @@ pub(crate) fn propose(rows: &dyn Rows, hosts: &BTreeSet<HostId>, unused: &[FileH
 }
 
 /// The proposed files that this host will never need. The proposer asks itself too.
-pub(crate) fn consent(rows: &dyn Rows, hosts: &BTreeSet<HostId>, proposal: &Proposal, now: Wall) -> Vec<FileHash> {
+pub(crate) fn consent(rows: &dyn Rows, hosts: &BTreeSet<HostId>, proposal: &Proposal, now: Wall) -> Consent {
     let meta = Meta::load(rows);
     // During a snapshot the rows are not those of the held entries: a delete among them may yet be swept.
     let is_settled = meta.snapshot.is_none() && meta.unheld.vector.is_empty();
     // The proposer has not asked a host that it does not know.
     if !is_settled || proposal.hosts != names(hosts) || !meta.vector.covers(&proposal.held) {
-        return Vec::new();
+        return Consent { files: Vec::new(), held: meta.vector };
     }
     let agreed = proposal.files.iter().filter(|(hash, known)| uploads::released(rows, *hash, now) == Some(*known));
-    agreed.map(|(hash, _)| *hash).collect()
+    Consent { files: agreed.map(|(hash, _)| *hash).collect(), held: meta.vector }
 }
 
-/// The proposed files to which every host has consented.
-pub(crate) fn collectable(
+/// The files to which every host has consented, with all entries that the hosts held. After the first round this is the
+/// proposal of the second. After the second, its files may be deleted.
+pub(crate) fn agreed(
     hosts: &BTreeSet<HostId>,
-    proposal: &Proposal,
-    consents: &BTreeMap<HostId, BTreeSet<FileHash>>,
-) -> Vec<FileHash> {
-    let is_agreed = |hash: &FileHash| hosts.iter().all(|host| consents.get(host).is_some_and(|all| all.contains(hash)));
-    proposal.files.iter().map(|(hash, _)| *hash).filter(is_agreed).collect()
+    mut proposal: Proposal,
+    consents: &BTreeMap<HostId, Consent>,
+) -> Proposal {
+    for host in hosts {
+        let files: BTreeSet<_> = consents.get(host).into_iter().flat_map(|consent| &consent.files).collect();
+        proposal.files.retain(|(hash, _)| files.contains(hash));
+    }
+    consents.values().for_each(|consent| proposal.held.merge(&consent.held));
+    proposal
 }
 
 /// The shards whose turn to be scrubbed began after `from` and by `to`, if all get one in each `period`. The clock decides,

@@ -12,9 +12,8 @@ use super::{disk, plan};
 use crate::limits;
 use crate::net::{Link, RecvStream, SendStream};
 use crate::replica::rows::Rows;
-use crate::social::model::files::FileHash;
 use crate::store::Store;
-use crate::wire::files::{Content, FileRequest, FileResponse, Proposal};
+use crate::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal};
 
 /// A host's files together with its tables.
 #[derive(Clone)]
@@ -76,11 +75,11 @@ impl FileServer {
     }
 
     /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one. Blocks.
-    pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Vec<FileHash>> {
+    pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
         let inner = &self.files.0;
         let agreed = read(&*self.store, |rows| plan::consent(rows, &inner.hosts, proposal, disk::now()))?;
         // A backup that starts later reads rows that have released the files.
-        Ok(if inner.storage.disk.is_removal_prevented()? { Vec::new() } else { agreed })
+        Ok(if inner.storage.disk.is_removal_prevented()? { Consent { files: Vec::new(), ..agreed } } else { agreed })
     }
 
     async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {

@@ -48,6 +48,18 @@ pub(crate) struct Proposal {
     pub(crate) files: Vec<(FileHash, u64)>,
 }
 
+/// A host's response to a [`Proposal`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Consent {
+    /// The proposed files that the host has released too.
+    #[n(0)]
+    pub(crate) files: Vec<FileHash>,
+    /// The entries that it holds. They include those that released the files there.
+    #[n(1)]
+    pub(crate) held: VersionVector,
+}
+
 /// What one process asks of another.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -79,9 +91,9 @@ pub(crate) enum FileResponse {
     /// The file follows.
     #[n(1)]
     Found,
-    /// The proposed files that this host has released too.
+    /// The response to a proposal.
     #[n(2)]
-    Consent(#[n(0)] Vec<FileHash>),
+    Consent(#[n(0)] Consent),
     /// Why the request failed.
     #[n(3)]
     Failed(#[n(0)] String),

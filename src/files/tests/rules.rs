@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::world::{BYTES, HOSTS, Mutant, World, names, owner};
+use super::world::{ALL, BYTES, HOSTS, Mutant, World, names, owner};
 use crate::files::plan::{self, Listed, Object, Survey};
 use crate::limits;
 use crate::service::admission::Source;
@@ -53,11 +53,15 @@ fn an_upload_expires_on_one_side_while_the_other_has_posted_it() {
             world.wait(limits::DAY * 30);
             world.propose(0);
             asked.iter().for_each(|other| world.ask(0, *other));
+            if asked.len() == HOSTS {
+                world.converge();
+            }
+            world.confirm(0, asked);
             world.finish(0);
         }
     };
-    needs_rule(Mutant::IgnoresSilentHosts, script(&[1]));
-    needs_rule(Mutant::IgnoresOwnReferences, script(&[1, 2]));
+    needs_rule(Mutant::IgnoresSilentHosts, script(&[0, 1]));
+    needs_rule(Mutant::IgnoresOwnReferences, script(&ALL));
 }
 
 #[test]
@@ -84,10 +88,40 @@ fn an_upload_that_reaches_a_host_after_its_consent_keeps_its_file() {
         world.propose(0);
         world.ask(0, 1);
         world.replicate(2, 1, usize::MAX);
-        world.request(1, world.post(upload)).unwrap();
+        let post = world.request(1, world.post(upload)).unwrap();
+        world.request(1, Operation::delete(post)).unwrap();
         world.request(2, world.end(upload)).unwrap();
         world.ask(0, 2);
+        (0..2).for_each(|host| world.replicate(2, host, usize::MAX));
+        world.confirm(0, &ALL);
         world.finish(0);
+        world.replicate(1, 2, 1);
+    });
+}
+
+/// The post may reach the others without its delete, which a lost disk can then take for good.
+#[test]
+fn a_file_stays_while_only_another_host_knows_a_post_and_its_delete() {
+    needs_rule(Mutant::SkipsSecondRound, |world| {
+        let upload = upload(world);
+        let post = world.request(2, world.post(upload)).unwrap();
+        world.request(2, Operation::delete(post)).unwrap();
+        world.wait(limits::DAY * 2);
+        world.collect(0);
+        world.replicate(2, 1, 1);
+    });
+}
+
+#[test]
+fn an_upload_whose_only_record_was_on_a_lost_disk_stays_unknown() {
+    needs_rule(Mutant::RecreatesUploads, |world| {
+        let upload = world.store(&[1, 2], 0);
+        world.request(1, world.describe(upload)).unwrap();
+        world.lose_disk(1);
+        world.converge();
+        world.wait(2 * HOUR);
+        world.collect(2);
+        world.change(0, upload);
     });
 }
 
@@ -98,6 +132,7 @@ fn the_same_content_may_be_uploaded_again_during_a_round() {
         world.wait(2 * HOUR);
         world.propose(0);
         (1..HOSTS).for_each(|other| world.ask(0, other));
+        world.confirm(0, &ALL);
         let again = world.store(&[1, 0], 0);
         world.request(1, world.describe(again)).unwrap();
         world.finish(0);
@@ -111,6 +146,7 @@ fn agree_to_delete_an_object(world: &mut World) {
     world.wait(2 * HOUR);
     world.propose(0);
     (1..HOSTS).for_each(|other| world.ask(0, other));
+    world.confirm(0, &ALL);
 }
 
 #[test]
@@ -166,9 +202,9 @@ fn a_host_with_other_peers_does_not_consent() {
     let upload = world.store(&[0], 0);
     let (rows, hash, now) = (&world.hosts[0].rows, world.uploads[upload].hash, world.clock(0));
     let proposal = plan::propose(rows, &names(), &[hash], now);
-    assert_eq!(plan::consent(rows, &names(), &proposal, now), [hash]);
+    assert_eq!(plan::consent(rows, &names(), &proposal, now).files, [hash]);
     let more: BTreeSet<_> = names().into_iter().chain(["new".parse().unwrap()]).collect();
-    assert_eq!(plan::consent(rows, &more, &proposal, now), []);
+    assert_eq!(plan::consent(rows, &more, &proposal, now).files, []);
 }
 
 #[test]

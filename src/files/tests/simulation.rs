@@ -80,7 +80,8 @@ impl Run {
                 let reachable = (0..HOSTS).filter(|other| self.sides[*other] == self.sides[host]);
                 reachable.for_each(|other| self.world.ask(host, other));
             }
-            85..91 => self.world.finish(host),
+            85..87 => self.world.advance(host),
+            87..91 => self.complete_round(host),
             91..95 => self.wait_long(),
             95..97 => self.sides = [0, self.below(2), self.below(3) / 2],
             97 => self.sides = [0; HOSTS],
@@ -91,6 +92,17 @@ impl Run {
         let world = &self.world;
         self.catching_up
             .take_if(|host| world.hosts.iter().all(|other| world.hosts[*host].held().covers(&other.held())));
+    }
+
+    /// Runs a host's second round without disturbance, after the pause in which reachable hosts exchange their entries.
+    fn complete_round(&mut self, host: usize) {
+        if self.world.hosts[host].round.is_some() {
+            let reachable: Vec<_> = (0..HOSTS).filter(|other| self.sides[*other] == self.sides[host]).collect();
+            reachable.iter().for_each(|other| self.world.replicate(*other, host, usize::MAX));
+            reachable.iter().for_each(|other| self.world.replicate(host, *other, usize::MAX));
+            self.world.confirm(host, &reachable);
+            self.world.finish(host);
+        }
     }
 
     /// Does what an operator does, now and then.
@@ -111,7 +123,6 @@ impl Run {
         let roll = self.below(20);
         self.trace
             .push(format!("  action {roll}, upload {upload:?}, post {:?}", post.as_ref().map(|post| &post.request)));
-        let skips_read = self.world.mutant == Some(Mutant::RecreatesUploads);
         let op = match (roll, upload, post) {
             (0..3, _, _) => {
                 let (hosts, content) = ([host].into_iter().chain(peer).collect::<Vec<_>>(), self.below(4));
@@ -123,8 +134,7 @@ impl Run {
                 return self.recorded.extend(written.map(|_| upload));
             }
             (7..10, Some(upload), _) => return self.posts.extend(self.world.request(host, self.world.post(upload))),
-            // A gateway reads an upload's record before it changes it.
-            (10, Some(upload), _) if skips_read || self.world.has_record(host, upload) => self.world.describe(upload),
+            (10, Some(upload), _) => return self.world.change(host, upload),
             (11..14, Some(upload), _) => self.world.end(upload),
             (14, Some(upload), Some(post)) => self.world.edit(post, upload),
             (15, Some(upload), _) => self.world.avatar(upload),
@@ -250,12 +260,4 @@ fn the_simulation_catches_its_mutants() {
         println!("{storage:?}, {mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");
     }
-}
-
-/// In this run a lost disk has the only copy of an upload's record, so the other hosts collect its file.
-#[test]
-fn a_gateway_must_read_an_upload_before_it_changes_it() {
-    simulate(659, Storage::Disks, None).unwrap();
-    let reason = simulate(659, Storage::Disks, Some(Mutant::RecreatesUploads)).unwrap_err();
-    assert!(reason.contains("has lost its copy"), "{reason}");
 }

@@ -23,9 +23,10 @@ use crate::social::model::record::Value;
 use crate::social::tables::records;
 use crate::social::uploads;
 use crate::time::{Wall, micros};
-use crate::wire::files::Proposal;
+use crate::wire::files::{Consent, Proposal};
 
 pub(super) const HOSTS: usize = 3;
+pub(super) const ALL: [usize; HOSTS] = [0, 1, 2];
 /// The bucket's number among the holders of copies, which are otherwise hosts.
 pub(super) const BUCKET: usize = HOSTS;
 /// The size of every file.
@@ -43,6 +44,8 @@ pub(super) enum Mutant {
     IgnoresOwnReferences,
     /// A host consents although it knows other references than the proposer.
     IgnoresFingerprint,
+    /// The hosts are asked only once.
+    SkipsSecondRound,
     /// A file may be deleted as soon as it is stored.
     HasNoGrace,
     /// The age of a file is not checked again when it is deleted.
@@ -77,7 +80,9 @@ pub(super) struct Round {
     proposal: Proposal,
     /// The unused objects, as they were listed before.
     objects: BTreeMap<FileHash, Object>,
-    consents: BTreeMap<HostId, BTreeSet<FileHash>>,
+    consents: BTreeMap<HostId, Consent>,
+    /// Whether the hosts are being asked for the second time.
+    is_second: bool,
 }
 
 /// An upload whose files are stored.
@@ -96,7 +101,7 @@ pub(super) struct World {
     pub(super) collected: usize,
     now: Wall,
     requests: u32,
-    pub(super) mutant: Option<Mutant>,
+    mutant: Option<Mutant>,
 }
 
 pub(super) fn owner() -> UserId {
@@ -238,10 +243,13 @@ impl World {
         Operation::set(Collection::Upload, attachment.files.id.key(), Value::of(attachment))
     }
 
-    /// Whether a host has any write of an upload's record.
-    pub(super) fn has_record(&self, host: usize, upload: usize) -> bool {
+    /// Changes an upload as a gateway does, which first reads its record.
+    pub(super) fn change(&mut self, host: usize, upload: usize) {
         let key = self.uploads[upload].attachment.files.id.key();
-        records::last(&self.hosts[host].rows, owner(), Collection::Upload, &key).is_some()
+        let is_known = records::last(&self.hosts[host].rows, owner(), Collection::Upload, &key).is_some();
+        if is_known || self.mutant == Some(Mutant::RecreatesUploads) {
+            let _ = self.request(host, self.describe(upload));
+        }
     }
 
     /// The tombstone of an upload.
@@ -328,7 +336,7 @@ impl World {
         }
         let unused: Vec<_> = self.survey(host).unused.into_iter().chain(objects.keys().copied()).collect();
         let proposal = plan::propose(&self.hosts[host].rows, &names(), &unused, self.clock(host));
-        self.hosts[host].round = Some(Round { proposal, objects, consents: BTreeMap::new() });
+        self.hosts[host].round = Some(Round { proposal, objects, consents: BTreeMap::new(), is_second: false });
         self.ask(host, host);
     }
 
@@ -346,19 +354,45 @@ impl World {
         }
         let mut consent = plan::consent(rows, &names(), &proposal, now);
         if self.mutant == Some(Mutant::IgnoresOwnReferences) && self.hosts[other].held().covers(&proposal.held) {
-            consent = proposal.files.iter().map(|(hash, _)| *hash).collect();
+            consent.files = proposal.files.iter().map(|(hash, _)| *hash).collect();
         }
         if let Some(Round { consents, .. }) = &mut self.hosts[host].round {
-            consents.entry(name(other)).or_insert_with(|| consent.into_iter().collect());
+            consents.entry(name(other)).or_insert(consent);
         }
     }
 
-    /// Ends a round, and deletes what was agreed.
-    pub(super) fn finish(&mut self, host: usize) {
-        let Some(Round { proposal, objects, consents }) = self.hosts[host].round.take() else { return };
+    /// Ends a round, and returns the next one with what was agreed.
+    fn tally(&mut self, host: usize) -> Option<Round> {
+        let Round { proposal, objects, consents, .. } = self.hosts[host].round.take()?;
         let asked =
             if self.mutant == Some(Mutant::IgnoresSilentHosts) { consents.keys().copied().collect() } else { names() };
-        for hash in plan::collectable(&asked, &proposal, &consents) {
+        let proposal = plan::agreed(&asked, proposal, &consents);
+        Some(Round { proposal, objects, consents: BTreeMap::new(), is_second: true })
+    }
+
+    fn needs_second_round(&self, host: usize) -> bool {
+        self.mutant != Some(Mutant::SkipsSecondRound)
+            && self.hosts[host].round.as_ref().is_some_and(|round| !round.is_second)
+    }
+
+    /// Begins the second round, or ends it.
+    pub(super) fn advance(&mut self, host: usize) {
+        if self.needs_second_round(host) { self.confirm(host, &[host]) } else { self.finish(host) }
+    }
+
+    /// Begins the second round, unless it has begun, and asks these hosts.
+    pub(super) fn confirm(&mut self, host: usize, asked: &[usize]) {
+        if self.needs_second_round(host) {
+            self.hosts[host].round = self.tally(host);
+        }
+        asked.iter().for_each(|other| self.ask(host, *other));
+    }
+
+    /// Ends the second round, and deletes what was agreed.
+    pub(super) fn finish(&mut self, host: usize) {
+        assert!(!self.needs_second_round(host));
+        let Some(Round { proposal, objects, .. }) = self.tally(host) else { return };
+        for (hash, _) in proposal.files {
             if let Some(object) = objects.get(&hash) {
                 let is_by_hash = self.mutant == Some(Mutant::DeletesByHash);
                 self.bucket.retain(|other| if is_by_hash { other.hash != hash } else { other != object });
@@ -373,10 +407,11 @@ impl World {
         }
     }
 
-    /// A whole round with all hosts.
+    /// Both rounds with all hosts.
     pub(super) fn collect(&mut self, host: usize) {
         self.propose(host);
         (0..HOSTS).for_each(|other| self.ask(host, other));
+        self.confirm(host, &ALL);
         self.finish(host);
     }
 

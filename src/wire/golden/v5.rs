@@ -19,7 +19,7 @@ use crate::social::model::tagged;
 use crate::social::model::text::Syntax;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
-use crate::wire::files::{Content, Copies, FileRequest, FileResponse, Proposal};
+use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
 
@@ -189,6 +189,7 @@ fn files() -> Vec<Sample> {
         sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
     };
     let proposal = Proposal { hosts: vec![host().to_string()], held: vector(), files: vec![(hash, 500)] };
+    let consent = Consent { files: vec![hash], held: proposal.held.clone() };
     vec![
         record(Collection::Upload, id.key()),
         record(Collection::Avatar, RecordKey::Own),
@@ -200,7 +201,7 @@ fn files() -> Vec<Sample> {
         sample("File.Collect", Body(FileRequest::Collect(proposal))),
         sample("File.Stored", Body(FileResponse::Stored)),
         sample("File.Found", Body(FileResponse::Found)),
-        sample("File.Consent", Body(FileResponse::Consent(vec![hash]))),
+        sample("File.Consent", Body(FileResponse::Consent(consent))),
         sample("File.Failed", Body(FileResponse::Failed("why".into()))),
         sample("File.Push", Body(FileRequest::Push(content))),
         sample("File.Pull", Body(FileRequest::Pull(content))),
