@@ -3,6 +3,9 @@
 //! A conversion of our own value cannot fail. If one does, the process ends with the reason: an empty or wrong value in
 //! its place would be stored and sent to other hosts. Bytes from outside may be anything, so [`decode`] gives an error.
 
+pub(crate) mod path;
+pub(crate) mod text;
+
 use std::net::{IpAddr, Ipv4Addr};
 
 use data_encoding::BASE64URL_NOPAD;

@@ -11,6 +11,11 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// The wire and cluster version that adds the cluster's own records, process reports and media.
 pub(crate) const VERSION_5: u16 = 5;
 
+// Input files.
+
+/// Bytes of a topology, profile, certificate or other configuration file: 25 times the largest topology. More is rejected unread.
+pub(crate) const CONFIGURATION_BYTES_MAX: usize = 1 << 20;
+
 // The cluster.
 
 /// Hashtags and mentions of a post by which it is found. Each is a row.

@@ -2,12 +2,13 @@
 //!
 //! A thread reads standard input, because a read of a terminal or a pipe cannot be cancelled.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::Read;
 
 use tokio::sync::mpsc;
 
 use crate::cli::failure::Failure;
 use crate::client::text::{TextError, compose};
+use crate::convert::text::{InvalidLine, Lines};
 use crate::id::PostText;
 
 /// Lines that wait to be taken.
@@ -23,7 +24,7 @@ const SHORTEN: &str = "the limit is 1,000 characters";
 pub(crate) struct Line {
     /// From 1.
     pub(crate) number: u64,
-    /// Without its end; a failure if it is not UTF-8 or too long.
+    /// Without its end; a failure if it cannot be decoded or is too long.
     pub(crate) text: Result<String, Failure>,
 }
 
@@ -36,13 +37,13 @@ pub(crate) fn lines() -> mpsc::Receiver<Line> {
 pub(crate) fn lines_of(input: impl Read + Send + 'static) -> mpsc::Receiver<Line> {
     let (sender, receiver) = mpsc::channel(LINES_WAITING_MAX);
     let read = move || {
-        let mut input = BufReader::new(input);
+        let mut input = Lines::new(input, LINE_BYTES_MAX);
         let mut number = 0;
         loop {
             number += 1;
-            let (text, broken) = match next_line(&mut input) {
+            let (text, broken) = match input.next_line() {
                 Ok(None) => return,
-                Ok(Some(text)) => (text, false),
+                Ok(Some(text)) => (text.map_err(invalid_line), false),
                 Err(error) => (Err(Failure::failed(format!("cannot read the input: {error}"))), true),
             };
             if sender.blocking_send(Line { number, text }).is_err() || broken {
@@ -55,31 +56,11 @@ pub(crate) fn lines_of(input: impl Read + Send + 'static) -> mpsc::Receiver<Line
     receiver
 }
 
-/// The next line. One that is too long is skipped up to its end.
-fn next_line(input: &mut impl BufRead) -> std::io::Result<Option<Result<String, Failure>>> {
-    let mut bytes = Vec::new();
-    let limit = u64::try_from(LINE_BYTES_MAX).unwrap_or(u64::MAX);
-    if input.by_ref().take(limit).read_until(b'\n', &mut bytes)? == 0 {
-        return Ok(None);
-    }
-    if bytes.last() == Some(&b'\n') {
-        bytes.pop();
-        if bytes.last() == Some(&b'\r') {
-            bytes.pop();
-        }
-    } else if bytes.len() >= LINE_BYTES_MAX {
-        let mut more: Vec<u8> = Vec::new();
-        while more.last() != Some(&b'\n') {
-            more.clear();
-            if input.by_ref().take(limit).read_until(b'\n', &mut more)? == 0 {
-                break;
-            }
-        }
-        let message = format!("the line is longer than {LINE_BYTES_MAX} bytes");
-        return Ok(Some(Err(Failure::usage(message).hint(SHORTEN))));
-    }
-    let text = String::from_utf8(bytes);
-    Ok(Some(text.map_err(|_| Failure::usage("the line is not valid UTF-8").hint("convert it, for example with iconv"))))
+fn invalid_line(error: InvalidLine) -> Failure {
+    Failure::usage(error.to_string()).hint(match error {
+        InvalidLine::TooLong(_) => SHORTEN,
+        InvalidLine::Encoding => "convert it to UTF-8, for example with iconv",
+    })
 }
 
 /// Checks the text of a post that has no content warning.
@@ -125,18 +106,6 @@ pub(crate) fn option_in(text: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn lines_are_bounded_and_the_rest_goes_on() {
-        let long = "x".repeat(3 * LINE_BYTES_MAX);
-        let text = [b"one\r\n\n", long.as_bytes(), b"\n\xff\nlast"].concat();
-        let mut input = &text[..];
-        let mut lines = Vec::new();
-        while let Some(line) = next_line(&mut input).unwrap() {
-            lines.push(line.ok());
-        }
-        assert_eq!(lines, [Some("one".into()), Some(String::new()), None, None, Some("last".into())]);
-    }
 
     #[test]
     fn a_refused_text_says_why() {

@@ -1,11 +1,12 @@
 //! The command line: parses the arguments, runs a verb, prints the result.
 //!
 //! Each verb is a file in [`verbs`]. They share, from the bottom up: [`escape`] and [`output`] (what is printed), [`failure`]
-//! (errors and exit statuses), [`options`] (flags), [`input`], [`posts`], [`short_id`] and [`when`] (texts, posts and times as
+//! (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`] and [`when`] (texts, posts and times as
 //! people type them), [`profile`] and [`context`] (who asks which cluster), [`reach`] (what people are told while nobody
 //! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (the bridge to the operator tools), and
 //! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
 
+mod arguments;
 mod attachments;
 mod chat;
 mod cluster;
@@ -60,7 +61,7 @@ struct Program {
 /// The whole command line, with every verb.
 fn command_line() -> clap::Command {
     let program = Program::command().subcommands(verbs::all().map(verbs::Entry::command));
-    complete::attach(program.help_template(help_template()))
+    complete::attach(arguments::as_typed(program).help_template(help_template()))
 }
 
 /// The layout of `gaggle --help`. It groups the commands and leaves the rest to `gaggle man`, to fit one screen.

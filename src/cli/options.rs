@@ -8,6 +8,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tracing_subscriber::EnvFilter;
 
+use crate::cli::arguments::typed_path;
 use crate::cli::failure::Failure;
 use crate::cli::output::Output;
 use crate::client::v2::{Client, Visibility};
@@ -44,14 +45,14 @@ impl GlobalOptions {
     /// Takes from the environment what no flag says. An empty variable counts as not set, as for GAGGLE_HOME and NO_COLOR;
     /// clap's own way would refuse it.
     pub(crate) fn fill_in(&mut self, variable: impl Fn(&str) -> Option<OsString>) -> Result<(), Failure> {
-        let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
+        let variable = |name: &str| variable(name).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty());
         if self.topology.is_none() {
-            self.topology = variable("GAGGLE_TOPOLOGY").map(PathBuf::from);
+            self.topology = variable("GAGGLE_TOPOLOGY").map(typed_path);
         }
         if self.profile.is_none()
             && let Some(name) = variable("GAGGLE_AS")
         {
-            let parsed = name.to_string_lossy().parse();
+            let parsed = name.to_string_lossy().trim().parse();
             let refused =
                 |error| Failure::usage(format!("GAGGLE_AS: {error}")).hint("`gaggle profiles` lists the profiles");
             self.profile = Some(parsed.map_err(refused)?);
@@ -79,7 +80,7 @@ impl RequestOptions {
 pub(crate) fn visibility() -> impl TypedValueParser<Value = Visibility> {
     let followers = PossibleValue::new("followers").alias("private");
     PossibleValuesParser::new(["public".into(), "unlisted".into(), followers, "direct".into()])
-        .try_map(|text| text.parse::<Visibility>())
+        .try_map(|text| text.to_ascii_lowercase().parse::<Visibility>())
 }
 
 /// `--log`, for verbs that start processes.
@@ -93,8 +94,8 @@ pub(crate) struct LogOptions {
 impl LogOptions {
     /// The filter, which can be read; `info` if nothing else is said.
     pub(crate) fn filter(self) -> Result<String, Failure> {
-        let variable = || std::env::var("GAGGLE_LOG").ok().filter(|text| !text.is_empty());
-        let filter = self.filter.or_else(variable).unwrap_or_else(|| "info".to_owned());
+        let variable = || std::env::var("GAGGLE_LOG").ok().filter(|text| !text.trim().is_empty());
+        let filter = self.filter.or_else(variable).map_or_else(|| "info".to_owned(), |filter| filter.trim().to_owned());
         EnvFilter::try_new(&filter).map_err(|error| {
             Failure::usage(format!("invalid log filter {filter:?}: {error}")).hint("try `--log debug`")
         })?;
@@ -104,7 +105,8 @@ impl LogOptions {
 
 /// Reads a number of seconds.
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
-    let seconds: f64 = text.parse().map_err(|_| "must be a number of seconds".to_owned())?;
+    let number = text.trim().trim_end_matches(['s', 'S']).trim_end();
+    let seconds: f64 = number.parse().map_err(|_| "must be a number of seconds".to_owned())?;
     if !(seconds > 0.0 && seconds <= 86_400.0) {
         return Err("must be more than 0 and at most 86400 seconds".into());
     }
@@ -113,7 +115,7 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
 
 /// Reads `host`, `peer` or `all`.
 pub(crate) fn ack_level() -> impl TypedValueParser<Value = AckLevel> {
-    PossibleValuesParser::new(["host", "peer", "all"]).map(|text| match text.as_str() {
+    PossibleValuesParser::new(["host", "peer", "all"]).map(|text| match text.to_ascii_lowercase().as_str() {
         "host" => AckLevel::Host,
         "all" => AckLevel::All,
         _ => AckLevel::Peer,

@@ -17,9 +17,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::cli::arguments::typed_path;
 use crate::cli::failure::Failure;
 use crate::convert;
+use crate::convert::text::read_file;
 use crate::id::{ProcessId, SessionToken, UserName};
+use crate::limits::CONFIGURATION_BYTES_MAX;
 
 /// All profiles of this machine's user.
 #[derive(Debug, Clone)]
@@ -98,7 +101,7 @@ pub(super) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
 }
 
 fn read(path: &Path) -> Result<Option<String>, Failure> {
-    match fs::read_to_string(path) {
+    match read_file(path, CONFIGURATION_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(trouble(path, &error)),
@@ -108,8 +111,8 @@ fn read(path: &Path) -> Result<Option<String>, Failure> {
 impl Profiles {
     /// Under GAGGLE_HOME, or the XDG data folder.
     pub(crate) fn open() -> Result<Self, Failure> {
-        if let Some(home) = std::env::var_os("GAGGLE_HOME").filter(|home| !home.is_empty()) {
-            return Ok(Self::at(home.into()));
+        if let Some(home) = std::env::var_os("GAGGLE_HOME").map(typed_path).filter(|home| home != Path::new("")) {
+            return Ok(Self::at(home));
         }
         let named = std::env::var_os("XDG_DATA_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
         let data = named.or_else(|| Some(std::env::home_dir()?.join(".local/share"))).ok_or_else(|| {
@@ -135,13 +138,16 @@ impl Profiles {
     /// The profile that `login` made last.
     pub(crate) fn current(&self) -> Result<Option<UserName>, Failure> {
         let path = self.root.join("current");
-        let bytes = match fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(trouble(&path, &error)),
-        };
         // If it names nobody, no profile is in use. The next login replaces it.
-        Ok(String::from_utf8_lossy(&bytes).trim().parse().ok())
+        match read_file(&path, CONFIGURATION_BYTES_MAX) {
+            Ok(name) => Ok(name.trim().parse().ok()),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData | ErrorKind::FileTooLarge) =>
+            {
+                Ok(None)
+            }
+            Err(error) => Err(trouble(&path, &error)),
+        }
     }
 
     /// Makes a profile the current one.
@@ -275,7 +281,7 @@ impl Profile {
         let Some(text) = read(&path)?.filter(|text| !text.trim().is_empty()) else {
             return Ok(SessionToken::default());
         };
-        convert::from_text(&text).ok_or_else(|| {
+        convert::from_text(text.trim()).ok_or_else(|| {
             Failure::failed(format!("{} is damaged", path.display()))
                 .hint("delete the file; the next command may briefly miss your most recent changes")
         })

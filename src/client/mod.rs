@@ -79,6 +79,7 @@ pub use error::ClientError;
 pub use feed::{Feed, Notices};
 pub use handle::Client;
 pub use options::{ClientOptions, ServerAddr, Standby};
+pub(crate) use password::{PASSWORD_CHARS_MAX, password_spellings};
 pub use password::{PASSWORD_CHARS_MIN, stretch_password};
 pub use read::{Account, TimelinePage, TimelineRequest};
 pub use session::Notice;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::client::error::ClientError;
 use crate::id::{HostId, ProcessId, PublicKey, SessionToken};
 use crate::net::{ClientEndpoint, Identity, Keyring, parse_topology};
+use crate::topology::{expand_paths, read_text};
 
 /// How long a call waits for its answer unless told otherwise.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -69,10 +70,11 @@ impl ClientOptions {
     /// file names; the processes write them there when they first start. See also [`Self::topology`].
     pub fn from_topology(path: impl AsRef<Path>) -> Result<Self, ClientError> {
         let path = path.as_ref();
-        let text = std::fs::read_to_string(path)
+        let text = read_text(path)
             .map_err(|error| ClientError::Invalid(format!("cannot read {}: {error}", path.display())))?;
-        let (topology, _) =
-            parse_topology(&text, &path.to_string_lossy()).map_err(|error| ClientError::Invalid(error.to_string()))?;
+        let (topology, _) = parse_topology(&text, &path.to_string_lossy())
+            .map(|parsed| expand_paths(parsed, path))
+            .map_err(|error| ClientError::Invalid(error.to_string()))?;
         let certs = path.parent().unwrap_or(Path::new("")).join(&topology.certs);
         let keys = Keyring::load(&certs).map_err(|error| ClientError::Invalid(error.to_string()))?;
         // Masters direct clients, so they are asked first. The sort keeps the file's order among equals.

@@ -6,10 +6,18 @@ use argon2::{Algorithm, Argon2, Params, Version};
 use data_encoding::HEXLOWER;
 
 use crate::client::error::ClientError;
+use crate::convert::text::BYTE_ORDER_MARK;
 use crate::id::{PostText, UserName};
 
 /// The fewest characters of a password.
 pub const PASSWORD_CHARS_MIN: usize = 8;
+/// The most characters of a new password.
+pub(crate) const PASSWORD_CHARS_MAX: usize = 1_024;
+
+/// What may be stored for a typed password, the likeliest first: an earlier `gaggle password < FILE` kept the byte order mark.
+pub(crate) fn password_spellings(typed: &str) -> Vec<String> {
+    vec![typed.to_owned(), format!("{BYTE_ORDER_MARK}{typed}")]
+}
 
 /// What proves a password: 64 hexadecimal digits. Takes some 30 ms and 19 MiB (Argon2id, as OWASP recommends). The salt is made
 /// from the cluster's and the person's name, so that nobody needs to ask for it.

@@ -11,6 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
+use crate::convert::text::read_file;
 use crate::id::{ProcessId, PublicKey};
 use crate::net::identity::write_new;
 
@@ -19,7 +20,7 @@ const REREAD_AFTER: Duration = Duration::from_millis(200);
 /// A file that was changed less than this ago is read, whatever its time says.
 const YOUNG: Duration = Duration::from_secs(2);
 /// Longest file that is read.
-const FILE_BYTES_MAX: u64 = 4 << 10;
+const FILE_BYTES_MAX: usize = 4 << 10;
 const EXTENSION: &str = "pub";
 
 /// Why the public keys cannot be used.
@@ -231,12 +232,11 @@ fn files(folder: &Path) -> Result<Vec<(ProcessId, PathBuf)>, CertError> {
 fn read_key(path: &Path) -> Result<PublicKey, CertError> {
     let failed = |source| CertError::File { path: path.to_owned(), source };
     let content = || CertError::Content { path: path.to_owned() };
-    if fs::metadata(path).map_err(failed)?.len() > FILE_BYTES_MAX {
-        return Err(content());
-    }
-    let bytes = fs::read(path).map_err(failed)?;
-    let text = std::str::from_utf8(&bytes).map_err(|_| content())?;
+    let is_content =
+        |error: &io::Error| matches!(error.kind(), io::ErrorKind::FileTooLarge | io::ErrorKind::InvalidData);
+    let text =
+        read_file(path, FILE_BYTES_MAX).map_err(|error| if is_content(&error) { content() } else { failed(error) })?;
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let (Some(line), None) = (lines.next(), lines.next()) else { return Err(content()) };
-    line.parse().map_err(|_| content())
+    line.to_ascii_lowercase().parse().map_err(|_| content())
 }

@@ -16,6 +16,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::CertifiedKey;
 
+use crate::convert::text::read_pem;
 use crate::id::PublicKey;
 use crate::net::random::random_bytes;
 use crate::net::tls::SERVER_NAME;
@@ -117,7 +118,7 @@ impl Identity {
         if mode & 0o077 != 0 {
             return Err(IdentityError::Open { path: path.to_owned(), mode });
         }
-        let bytes = fs::read(path).map_err(failed)?;
+        let bytes = read_pem(path).map_err(failed)?;
         let der = PrivatePkcs8KeyDer::from_pem_slice(&bytes).map_err(|error| content(error.to_string()))?;
         Self::from_pkcs8(der).map_err(content)
     }

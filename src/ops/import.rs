@@ -15,6 +15,7 @@ use crate::id::UserId;
 use crate::limits;
 use crate::ops::error::Error;
 use crate::ops::export::line::{Line, Request, name_by_id};
+use crate::ops::export::respell::respelled;
 use crate::ops::media_folder::{MediaFolder, Pushed};
 use crate::ops::reporter::Reporter;
 
@@ -117,10 +118,13 @@ impl Importer<'_> {
         summary: &mut Summary,
     ) -> Result<Request, Error> {
         let hint = match number {
-            1 => "the file must come from `gaggle export`; for data from Mastodon, see docs/how-to/export.md",
+            1 => {
+                "the file must come from `gaggle export`, with one JSON object per line; for data from Mastodon, see docs/how-to/export.md"
+            }
             _ => "fix the line and import the file again",
         };
-        let request = Line::parse(text).and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
+        let line = Line::parse(text).or_else(|error| Line::parse(&respelled(text).ok_or(error)?));
+        let request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
         self.check_name(&request, names).await?;
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {

@@ -10,7 +10,7 @@ use crate::client::{Identity, Keyring, PublicKey};
 use crate::id::{HostId, ProcessId};
 use crate::ops::error::Error;
 use crate::runtime::{HostPlace, Occupied, occupied, parse_topology};
-use crate::topology::{HostSpec, ProcessSpec, Settings, Topology};
+use crate::topology::{HostSpec, ProcessSpec, Settings, Topology, expand_paths, read_text};
 
 /// The file that commands use by default, relative to the working directory.
 pub(crate) const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -35,11 +35,12 @@ impl TopologyFile {
     /// Reads and validates a file.
     pub(crate) fn read(path: &Path) -> Result<Self, Error> {
         let full = path.display();
-        let text = std::fs::read_to_string(path).map_err(|error| {
+        let text = read_text(path).map_err(|error| {
             Error::invalid(format!("{full}: {error}")).hint("specify a topology file with --topology FILE")
         })?;
         let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
         let (topology, settings) = parse_topology(&text, &name)
+            .map(|parsed| expand_paths(parsed, path))
             .map_err(|error| Error::invalid(error).hint(format!("fix {full}, then run: gaggle config check {full}")))?;
         Ok(Self { path: path.to_owned(), topology, settings })
     }

@@ -99,8 +99,7 @@ pub enum RunError {
 /// Call it once, from the main thread: if that ends, the kernel kills the process with its supervisor.
 pub fn run_node(options: NodeOptions, file: PathBuf) -> Result<(), RunError> {
     // The caller may have built the topology without this file.
-    let text = std::fs::read_to_string(&file).unwrap_or_default();
-    let settings = Topology::parse_with_settings(&text, "").map(|(_, settings)| settings).unwrap_or_default();
+    let settings = crate::topology::load(&file).map(|(_, settings)| settings).unwrap_or_default();
     run_node_with(options, settings, file)
 }
 

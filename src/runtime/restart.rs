@@ -30,7 +30,7 @@ use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::core::io::Input;
 use crate::id::ProcessId;
 use crate::net::{Handover, lookup};
-use crate::topology::{ProcessSpec, Settings, Topology};
+use crate::topology::{ProcessSpec, Settings, Topology, expand_paths, read_text};
 
 /// Between two looks at the topology file.
 const LOOK: Duration = Duration::from_millis(500);
@@ -202,7 +202,7 @@ impl Restart {
     /// What the file means now. `last` is its text at the look before, and `harmless` one that is known to change nothing: to parse it
     /// at each look would be a twelfth of all that an idle process does.
     fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
-        let text = std::fs::read_to_string(&self.file).map_err(|error| error.to_string())?;
+        let text = read_text(&self.file).map_err(|error| error.to_string())?;
         if *last != text {
             *last = text;
             return Ok(Change::Unsettled);
@@ -218,7 +218,7 @@ impl Restart {
     /// What this text means for this process, or why it could not start with it.
     fn change(&self, text: &str) -> Result<Change, String> {
         let parsed = Topology::parse_with_settings(text, &self.file.to_string_lossy());
-        let (topology, settings) = parsed.map_err(|error| error.to_string())?;
+        let (topology, settings) = expand_paths(parsed.map_err(|error| error.to_string())?, &self.file);
         if topology == self.settings.unresolved(&self.topology) && settings == self.settings {
             return Ok(Change::Nothing);
         }

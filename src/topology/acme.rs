@@ -37,6 +37,10 @@ pub(super) struct RawAcme {
     http: Option<NonZeroU16>,
 }
 
+fn without_mailto(contact: &str) -> &str {
+    contact.strip_prefix("mailto:").unwrap_or(contact)
+}
+
 impl RawAcme {
     /// Validates the table against `[web]`.
     pub(super) fn check(table: &Spanned<Self>, source: &Source<'_>, web: &Web) -> Result<Acme, TopologyError> {
@@ -48,18 +52,20 @@ impl RawAcme {
         if web.tls.is_some() || web.behind_proxy {
             return Err(source.error(table.span(), "[acme] cannot be combined with [web] cert, key or behind_proxy"));
         }
-        if let Some(url) = raw.directory.as_ref().filter(|url| !url.get_ref().starts_with("https://")) {
+        if let Some(url) =
+            raw.directory.as_ref().filter(|url| !url.get_ref().to_ascii_lowercase().starts_with("https://"))
+        {
             return Err(source.error(url.span(), format!("directory must be an https URL, not {:?}", url.get_ref())));
         }
         let is_address = |text: &str| text.contains('@') && !text.contains([' ', ':', ',']);
-        if let Some(contact) = raw.contact.as_ref().filter(|contact| !is_address(contact.get_ref())) {
+        if let Some(contact) = raw.contact.as_ref().filter(|contact| !is_address(without_mailto(contact.get_ref()))) {
             let reason = format!("contact must be an e-mail address, not {:?}", contact.get_ref());
             return Err(source.error(contact.span(), reason));
         }
         Ok(Acme {
             directory: raw.directory.as_ref().map_or(DIRECTORY, |url| url.get_ref()).to_owned(),
             ca: raw.ca.clone(),
-            contact: raw.contact.as_ref().map(|contact| contact.get_ref().clone()),
+            contact: raw.contact.as_ref().map(|contact| without_mailto(contact.get_ref()).to_owned()),
             http: raw.http.map_or(HTTP_PORT, NonZeroU16::get),
         })
     }

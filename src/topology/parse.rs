@@ -11,14 +11,15 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::acme::RawAcme;
-use super::address::{name_and_port, unresolved};
+use super::address::{LOCALHOST, name_and_port, origin, socket_addr, unresolved};
 use super::dns::RawDns;
 use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::Settings;
 use super::source::{Source, TopologyError};
+use super::typed;
 use crate::id::{HostId, ProcessId, is_word};
-use crate::limits::{HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
+use crate::limits::{CONFIGURATION_BYTES_MAX, HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
 
 /// The default of `[log] kept`: some minutes of a busy cluster, so that a restarted host catches up from the log,
 /// without a snapshot.
@@ -119,16 +120,15 @@ struct RawProcess {
     metrics: Option<Spanned<String>>,
 }
 
-/// Reads `90d` or `36h`.
+/// Reads `90d`, `90 days`, `36h` or `36 hours`.
 fn age(text: &str) -> Option<Duration> {
-    let (number, hour) = (text.get(..text.len().checked_sub(1)?)?, 3_600);
-    let unit = match text.as_bytes().last()? {
-        b'd' => 24 * hour,
-        b'h' => hour,
+    let ((number, unit), hour) = (text.split_at(text.find(|char: char| !char.is_ascii_digit())?), 3_600);
+    let unit = match unit.trim_start() {
+        "d" | "day" | "days" => 24 * hour,
+        "h" | "hour" | "hours" => hour,
         _ => return None,
     };
-    let digits = number.bytes().all(|byte| byte.is_ascii_digit());
-    let number: u32 = number.parse().ok().filter(|_| digits)?;
+    let number: u32 = number.parse().ok()?;
     Some(Duration::from_secs(u64::from(number) * unit))
 }
 
@@ -171,15 +171,20 @@ struct TcpUse {
 
 impl Topology {
     /// Reads the text of a topology file. `file_name` appears in the error only. DNS names are not resolved: a process that has
-    /// one gets the unspecified address, `0.0.0.0`, with its port.
+    /// one gets the unspecified address, `0.0.0.0`, with its port. A `~` in a path is not expanded.
     pub fn parse(text: &str, file_name: &str) -> Result<Self, TopologyError> {
         Self::parse_with_settings(text, file_name).map(|(topology, _)| topology)
     }
 
     /// Like [`Self::parse`], and also returns the file's other settings.
     pub(crate) fn parse_with_settings(text: &str, file_name: &str) -> Result<(Self, Settings), TopologyError> {
+        if text.len() > CONFIGURATION_BYTES_MAX {
+            let reason = format!("it is larger than the limit of {} KiB", CONFIGURATION_BYTES_MAX >> 10);
+            return Err(Source { text, file: file_name }.error(0..0, reason));
+        }
+        let text = typed::repaired(text);
         let mut checker = Checker {
-            source: Source { text, file: file_name },
+            source: Source { text: &text, file: file_name },
             settings: Settings::default(),
             hosts: BTreeMap::new(),
             ids: BTreeMap::new(),
@@ -188,21 +193,18 @@ impl Topology {
             tcp: Vec::new(),
             is_http_safe: false,
         };
-        let raw: RawTopology = toml::from_str(text)
-            .map_err(|error| checker.source.error(error.span().unwrap_or(0..0), one_line(error.message())))?;
+        let raw: RawTopology = typed::deserialize(&checker.source)?;
         Ok((checker.topology(raw)?, checker.settings))
     }
 }
 
-fn one_line(message: &str) -> String {
-    message.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join(", ")
-}
-
 /// Whether only this machine reaches the cluster.
 fn is_local(web: &Web, hosts: &[HostSpec], settings: &Settings) -> bool {
-    let processes = hosts.iter().flat_map(|host| &host.processes);
-    let mut addrs = processes.flat_map(|process| [Some(process.addr), Some(settings.listen(process)), process.http]);
-    web.url.is_none() && !web.behind_proxy && addrs.all(|addr| addr.is_none_or(|addr| addr.ip().is_loopback()))
+    let is_local = |process: &ProcessSpec| {
+        let mut bound = [settings.listen(process)].into_iter().chain(process.http);
+        settings.is_on_loopback(process) && bound.all(|addr| addr.ip().is_loopback())
+    };
+    web.url.is_none() && !web.behind_proxy && hosts.iter().flat_map(|host| &host.processes).all(is_local)
 }
 
 impl Checker<'_> {
@@ -252,13 +254,12 @@ impl Checker<'_> {
     }
 
     fn web(&self, raw: &RawWeb) -> Result<Web, TopologyError> {
-        if let Some(url) = &raw.url {
-            let host = ["https://", "http://"].iter().find_map(|scheme| url.get_ref().strip_prefix(scheme));
-            if host.is_none_or(|host| host.is_empty() || host.contains(['/', ' '])) {
-                let reason = "url must be a scheme and a host, such as \"https://social.example\"";
-                return Err(self.source.error(url.span(), format!("{reason}, not {:?}", url.get_ref())));
-            }
-        }
+        let url = raw.url.as_ref().map(|url| {
+            let reason = "url must be a scheme and a host, such as \"https://social.example\"";
+            origin(url.get_ref())
+                .ok_or_else(|| self.source.error(url.span(), format!("{reason}, not {:?}", url.get_ref())))
+        });
+        let url = url.transpose()?;
         let tls = match (&raw.cert, &raw.key) {
             (Some(cert), Some(key)) => Some((cert.get_ref().clone(), key.get_ref().clone())),
             (None, None) => None,
@@ -266,7 +267,6 @@ impl Checker<'_> {
                 return Err(self.source.error(one.span(), "cert and key must be set together"));
             }
         };
-        let url = raw.url.as_ref().map(|url| as_origin(url.get_ref()));
         Ok(Web { url, tls, behind_proxy: raw.behind_proxy, contact: raw.contact.clone() })
     }
 
@@ -291,7 +291,7 @@ impl Checker<'_> {
     fn local_addr(&self, key: &str, example: &str, raw: &Spanned<String>) -> Result<SocketAddr, TopologyError> {
         let text = raw.get_ref();
         let reason = || format!("{key} must be IP:PORT, such as {example}, not {text:?}");
-        text.parse().map_err(|_| self.source.error(raw.span(), reason()))
+        socket_addr(text).ok_or_else(|| self.source.error(raw.span(), reason()))
     }
 
     fn http(&mut self, raw: &Spanned<String>, host: HostId, machine: &Machine) -> Result<SocketAddr, TopologyError> {
@@ -398,7 +398,7 @@ impl Checker<'_> {
             return Err(self.source.error(span, format!("address {text} is already used on line {line}")));
         }
         self.settings.names.insert(id, name.clone());
-        Ok((unresolved(port), Machine::Name(name)))
+        Ok((unresolved(port), if name == LOCALHOST { Machine::Loopback } else { Machine::Name(name) }))
     }
 
     /// Rejects an IP address that other processes cannot connect to.
@@ -428,13 +428,6 @@ impl Checker<'_> {
         }
         Ok(addr)
     }
-}
-
-/// An address as browsers name it in `Origin`: in small letters, and without the usual port.
-fn as_origin(url: &str) -> String {
-    let url = url.to_ascii_lowercase();
-    let usual = if url.starts_with("https:") { ":443" } else { ":80" };
-    url.strip_suffix(usual).unwrap_or(&url).to_owned()
 }
 
 #[cfg(test)]

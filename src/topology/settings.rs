@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::acme::Acme;
-use super::address::unresolved;
+use super::address::{LOCALHOST, unresolved};
 use super::bucket::BucketConfig;
 use super::dns::Dns;
 use super::media::MediaConfig;
@@ -48,13 +48,21 @@ impl Settings {
     }
 
     /// The UDP address that a process binds. A process with a DNS name binds all addresses by default, because a machine's
-    /// own name often resolves to loopback on that machine.
+    /// own name often resolves to loopback on that machine. `localhost` binds loopback.
     pub(crate) fn listen(&self, process: &ProcessSpec) -> SocketAddr {
-        let all: IpAddr =
-            if process.addr.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let default =
-            if self.names.contains_key(&process.id) { (all, process.addr.port()).into() } else { process.addr };
+        let default = match (self.names.get(&process.id).map(String::as_str), process.addr) {
+            (None, addr) => addr,
+            (Some(LOCALHOST), SocketAddr::V4(addr)) => (Ipv4Addr::LOCALHOST, addr.port()).into(),
+            (Some(LOCALHOST), SocketAddr::V6(addr)) => (Ipv6Addr::LOCALHOST, addr.port()).into(),
+            (Some(_), SocketAddr::V4(addr)) => (Ipv4Addr::UNSPECIFIED, addr.port()).into(),
+            (Some(_), SocketAddr::V6(addr)) => (Ipv6Addr::UNSPECIFIED, addr.port()).into(),
+        };
         self.listen.get(&process.id).copied().unwrap_or(default)
+    }
+
+    /// Whether a process is addressed by a loopback address or as `localhost`.
+    pub(super) fn is_on_loopback(&self, process: &ProcessSpec) -> bool {
+        process.addr.ip().is_loopback() || self.names.get(&process.id).is_some_and(|name| name == LOCALHOST)
     }
 
     /// Whether any process is addressed by a DNS name.

@@ -51,8 +51,7 @@ pub struct DoorOptions {
 /// certificate cannot be used.
 pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     // The caller may have built the topology without this file.
-    let text = std::fs::read_to_string(&options.file).unwrap_or_default();
-    let settings = Topology::parse_with_settings(&text, "").map(|(_, settings)| settings).unwrap_or_default();
+    let settings = crate::topology::load(&options.file).map(|(_, settings)| settings).unwrap_or_default();
     let opened = open(options, &settings, addr).map_err(|(error, _)| error)?;
     runtime()?.block_on(serve(options, &settings, opened))
 }

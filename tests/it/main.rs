@@ -26,6 +26,7 @@ mod gateway_status;
 mod greeter;
 mod harness;
 mod hosts;
+mod inputs;
 mod intruders;
 mod kills;
 mod media;

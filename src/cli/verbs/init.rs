@@ -19,7 +19,7 @@ use crate::ops::hosts::init::NewMachine;
 use crate::ops::hosts::{Https, NewCluster, Token, write_file};
 use crate::ops::keepalived;
 use crate::ops::topology_file::{SYSTEM_TOPOLOGY, shown};
-use crate::topology::Web;
+use crate::topology::{Web, dns_name, origin};
 use crate::web::delegation;
 
 /// The first UDP port of a new cluster's hosts.
@@ -131,7 +131,8 @@ impl Verb for Init {
             }));
         }
         let NameOptions { url, host, floating_address, dns, dns_port } = self.name;
-        let url = url.unwrap_or_default().trim_end_matches('/').to_ascii_lowercase();
+        // The topology's parser reports an invalid URL.
+        let url = url.map(|url| origin(&url).unwrap_or(url)).unwrap_or_default();
         let cluster = NewCluster {
             name: self.cluster.unwrap_or_default(),
             https: self.https.choose(&url)?,
@@ -151,7 +152,8 @@ impl Verb for Init {
 impl AddressOptions {
     fn machine(self, default_port: u16) -> Machine {
         let Self { address, port, listen, public_address, http, metrics } = self;
-        let address = address.trim_start_matches('[').trim_end_matches(']').to_ascii_lowercase();
+        let address = address.trim().trim_start_matches('[').trim_end_matches(']');
+        let address = dns_name(address).unwrap_or_else(|| address.to_ascii_lowercase());
         Machine { address, port: port.unwrap_or(default_port), listen, public: public_address, http, metrics }
     }
 }

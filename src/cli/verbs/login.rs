@@ -66,15 +66,19 @@ impl Verb for Login {
 }
 
 impl Login {
-    /// What makes this key a device of somebody who has the name already, if that is asked for.
-    fn device(&self, target: &Target) -> Result<Option<Operation>, Failure> {
-        let name = &*self.name.shown;
+    /// The writes that may make this key a device of an existing account, in the order to try them. Empty for a registration.
+    fn device(&self, target: &Target) -> Result<Vec<Operation>, Failure> {
+        let (name, mut attempts) = (&*self.name.shown, Vec::new());
         if self.password {
-            let proof = stretch_password(&target.cluster, &self.name.registered, &read("Password: ")?)?;
-            return Ok(Some(Operation::add_device_by_password(name, proof)));
+            for password in read("Password: ")?.spellings() {
+                let proof = stretch_password(&target.cluster, &self.name.registered, &password)?;
+                attempts.push(Operation::add_device_by_password(name, proof));
+            }
         }
-        let Some(code) = &self.code else { return Ok(None) };
-        Ok(Some(Operation::add_device(name, read_code(code)?)))
+        if let Some(code) = &self.code {
+            attempts.push(Operation::add_device(name, read_code(code)?));
+        }
+        Ok(attempts)
     }
 }
 
@@ -102,7 +106,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     let key_existed = profile.key_path().exists();
     let (mut session, mut logged_in) = log_in(context, &target, &profile, arguments, &device).await?;
     let is_revoked = logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::NotRegistered));
-    if device.is_some() && is_revoked {
+    if !device.is_empty() && is_revoked {
         // A revoked key is of no use any more: a new one becomes the device.
         session.close().await;
         profile.discard_key()?;
@@ -161,15 +165,20 @@ async fn log_in(
     target: &Target,
     profile: &Profile,
     Login { name, invite, .. }: &Login,
-    device: &Option<Operation>,
+    device: &[Operation],
 ) -> Result<(Session, Result<Account, Failure>), Failure> {
     let identity = Identity::load_or_make(&profile.key_path())?;
     let session = Session::open(context, target, Credentials::Profile(identity, profile.clone())).await?;
     session.print_notices();
-    let logged_in = match device {
+    let mut logged_in = match device.first() {
         Some(op) => session.login_as_device(&name.shown, op.clone()).await,
         None => session.login(&name.registered, invite.as_deref()).await,
     };
+    for op in device.iter().skip(1) {
+        if logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::WrongCode)) {
+            logged_in = session.login_as_device(&name.shown, op.clone()).await;
+        }
+    }
     Ok((session, logged_in))
 }
 

@@ -74,7 +74,7 @@ fn failure(error: RunError) -> Failure {
 fn start_log(filter: String) {
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_target(false);
     // Starting a log fails only if there is one already.
-    let _ = if env::var("GAGGLE_LOG_FORMAT").is_ok_and(|format| format == "json") {
+    let _ = if env::var("GAGGLE_LOG_FORMAT").is_ok_and(|format| format.trim().eq_ignore_ascii_case("json")) {
         log.json().flatten_event(true).try_init()
     } else if is_journal() {
         log.compact().with_ansi(false).without_time().with_writer(Journal).try_init()

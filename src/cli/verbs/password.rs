@@ -10,8 +10,12 @@ use crate::cli::failure::Failure;
 use crate::cli::profile::ProfileFile;
 use crate::cli::runner::{Verb, as_person};
 use crate::client::v2::Operation;
-use crate::client::{AckLevel, PASSWORD_CHARS_MIN, stretch_password};
+use crate::client::{AckLevel, PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, password_spellings, stretch_password};
+use crate::convert::text::{InvalidLine, Lines};
 use crate::id::{InvalidName, UserName};
+
+/// The longest line that is read as a password. Earlier releases accepted passwords above [`PASSWORD_CHARS_MAX`].
+const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Set your password for apps and the web UI
 #[derive(Debug, Args)]
@@ -43,32 +47,60 @@ fn invalid(error: InvalidName) -> Failure {
     Failure::failed(error.to_string())
 }
 
-fn long_enough(password: String) -> Result<String, Failure> {
-    if password.chars().count() < PASSWORD_CHARS_MIN {
-        return Err(Failure::usage(format!("the password must have at least {PASSWORD_CHARS_MIN} characters")));
+fn too_long() -> Failure {
+    Failure::usage(format!("the password must have at most {PASSWORD_CHARS_MAX} characters"))
+}
+
+fn check_length(password: String) -> Result<String, Failure> {
+    match password.chars().count() {
+        ..PASSWORD_CHARS_MIN => {
+            Err(Failure::usage(format!("the password must have at least {PASSWORD_CHARS_MIN} characters")))
+        }
+        PASSWORD_CHARS_MIN..=PASSWORD_CHARS_MAX => Ok(password),
+        _ => Err(too_long()),
     }
-    Ok(password)
 }
 
 /// Asks for a new one, on a terminal twice.
 fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failure> {
-    let password = long_enough(read(&format!("New password for {name} at {cluster}: "))?)?;
-    match stdin().is_terminal() && read("Repeat password: ")? != password {
+    let password = check_length(read(&format!("New password for {name} at {cluster}: "))?.text)?;
+    match stdin().is_terminal() && read("Repeat password: ")?.text != password {
         true => Err(Failure::usage("the passwords do not match: nothing was changed")),
         false => Ok(password),
     }
 }
 
+/// A password that was typed or piped.
+pub(super) struct Entered {
+    text: String,
+    /// The undecoded bytes before the first LF, which earlier releases took as the password.
+    undecoded: Option<String>,
+}
+
+impl Entered {
+    /// What may be stored for it, the likeliest first.
+    pub(super) fn spellings(self) -> Vec<String> {
+        let mut spellings = password_spellings(&self.text);
+        spellings.extend(self.undecoded.filter(|undecoded| !spellings.contains(undecoded)));
+        spellings
+    }
+}
+
 /// Reads a password without showing it; from a pipe or a file, its first line.
-pub(super) fn read(prompt: &str) -> Result<String, Failure> {
+pub(super) fn read(prompt: &str) -> Result<Entered, Failure> {
     let failed = |error: std::io::Error| match error.kind() == std::io::ErrorKind::Interrupted {
         true => Failure::interrupted(),
         false => Failure::failed(format!("cannot read the password: {error}")),
     };
     if stdin().is_terminal() {
-        return rpassword::prompt_password(prompt).map_err(failed);
+        return Ok(Entered { text: rpassword::prompt_password(prompt).map_err(failed)?, undecoded: None });
     }
-    let mut line = String::new();
-    stdin().read_line(&mut line).map_err(failed)?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    let mut lines = Lines::new(stdin(), LINE_BYTES_MAX);
+    let first = lines.head().map_err(failed)?.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let undecoded = std::str::from_utf8(first).ok().map(|line| line.trim_end_matches('\r').to_owned());
+    match lines.next_line().map_err(failed)?.transpose() {
+        Ok(text) => Ok(Entered { text: text.unwrap_or_default(), undecoded }),
+        Err(InvalidLine::TooLong(_)) => Err(too_long()),
+        Err(error @ InvalidLine::Encoding) => Err(Failure::failed(format!("cannot read the password: {error}"))),
+    }
 }

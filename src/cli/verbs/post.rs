@@ -25,6 +25,7 @@ use crate::cli::tasks::print_aside;
 use crate::cli::upload::Uploader;
 use crate::client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
 use crate::client::{ErrorCode, PostId, Presentation};
+use crate::convert::text::BYTE_ORDER_MARK;
 use crate::id::RequestId;
 use crate::topology::AckLevel;
 use crate::{convert, limits};
@@ -153,6 +154,9 @@ struct Sent {
     number: u64,
     id: RequestId,
     write: JoinHandle<Result<Acknowledged, Failure>>,
+    /// The line as an earlier release may have posted it, with its final spaces or a byte order mark. A rerun tries these if the
+    /// id is taken.
+    spellings: Vec<String>,
 }
 
 impl Post {
@@ -228,7 +232,7 @@ impl Post {
         while is_input_open || !waiting.is_empty() {
             tokio::select! {
                 biased;
-                result = first_answer(&mut waiting), if !waiting.is_empty() => {
+                result = self.first_answer(session, &mut waiting), if !waiting.is_empty() => {
                     waiting.pop_front();
                     match result {
                         // If nobody reads the answers any more, the rest is posted all the same.
@@ -260,12 +264,35 @@ impl Post {
     fn send(&self, session: &Session, line: Line) -> Result<Sent, Failure> {
         let number = line.number;
         let send = |text: String| {
-            let op = self.operation(&text)?;
+            let op = self.operation(text.trim_end())?;
             let id = self.id.as_ref().map_or_else(|| Ok(session.new_id()), |base| line_id(base, number))?;
             let write = session.begin_write(id.clone(), op, self.ack);
-            Ok(Sent { number, id, write })
+            let mut spellings = vec![format!("{BYTE_ORDER_MARK}{text}")];
+            spellings.extend(text.ends_with(char::is_whitespace).then_some(text));
+            Ok(Sent { number, id, write, spellings })
         };
         line.text.and_then(send).map_err(|failure| failure.at_line(number))
+    }
+
+    /// Waits for the response to the first line. Cancel-safe: the line stays where it is.
+    async fn first_answer(
+        &self,
+        session: &Session,
+        waiting: &mut VecDeque<Result<Sent, Failure>>,
+    ) -> Result<(RequestId, Acknowledged), Failure> {
+        let Some(first) = waiting.front_mut() else { return std::future::pending().await };
+        let Sent { number, id, write, spellings } = first.as_mut().map_err(|failure| failure.clone())?;
+        loop {
+            let result = match (&mut *write).await {
+                Ok(result) => result,
+                Err(error) => Err(Failure::failed(format!("the posting task failed: {error}"))),
+            };
+            let is_taken = result.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::IdReused));
+            match spellings.pop_if(|_| is_taken).and_then(|text| self.operation(&text).ok()) {
+                Some(op) => *write = session.begin_write(id.clone(), op, self.ack),
+                None => return result.map(|answer| (id.clone(), answer)).map_err(|failure| failure.at_line(*number)),
+            }
+        }
     }
 }
 
@@ -281,21 +308,6 @@ fn of_batch(mut failure: Failure) -> Failure {
             .to_owned(),
     });
     failure
-}
-
-/// Waits for the answer to the first line. Cancel-safe: the line stays where it is.
-async fn first_answer(waiting: &mut VecDeque<Result<Sent, Failure>>) -> Result<(RequestId, Acknowledged), Failure> {
-    match waiting.front_mut() {
-        None => std::future::pending().await,
-        Some(Err(failure)) => Err(failure.clone()),
-        Some(Ok(Sent { number, id, write })) => {
-            let result = match write.await {
-                Ok(result) => result,
-                Err(error) => Err(Failure::failed(format!("the posting task failed: {error}"))),
-            };
-            result.map(|answer| (id.clone(), answer)).map_err(|failure| failure.at_line(*number))
-        }
-    }
 }
 
 /// The id of line `number`.

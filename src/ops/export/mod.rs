@@ -1,6 +1,7 @@
 //! Reads a cluster's history as [`Line`]s, one page at a time. [`line`](mod@line) defines the file format.
 
 pub(crate) mod line;
+pub(super) mod respell;
 
 use std::time::Duration;
 

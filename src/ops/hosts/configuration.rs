@@ -8,6 +8,7 @@ use minicbor::{Decode, Encode};
 use super::files::{Files, file_error};
 use crate::client::hosts::{self, ConfigurationPart, key_of};
 use crate::client::v2::Client;
+use crate::convert::text::read_file;
 use crate::id::{HostId, UserId};
 use crate::limits;
 use crate::ops::error::Error;
@@ -61,8 +62,8 @@ fn line(key: &str, value: impl ToString) -> String {
 }
 
 fn read_roots(path: &Path) -> Result<String, Error> {
-    let size = std::fs::metadata(path).map_err(|error| file_error(path, &error))?.len();
-    let text = (size <= BYTES_MAX as u64).then(|| std::fs::read_to_string(path).ok()).flatten();
+    std::fs::metadata(path).map_err(|error| file_error(path, &error))?;
+    let text = read_file(path, BYTES_MAX).ok();
     // It is sent to other machines and is readable by all, so it must not hold a key.
     text.filter(|text| text.contains("-----BEGIN CERTIFICATE-----") && !text.contains("PRIVATE KEY")).ok_or_else(|| {
         Error::invalid(format!("{} must be a PEM file of at most 64 KiB with only certificates", path.display()))

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::client::hosts::{self, MARKER, Member, Membership, Roster, render, settings_of};
 use crate::ops::error::Error;
 use crate::ops::topology_file::TopologyFile;
+use crate::topology::read_text;
 
 /// The paths of an enrolled machine.
 #[derive(Debug, Clone)]
@@ -38,7 +39,7 @@ impl Files {
 
     /// The text of the topology file.
     pub(super) fn text(&self) -> Result<String, Error> {
-        fs::read_to_string(&self.topology).map_err(|error| file_error(&self.topology, &error))
+        read_text(&self.topology).map_err(|error| file_error(&self.topology, &error))
     }
 
     /// The operator's part of the topology file's text.

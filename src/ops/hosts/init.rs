@@ -18,6 +18,7 @@ use crate::ops::error::Error;
 use crate::ops::keepalived;
 use crate::ops::topology_file::{TopologyFile, is_foreign};
 use crate::runtime::{lookup, parse_topology};
+use crate::topology::expand_paths;
 
 /// The pause between attempts to read the cluster's records, until the issuing host trusts this machine's keys.
 const TRUST_PAUSE: Duration = Duration::from_millis(200);
@@ -137,7 +138,8 @@ impl NewMachine {
             write_file(&self.folder().join(ACME_CA), roots.as_bytes())?;
         }
         let text = render(&settings, std::slice::from_ref(own)).map_err(Error::invalid)?;
-        let certs = self.folder().join(parse_topology(&text, "").map_err(Error::invalid)?.0.certs);
+        let (topology, _) = expand_paths(parse_topology(&text, "").map_err(Error::invalid)?, &files.topology);
+        let certs = self.folder().join(topology.certs);
         if certs != files.certs {
             let (made, wanted) = (files.certs.display(), certs.display());
             return Err(Error::invalid(format!(

@@ -9,6 +9,7 @@ use minicbor::{Decode, Encode};
 
 use crate::client::hosts::{self, Grant, Machine, Member, PROCESSES, key_of};
 use crate::client::{Identity, ServerAddr, random_bytes};
+use crate::convert::text::BYTE_ORDER_MARK;
 use crate::id::{HostId, PublicKey, UserId};
 use crate::ops::error::Error;
 use crate::runtime::lookup;
@@ -80,8 +81,10 @@ impl FromStr for Token {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
+        // Terminals and mail programs wrap it.
+        let text = text.replace(|char: char| char.is_whitespace() || char == BYTE_ORDER_MARK, "");
         let decode = || {
-            let bytes = BASE64URL_NOPAD.decode(text.trim().strip_prefix(PREFIX)?.as_bytes()).ok()?;
+            let bytes = BASE64URL_NOPAD.decode(text.strip_prefix(PREFIX)?.as_bytes()).ok()?;
             let (body, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>()?;
             key_of(body).0.starts_with(checksum).then(|| hosts::decode(body).ok())?
         };

@@ -19,7 +19,7 @@ use crate::id::{HostId, ProcessId};
 use crate::limits;
 use crate::runtime::clock::Clock;
 use crate::runtime::pids::{OsProcess, ProcessHandle};
-use crate::topology::Topology;
+use crate::topology;
 
 /// How long children have to shut down.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(3);
@@ -169,10 +169,7 @@ impl Children {
     fn start_due(&mut self) {
         let now = self.clock.tokio_now();
         // Read only if something is missing there, and once for all that is.
-        let topology = LazyCell::new(|| {
-            let text = std::fs::read_to_string(&self.topology_path).unwrap_or_default();
-            Topology::parse(&text, "").ok()
-        });
+        let topology = LazyCell::new(|| topology::load(&self.topology_path).map(|(topology, _)| topology));
         let is_back = |id| topology.as_ref().is_some_and(|topology| topology.process(id).is_some());
         let mut ids = Vec::new();
         for (id, state) in &mut self.children {

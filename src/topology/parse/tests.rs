@@ -232,3 +232,45 @@ fn acme_and_dns_need_a_name() {
     assert!(refusal(&file("https://g.example", "behind_proxy = true\n[acme]")).contains("cannot be combined"));
     assert!(refusal(&file("https://[::1]", "behind_proxy = true\n[dns]")).starts_with("t.toml:12: [dns] needs"));
 }
+
+#[test]
+fn a_file_means_the_same_however_it_is_typed() {
+    let clean = format!(
+        "ack = \"all\"\n{SMALL}http = \"127.0.0.1:6080\"\n[web]\nurl = \"https://xn--mller-kva.example\"\nbehind_proxy = true\n\
+         [people]\nregistration = \"closed\"\n[posts]\nmax_age = \"90d\"\n"
+    );
+    let parse = |text: &str| Topology::parse_with_settings(text, "t.toml");
+    let expected = parse(&clean).unwrap();
+    let url = "https://xn--mller-kva.example";
+    for (written, typed) in [
+        ("worker", "Worker"),
+        ("\"all\"", "\" ALL \""),
+        ("closed", "Closed"),
+        ("90d", "90 Days"),
+        ("\"A1\"", "\"A1 \""),
+        ("\"c\"", "“c”"),
+        ("role =", "Role\u{a0}="),
+        ("[web]", "[WEB]"),
+        ("behind_proxy = true", "behind-proxy = True # nginx"),
+        ("127.0.0.1:7001", " 127.0.0.1:7001"),
+        ("127.0.0.1:6080", "Localhost:6080"),
+        ("127.0.0.1:6080", "http://127.0.0.1:6080/"),
+        (url, "HTTPS://MÜLLER.example/"),
+        (url, " https://müller.example.:443// "),
+        (clean.as_str(), &format!("```toml\n{clean}```\n")),
+    ] {
+        assert_eq!(parse(&clean.replace(written, typed)).as_ref(), Ok(&expected), "{typed}");
+    }
+    assert!(refusal(&format!("{SMALL}Role = \"master\"\n")).contains("`role` appears in two spellings"));
+    assert!(refusal(&clean.replace(url, "https://g.example/path")).starts_with("t.toml:11: url must be"));
+    assert!(refusal(&"#".repeat(CONFIGURATION_BYTES_MAX + 1)).contains("limit of 1024 KiB"));
+}
+
+#[test]
+fn names_in_addresses_are_normalised_and_localhost_is_loopback() {
+    let parse = |name: &str| Topology::parse_with_settings(&SMALL.replace("127.0.0.1", name), "").unwrap();
+    assert_eq!(parse("Müller.example."), parse("xn--mller-kva.example"));
+    let (topology, settings) = parse("LocalHost");
+    assert_eq!(settings.listen(&topology.hosts[0].processes[0]).to_string(), "127.0.0.1:7001");
+    assert_eq!(topology.registration, Registration::Open);
+}

@@ -26,6 +26,7 @@ use rustls::{ClientConfig, RootCertStore};
 
 use super::schedule::FailureKind;
 use crate::client::v2::acme;
+use crate::convert::text::read_pem;
 use crate::topology::Acme;
 use crate::web::server::tls::unix_now;
 
@@ -195,7 +196,7 @@ fn is_problem(error: &Error, name: &str) -> bool {
 
 fn trusting(file: &Path) -> Result<ClientConfig, Box<dyn StdError>> {
     let mut roots = RootCertStore::empty();
-    for root in CertificateDer::pem_file_iter(file)? {
+    for root in CertificateDer::pem_slice_iter(&read_pem(file)?) {
         roots.add(root?)?;
     }
     if roots.is_empty() {

@@ -7,8 +7,8 @@ use axum::routing::{delete, get, post};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::AckLevel;
 use crate::client::v2::{Collection, Operation, Value};
+use crate::client::{AckLevel, password_spellings};
 use crate::convert::to_usize;
 use crate::id::UserId;
 use crate::web::entities::dates::time;
@@ -71,7 +71,8 @@ async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> Ap
     let current =
         Operation::set_own(Collection::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
     // If the response to an earlier attempt was lost, the new password is already the current one.
-    for shown in [&params.current_password, &params.password].into_iter().flatten() {
+    let current_spellings = params.current_password.as_deref().map(password_spellings).unwrap_or_default();
+    for shown in current_spellings.iter().chain(&params.password) {
         let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, shown).await?;
         if Operation::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
             return Ok(());

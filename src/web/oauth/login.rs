@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use crate::client::v2::Operation;
-use crate::client::{ClientError, ErrorCode, read_code};
+use crate::client::{ClientError, ErrorCode, password_spellings, read_code};
 use crate::convert::is_unseen;
 use crate::id::{UserId, UserName};
 use crate::topology::Registration;
@@ -47,15 +47,19 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
     let name = required(credentials.username.as_ref(), "username")?.trim().trim_start_matches('@');
     let name = name.split_once('@').map_or(name, |(name, _)| name);
     let password = credentials.password.as_deref().unwrap_or_default();
-    let op = match &credentials.code {
+    let wrong = "The username, password or code is wrong";
+    if let Some(code) = &credentials.code {
         // An app's device code cannot be entered here, because it contains a space.
-        Some(code) => Operation::add_device(name, read_code(code)?),
-        None => {
-            let proof = gateway.passwords.proof(Principal::Address(*addr), name, password).await?;
-            Operation::add_device_by_password(name, proof)
+        return add_device(visitor, token, Operation::add_device(name, read_code(code)?), wrong).await;
+    }
+    for password in password_spellings(password) {
+        let proof = gateway.passwords.proof(Principal::Address(*addr), name, &password).await?;
+        match add_device(visitor, token.clone(), Operation::add_device_by_password(name, proof), wrong).await {
+            Err(error) if error.has_code("invalid_grant") => {}
+            result => return result,
         }
-    };
-    add_device(visitor, token, op, "The username, password or code is wrong").await
+    }
+    Err(oauth_error("invalid_grant", wrong))
 }
 
 /// Activates a token by writing `op`. Wrong credentials all get the message `wrong`.

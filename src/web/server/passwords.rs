@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-use crate::client::{PASSWORD_CHARS_MIN, Places, stretch_password};
+use crate::client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_password};
 use crate::id::{PostText, UserName};
 use crate::topology::Topology;
 use crate::web::error::{ApiError, ApiResult};
@@ -45,10 +45,13 @@ impl PasswordHasher {
     }
 }
 
-/// Rejects a new password that is too short.
+/// Rejects a new password that is too short or too long.
 pub(crate) fn check_length(password: &str) -> ApiResult<()> {
     if password.chars().count() < PASSWORD_CHARS_MIN {
         return Err(ApiError::invalid(format!("Password is too short (minimum is {PASSWORD_CHARS_MIN} characters)")));
+    }
+    if password.chars().count() > PASSWORD_CHARS_MAX {
+        return Err(ApiError::invalid(format!("Password is too long (maximum is {PASSWORD_CHARS_MAX} characters)")));
     }
     Ok(())
 }

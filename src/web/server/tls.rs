@@ -16,6 +16,7 @@ use rustls::sign::CertifiedKey;
 use webpki::{EndEntityCert, KeyUsage};
 
 use crate::client::Alarm;
+use crate::convert::text::read_pem;
 use crate::topology::Web;
 
 /// The pause between checks for a changed file.
@@ -173,8 +174,8 @@ impl Certificate {
 
     pub(crate) fn load(&self) -> io::Result<KeyedChain> {
         let load = || -> Result<KeyedChain, Box<dyn Error>> {
-            let chain = CertificateDer::pem_file_iter(&self.cert)?.collect::<Result<_, _>>()?;
-            Ok(KeyedChain::new(chain, PrivateKeyDer::from_pem_file(&self.key)?)?)
+            let chain = CertificateDer::pem_slice_iter(&read_pem(&self.cert)?).collect::<Result<_, _>>()?;
+            Ok(KeyedChain::new(chain, PrivateKeyDer::from_pem_slice(&read_pem(&self.key)?)?)?)
         };
         let (cert, key) = (self.cert.display(), self.key.display());
         load()

@@ -31,10 +31,15 @@ impl Ended {
 
 /// Runs a command to its end.
 pub(crate) async fn run(command: &mut Command, input: &str) -> Ended {
+    run_with_bytes(command, input.as_bytes()).await
+}
+
+/// Runs a command to its end, with input in any encoding.
+pub(crate) async fn run_with_bytes(command: &mut Command, input: &[u8]) -> Ended {
     command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
     // Who has ended already, with an error, reads no input.
-    let _ = child.stdin.take().unwrap().write_all(input.as_bytes()).await;
+    let _ = child.stdin.take().unwrap().write_all(input).await;
     let output = timeout(PATIENCE, child.wait_with_output()).await.expect("a command that ends").unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     Ended { status: output.status.code(), out: text(output.stdout), err: text(output.stderr) }

@@ -12,6 +12,7 @@ pub(crate) mod pebble;
 pub(crate) mod person;
 pub(crate) mod ports;
 pub(crate) mod postgres;
+pub(crate) mod single;
 pub(crate) mod site;
 pub(crate) mod status;
 pub(crate) mod store;

@@ -18,8 +18,8 @@ pub(super) fn check_member(file: &TopologyFile) -> Result<(), Failure> {
 pub(super) async fn removed(file: &TopologyFile) -> Failure {
     while file.settings.this_host.is_some() {
         tokio::time::sleep(POLL).await;
-        let current = std::fs::read_to_string(&file.path).ok().and_then(|text| Topology::parse(&text, "").ok());
-        if let Some(Err(failure)) = current.map(|topology| check(file, &topology)) {
+        let current = crate::topology::load(&file.path);
+        if let Some(Err(failure)) = current.map(|(topology, _)| check(file, &topology)) {
             return failure;
         }
     }
