@@ -19,6 +19,7 @@ mod browser;
 mod conversation;
 mod copies;
 mod crowd;
+mod database;
 mod differences;
 mod dns;
 mod drill;

@@ -5,7 +5,11 @@ use clap::Args;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
 use crate::cli::runner::{Verb, as_operator};
+use crate::convert::text;
 use crate::ops::mirror;
+
+/// The longest connection string on standard input.
+const ADDRESS_BYTES_MAX: usize = 64 << 10;
 
 /// Mirror accounts, public posts and follows into PostgreSQL
 #[derive(Debug, Args)]
@@ -13,7 +17,7 @@ use crate::ops::mirror;
     after_help = "For operators. It runs until interrupted, and resumes where it stopped. Private and direct posts are never mirrored.\n\nExamples:\n  gaggle mirror postgres://gaggle:PASSWORD@db.example.org/gaggle\n  gaggle mirror 'host=/var/run/postgresql dbname=gaggle'"
 )]
 pub(crate) struct Mirror {
-    /// A postgres:// URL or a connection string such as 'host=... dbname=...'; '-' reads it from standard input
+    /// As for psql: a postgres:// URL, 'host=... dbname=...' or a database name; '-' reads it from standard input
     database: String,
 }
 
@@ -22,9 +26,10 @@ impl Verb for Mirror {
         let mut address = self.database;
         if address == "-" {
             // Arguments are visible in the process list, and the address may contain a password.
-            address = std::io::read_to_string(std::io::stdin()).map_err(|error| Failure::failed(error.to_string()))?;
+            address = text::read(std::io::stdin(), ADDRESS_BYTES_MAX)
+                .map_err(|error| Failure::usage(format!("cannot read the address: {error}")))?;
         }
-        let (database, cluster) = (&mirror::parse_address(&address)?, &context.target()?.cluster);
+        let (database, cluster) = (&mirror::Connector::new(&address)?, &context.target()?.cluster);
         as_operator(context, async |session| {
             Ok(mirror::Mirror { client: session.client(), cluster, database, reporter: &context.output }.run().await?)
         })

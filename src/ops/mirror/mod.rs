@@ -7,14 +7,17 @@
 //! omits them and every reference to them.
 
 mod batch;
+mod chain;
+mod connection;
+mod conninfo;
+mod parameters;
+mod passfile;
+mod tls;
 
 use std::time::Duration;
 
-use rustls::{ClientConfig, RootCertStore};
-use tokio_postgres::config::{Host, SslMode};
+use tokio_postgres::Client as Database;
 use tokio_postgres::error::SqlState;
-use tokio_postgres::{Client as Database, Config};
-use tokio_postgres_rustls::MakeRustlsConnect;
 
 use crate::client::ExportCursor;
 use crate::client::v2::{Client, Scope};
@@ -23,9 +26,9 @@ use crate::ops::error::Error;
 use crate::ops::export::{Exporter, Page, Until};
 use crate::ops::reporter::Reporter;
 use batch::Batch;
+pub(crate) use connection::Connector;
+use connection::{DATABASE_TIMEOUT, describe};
 
-/// The connect and TCP timeouts, and how long a statement may take before the operator is notified.
-const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The delay before reconnecting to the database.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
@@ -41,19 +44,6 @@ CREATE TABLE IF NOT EXISTS gaggle_posts (post text PRIMARY KEY, author text NOT 
 CREATE TABLE IF NOT EXISTS gaggle_relations (person text NOT NULL, relation text NOT NULL, about text NOT NULL, value text,
     changed_at timestamptz NOT NULL, PRIMARY KEY (person, relation, about));
 UPDATE gaggle_cursor SET cursor = '';";
-
-/// Parses a connection string. TCP connections require TLS, unless the string sets `sslmode=disable`.
-pub(crate) fn parse_address(address: &str) -> Result<Config, Error> {
-    let mut config: Config = address.trim().parse().map_err(|error| Error::invalid(describe(&error)))?;
-    config.connect_timeout(DATABASE_TIMEOUT).tcp_user_timeout(DATABASE_TIMEOUT).keepalives_idle(DATABASE_TIMEOUT);
-    let is_tcp =
-        !config.get_hostaddrs().is_empty() || config.get_hosts().iter().any(|host| matches!(host, Host::Tcp(_)));
-    // The library's default falls back to plain text if the server has no TLS.
-    if is_tcp && config.get_ssl_mode() == SslMode::Prefer {
-        config.ssl_mode(SslMode::Require);
-    }
-    Ok(config)
-}
 
 /// Why mirroring stopped.
 enum Interruption {
@@ -86,38 +76,35 @@ impl From<Error> for Interruption {
     }
 }
 
-/// Formats an error with its sources, because the library's own message says little.
-fn describe(error: &tokio_postgres::Error) -> String {
-    let causes = std::iter::successors(Some(error as &dyn std::error::Error), |error| error.source());
-    format!("database: {}", causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
-}
-
 /// Mirrors one cluster, through an operator's client, into one database.
 pub(crate) struct Mirror<'a> {
     pub(crate) client: &'a Client,
     /// The cluster's name, which is the key of its cursor in the database.
     pub(crate) cluster: &'a str,
-    pub(crate) database: &'a Config,
+    pub(crate) database: &'a Connector,
     pub(crate) reporter: &'a dyn Reporter,
 }
 
 impl Mirror<'_> {
     /// Runs until a fatal error. The first connection must succeed; after that, it reconnects without limit.
     pub(crate) async fn run(&self) -> Result<(), Error> {
-        let mut database = self.wait_for(connect(self.database)).await.map_err(|error| connect_error(&error))?;
+        let mut database = self.wait_for(self.database.connect()).await?;
         self.reporter.notice("mirroring", &format!("mirroring {} into the database", self.cluster));
+        if let Some(warning) = self.database.warning() {
+            self.reporter.notice("unverified", warning);
+        }
         loop {
             let mut error = match self.follow(&mut database).await {
                 Ok(()) => return Ok(()),
-                Err(Interruption::Transient(error)) => error,
+                Err(Interruption::Transient(error)) => describe(&error),
                 Err(Interruption::Fatal(error)) => return Err(error),
             };
             database = loop {
-                self.reporter.notice("database", &format!("{}: retrying", describe(&error)));
+                self.reporter.notice("database", &format!("{error}: retrying"));
                 tokio::time::sleep(RECONNECT_DELAY).await;
-                match self.wait_for(connect(self.database)).await {
+                match self.wait_for(self.database.connect()).await {
                     Ok(database) => break database,
-                    Err(next) => error = next,
+                    Err(next) => error = next.message,
                 }
             };
         }
@@ -168,29 +155,6 @@ impl Mirror<'_> {
         transaction.commit().await?;
         Ok(reached)
     }
-}
-
-#[expect(clippy::disallowed_methods, reason = "the connection's task ends when the returned client is dropped")]
-async fn connect(config: &Config) -> Result<Database, tokio_postgres::Error> {
-    let tls = MakeRustlsConnect::with_native_certs().map(|(tls, _)| tls).unwrap_or_else(|_| {
-        let without_roots = ClientConfig::builder().with_root_certificates(RootCertStore::empty());
-        MakeRustlsConnect::new(without_roots.with_no_client_auth())
-    });
-    let (database, connection) = config.connect(tls).await?;
-    // If the connection fails, the next statement reports it.
-    tokio::spawn(async move { drop(connection.await) });
-    Ok(database)
-}
-
-fn connect_error(error: &tokio_postgres::Error) -> Error {
-    let message = describe(error);
-    // The library distinguishes these cases only by their text.
-    let hint = match &message {
-        text if text.contains("does not support TLS") => "on a trusted network, add sslmode=disable to the address",
-        text if text.contains("certificate") => "if you trust the certificate, set SSL_CERT_FILE to its issuer's file",
-        _ => "check the address",
-    };
-    Error::failed(message).hint(hint)
 }
 
 /// Creates the tables if one is missing, and reads the cluster's cursor. It is empty at the beginning.

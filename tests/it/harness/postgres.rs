@@ -1,6 +1,6 @@
 //! A database of its own: Debian's PostgreSQL in a temporary folder, reached by a Unix socket.
 
-use std::os::unix::fs::chown;
+use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::PathBuf;
 use std::process::Stdio;
 
@@ -22,6 +22,8 @@ pub(crate) struct Postgres {
     server: Option<Child>,
     programs: PathBuf,
     folder: TempDir,
+    /// Its TCP port on loopback, if it has one.
+    port: Option<u16>,
 }
 
 impl Postgres {
@@ -34,7 +36,7 @@ impl Postgres {
         if getuid().is_root() {
             chown(folder.path(), Some(NOBODY), Some(NOBODY)).unwrap();
         }
-        let mut postgres = Self { server: None, programs, folder };
+        let mut postgres = Self { server: None, programs, folder, port: None };
         let arguments = ["-U", "gaggle", "-A", "trust", "-E", "UTF8", "--no-sync", "-D"];
         let made = postgres.command("initdb").args(arguments).arg(postgres.data()).output().await.unwrap();
         assert!(made.status.success(), "{made:?}");
@@ -59,13 +61,38 @@ impl Postgres {
 
     /// What a client needs to connect.
     pub(crate) fn address(&self) -> String {
-        format!("host={} user=gaggle dbname=postgres", self.folder.path().display())
+        let port = self.port.map(|port| format!(" port={port}")).unwrap_or_default();
+        format!("host={} user=gaggle dbname=postgres{port}", self.folder.path().display())
+    }
+
+    /// The path of `psql`.
+    pub(crate) fn psql(&self) -> PathBuf {
+        self.programs.join("psql")
+    }
+
+    /// Restarts it on a loopback port, with these files in its data folder.
+    pub(crate) async fn restart_with(&mut self, port: u16, files: &[(&str, &[u8])]) {
+        self.crash().await;
+        for (name, content) in files {
+            let path = self.data().join(name);
+            std::fs::write(&path, content).unwrap();
+            std::fs::set_permissions(&path, PermissionsExt::from_mode(0o600)).unwrap();
+            if getuid().is_root() {
+                chown(&path, Some(NOBODY), Some(NOBODY)).unwrap();
+            }
+        }
+        self.port = Some(port);
+        self.start_again().await;
     }
 
     /// Starts it, and waits until it answers.
     pub(crate) async fn start_again(&mut self) {
         let mut command = self.command("postgres");
-        command.arg("-D").arg(self.data()).arg("-k").arg(self.folder.path()).args(["-c", "listen_addresses="]);
+        command.arg("-D").arg(self.data()).arg("-k").arg(self.folder.path());
+        match self.port {
+            Some(port) => command.args(["-c", "listen_addresses=127.0.0.1", "-p", &port.to_string()]),
+            None => command.args(["-c", "listen_addresses="]),
+        };
         self.server = Some(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
         self.client().await;
     }
