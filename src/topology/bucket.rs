@@ -63,6 +63,7 @@ fn location(text: &str) -> Option<(Option<String>, String, String)> {
 
 fn size(text: &str) -> Option<u64> {
     let units = [("MB", 1_000_000), ("GB", 1_000_000_000), ("TB", 1_000_000_000_000)];
+    let text = text.to_ascii_uppercase();
     let (number, unit) = units.into_iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
     number.trim().parse::<u64>().ok()?.checked_mul(unit).filter(|bytes| *bytes > 0)
 }
@@ -97,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_size_has_a_unit() {
-        assert_eq!([size("1MB"), size("10 GB")], [Some(1_000_000), Some(10_000_000_000)]);
+        assert_eq!([size("1MB"), size("10 gb")], [Some(1_000_000), Some(10_000_000_000)]);
         for text in ["10", "0 GB", "-1 GB", "1.5 GB", "99999999999 TB", "GB"] {
             assert_eq!(size(text), None, "{text}");
         }

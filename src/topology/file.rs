@@ -18,7 +18,8 @@ pub(crate) fn expand_paths(parsed: (Topology, Settings), file: &Path) -> (Topolo
     let ((mut topology, mut settings), base) = (parsed, file.parent().unwrap_or(Path::new("")));
     let tls = topology.web.tls.iter_mut().flat_map(|(cert, key)| [cert, key]);
     let ca = settings.acme.iter_mut().filter_map(|acme| acme.ca.as_mut());
-    for typed in [&mut topology.data, &mut topology.certs].into_iter().chain(tls).chain(ca) {
+    let credentials = settings.bucket.iter_mut().filter_map(|bucket| bucket.credentials.as_mut());
+    for typed in [&mut topology.data, &mut topology.certs].into_iter().chain(tls).chain(ca).chain(credentials) {
         *typed = path::as_meant(typed, base);
     }
     (topology, settings)

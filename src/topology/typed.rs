@@ -13,7 +13,7 @@ use super::source::{Source, TopologyError};
 /// The keys whose values are keywords.
 const KEYWORDS: [&str; 4] = ["role", "ack", "registration", "max_age"];
 /// The keys whose values are paths. Only the file system can tell whether their spaces are meant.
-const PATHS: [&str; 5] = ["data", "certs", "cert", "key", "ca"];
+const PATHS: [&str; 6] = ["data", "certs", "cert", "key", "ca", "s3_credentials"];
 
 /// The text with what copying and pasting did to it undone. Valid TOML stays as it is, and every line keeps its number.
 pub(super) fn repaired(text: &str) -> Cow<'_, str> {

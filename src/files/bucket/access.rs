@@ -4,8 +4,6 @@
 //! key is an error before any client exists.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +13,11 @@ use object_store::{RetryConfig, StaticCredentialProvider};
 use url::{Host, Url};
 
 use super::http::Connector;
+use crate::convert::text::read_file;
 use crate::topology::BucketConfig;
 
-/// The most that is read of a credentials file.
-const FILE_BYTES_MAX: u64 = 64 << 10;
+/// The largest credentials file.
+const FILE_BYTES_MAX: usize = 64 << 10;
 /// Retries of one request. Users wait meanwhile, and their clients retry too.
 const RETRIES: usize = 2;
 const RETRY_TIME: Duration = Duration::from_secs(10);
@@ -33,9 +32,9 @@ impl Variables {
     }
 
     fn read(path: &Path) -> Result<Self, String> {
-        let mut text = String::new();
-        let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_string(&mut text));
-        read.map(|_| Self::parse(&text)).map_err(|error| format!("{}: {error}", path.display()))
+        read_file(path, FILE_BYTES_MAX)
+            .map(|text| Self::parse(&text))
+            .map_err(|error| format!("{}: {error}", path.display()))
     }
 
     /// Reads `NAME=VALUE` lines: an environment file, or the default profile of an AWS credentials file.
