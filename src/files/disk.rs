@@ -31,7 +31,7 @@ const DAMAGED: &str = "damaged";
 /// Bytes that are read at once to hash a file.
 const READ_BYTES: usize = 128 << 10;
 /// A draft is synced after so many bytes. One large sync would hold up the journal's on the same disk.
-const SYNC_BYTES: u64 = 4 << 20;
+const SYNC_BYTES: u64 = 256 << 10;
 /// A temporary file of this age was left by a crash.
 const LEFTOVER_AGE: Duration = Duration::from_secs(6 * 3_600);
 

@@ -14,6 +14,7 @@ use tempfile::NamedTempFile;
 use tokio::io::AsyncReadExt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard, Semaphore, SemaphorePermit};
+use tokio::time::MissedTickBehavior;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::disk::Draft;
@@ -27,6 +28,10 @@ use crate::wire::frame;
 
 /// Bytes that are read or written at once.
 const CHUNK_BYTES: u64 = 128 << 10;
+/// After the first bytes, which cover a picture, chunks are sent at this interval: about 50 MB/s. At full speed, a video would
+/// take the CPU, the disk and the link from posts.
+const CHUNK_INTERVAL: Duration = Duration::from_micros(2_600);
+const UNPACED_BYTES: u64 = 4 << 20;
 
 /// Runs the connections that this process opens for files, so that their encryption delays neither the node nor the
 /// gateway. Its thread starts with the first transfer.
@@ -155,7 +160,12 @@ pub(super) async fn receive_after<T: Encode<()> + for<'a> Decode<'a, ()>>(
 /// Writes a file's bytes. Fails with `InvalidData`, before the last chunk, if they do not match the hash.
 pub(super) async fn send_file(stream: &mut SendStream, file: &Arc<File>, content: Content) -> io::Result<()> {
     let mut chunks = Chunks::new(file, content, CHUNK_BYTES);
+    let mut pace = tokio::time::interval(CHUNK_INTERVAL);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while let Some(chunk) = chunks.next().await? {
+        if chunks.hasher.count() > UNPACED_BYTES {
+            pace.tick().await;
+        }
         step(stream.write_all(&chunk)).await?;
     }
     Ok(())
