@@ -444,6 +444,8 @@ pub fn disk_low_bytes(size: u64) -> u64 {
 }
 /// Media files leave this much of a disk free, so that they never keep a host from taking posts.
 pub(crate) const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
+/// The custom emoji of a site, which one response lists. More are rejected.
+pub(crate) const EMOJI_MAX: usize = 1_000;
 /// How long after its last write an upload can be attached.
 pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
 /// Writes of one upload's record. Each is a reference that every pass over the files must check.

@@ -40,7 +40,8 @@ pub(super) fn decode(
     Ok(Decoded { pixels: DynamicImage::from_decoder(decoder)?.into_rgba8(), orientation, profile })
 }
 
-fn check_size((width, height): (u32, u32), pixels_max: u64) -> Result<(), MediaError> {
+/// Rejects a picture that is empty or too large.
+pub(super) fn check_size((width, height): (u32, u32), pixels_max: u64) -> Result<(), MediaError> {
     let pixels = u64::from(width) * u64::from(height);
     if pixels == 0 {
         return Err(MediaError::damaged("it has no pixels"));
@@ -54,7 +55,7 @@ fn check_size((width, height): (u32, u32), pixels_max: u64) -> Result<(), MediaE
 }
 
 /// An embedded profile for this colour space. Like browsers, we ignore one that is unreadable or does not match.
-fn profile(icc: Option<Vec<u8>>, space: DataColorSpace) -> Option<ColorProfile> {
+pub(super) fn profile(icc: Option<Vec<u8>>, space: DataColorSpace) -> Option<ColorProfile> {
     ColorProfile::new_from_slice(&icc?).ok().filter(|profile| profile.color_space == space)
 }
 

@@ -7,7 +7,10 @@ use super::model::{Limits, MediaError, Purpose};
 /// How many bytes [`detect`] needs.
 pub(super) const HEAD_BYTES: usize = 12;
 
-/// The media types of the files that are accepted.
+/// Stands for HEIC. The `image` crate has no name for it, but for AVIF, which has the same container.
+pub(super) const HEIC: ImageFormat = ImageFormat::Avif;
+
+/// The media types that apps may send. HEIC needs `ffmpeg`, so it is left out, and apps convert it themselves.
 pub(crate) const ACCEPTED_TYPES: &[&str] = &[
     "image/jpeg",
     "image/png",
@@ -41,10 +44,9 @@ pub(super) fn detect(head: &[u8], purpose: Purpose) -> Result<Container, MediaEr
         [b'I', b'D', b'3', ..] | [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..] => Container::Mp3,
         [] => return Err(MediaError::invalid("The file is empty")),
         _ => match (head.get(4..8), head.get(8..12)) {
-            (Some(b"ftyp"), Some(b"heic" | b"heix" | b"hevc" | b"mif1" | b"msf1" | b"avif" | b"avis")) => {
-                return Err(MediaError::invalid(
-                    "HEIC and AVIF pictures are not supported. Export the picture as JPEG and upload that",
-                ));
+            (Some(b"ftyp"), Some(b"heic" | b"heix" | b"hevc" | b"mif1" | b"msf1")) => Container::Picture(HEIC),
+            (Some(b"ftyp"), Some(b"avif" | b"avis")) => {
+                return Err(MediaError::invalid("AVIF is not supported. Export the picture as JPEG and upload that"));
             }
             (Some(b"ftyp" | b"moov" | b"mdat" | b"wide"), _) => Container::Mp4,
             _ => {

@@ -27,8 +27,9 @@ const RESULT_BYTES_MAX: u64 = 16 << 10;
 /// A file that is being received. Dropping the job removes its folder.
 #[derive(Debug)]
 pub(crate) struct Job {
-    folder: TempDir,
+    /// It precedes the folder, so that it is closed first: closing a file that is unlinked already would free it.
     input: BufWriter<File>,
+    folder: Folder,
     head: Vec<u8>,
     bytes: u64,
     purpose: Purpose,
@@ -38,17 +39,17 @@ pub(crate) struct Job {
 /// The files that a job produced. Dropping it removes them.
 #[derive(Debug)]
 pub(crate) struct Finished {
-    folder: TempDir,
+    folder: Folder,
     pub(crate) processed: Processed,
 }
 
 impl Finished {
     pub(crate) fn output(&self) -> PathBuf {
-        self.folder.path().join(OUTPUT)
+        self.folder.0.join(OUTPUT)
     }
 
     pub(crate) fn preview(&self) -> PathBuf {
-        self.folder.path().join(PREVIEW)
+        self.folder.0.join(PREVIEW)
     }
 }
 
@@ -56,7 +57,7 @@ impl Job {
     /// Starts a job in an empty folder.
     pub(crate) async fn new(folder: TempDir, purpose: Purpose, limits: Limits) -> Result<Self, MediaError> {
         let input = BufWriter::with_capacity(BUFFER_BYTES, File::create(folder.path().join(INPUT)).await?);
-        Ok(Self { folder, input, head: Vec::new(), bytes: 0, purpose, limits })
+        Ok(Self { folder: Folder(folder.keep()), input, head: Vec::new(), bytes: 0, purpose, limits })
     }
 
     /// Appends to the file. Fails as soon as its type is known to be unsupported, or it exceeds the limit of its type.
@@ -87,7 +88,7 @@ impl Job {
             .env_clear()
             .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
             .env("MIMALLOC_ARENA_RESERVE", "32M");
-        command.current_dir(self.folder.path()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.current_dir(&self.folder.0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
         let group = ProcessGroup(child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)));
         let mut stdout = child.stdout.take().ok_or(std::io::Error::from(ErrorKind::BrokenPipe))?.take(RESULT_BYTES_MAX);
@@ -101,7 +102,24 @@ impl Job {
                 "The file is damaged, or takes too much time or memory to decode. Try a smaller one",
             ))
         })?;
+        drop(self.input);
         Ok(Finished { folder: self.folder, processed })
+    }
+}
+
+/// A temporary folder. It is removed in the background, because unlinking a video takes tens of milliseconds.
+#[derive(Debug)]
+struct Folder(PathBuf);
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let path = std::mem::take(&mut self.0);
+        // Maintenance removes what a failure leaves behind.
+        let remove = move || drop(std::fs::remove_dir_all(path));
+        match tokio::runtime::Handle::try_current() {
+            Ok(runtime) => drop(runtime.spawn_blocking(remove)),
+            Err(_) => remove(),
+        }
     }
 }
 

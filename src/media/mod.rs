@@ -5,9 +5,13 @@
 //! storage or HTTP.
 
 mod animation;
+mod boxes;
 mod child;
 mod decode;
 mod detect;
+mod ffmpeg;
+mod heic;
+mod heif;
 mod job;
 mod model;
 mod mp3;
@@ -21,4 +25,5 @@ pub(crate) use child::run_if_child;
 pub(crate) use detect::ACCEPTED_TYPES;
 pub(crate) use job::{Finished, Job};
 pub(crate) use model::{Format, Limits, MediaError, Purpose, Rendition};
+pub(crate) use picture::ICON_SIDE;
 pub(crate) use video::VIDEO_PIXELS_MAX;

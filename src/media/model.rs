@@ -22,6 +22,10 @@ pub(crate) enum Purpose {
     Avatar,
     /// A still banner.
     Header,
+    /// A still, square PNG that represents the site.
+    Icon,
+    /// A small picture, which may be animated.
+    Emoji,
 }
 
 /// The limits on one input file.

@@ -11,9 +11,10 @@ use image::codecs::png::{self, PngEncoder};
 use image::metadata::Orientation;
 use image::{DynamicImage, ImageFormat, RgbImage, RgbaImage};
 
-use super::animation;
 use super::decode::{Decoded, decode, to_srgb};
+use super::detect::HEIC;
 use super::model::{Format, MediaError, OUTPUT, PREVIEW, Processed, Purpose, Rendition};
+use super::{animation, heic};
 
 /// The most pixels in a stored picture. A 12-megapixel JPEG reaches it by decoding at half its size, which is fast.
 const STORED_PIXELS: u64 = 3_000_000;
@@ -22,6 +23,11 @@ const PREVIEW_PIXELS: u64 = 400_000;
 /// The pixels from which a blurhash is computed.
 const BLURHASH_PIXELS: u64 = 1_024;
 const AVATAR_SIDE: u32 = 400;
+/// The width and height of the site's icon. A smaller picture is enlarged, because the web UI's manifest states this size.
+pub(crate) const ICON_SIDE: u32 = 512;
+const EMOJI_PIXELS: u64 = 128 * 128;
+/// An animation is not scaled down, and a page may show dozens of emoji.
+const ANIMATED_EMOJI_BYTES_MAX: usize = 256_000;
 const HEADER_PIXELS: u64 = 1_500 * 500;
 const JPEG_QUALITY: u8 = 85;
 /// An opaque picture stays lossless up to this size. Screenshots are smaller, and photos larger.
@@ -35,31 +41,44 @@ pub(super) fn process(
     pixels_max: u64,
     folder: &Path,
 ) -> Result<Processed, MediaError> {
-    let pixels = match purpose {
-        // An avatar is cropped, so it needs more pixels than it keeps.
-        Purpose::Attachment | Purpose::Avatar => STORED_PIXELS,
-        Purpose::Thumbnail => PREVIEW_PIXELS,
-        Purpose::Header => HEADER_PIXELS,
+    let (pixels, square) = match purpose {
+        Purpose::Attachment => (STORED_PIXELS, None),
+        // A square is cropped, so it needs more pixels than it keeps.
+        Purpose::Avatar => (STORED_PIXELS, Some(AVATAR_SIDE)),
+        Purpose::Icon => (STORED_PIXELS, Some(ICON_SIDE)),
+        Purpose::Thumbnail => (PREVIEW_PIXELS, None),
+        Purpose::Header => (HEADER_PIXELS, None),
+        Purpose::Emoji => (EMOJI_PIXELS, None),
     };
-    let mut decoded = decode(bytes, format, pixels_max, pixels)?;
+    let mut decoded = match format == HEIC {
+        true => heic::decode(bytes, pixels_max, pixels, folder)?,
+        false => decode(bytes, format, pixels_max, pixels)?,
+    };
     let stored_size = decoded.pixels.dimensions();
-    let animation = if purpose == Purpose::Attachment { animation::strip(bytes, format)? } else { None };
-    let side = stored_size.0.min(stored_size.1).min(AVATAR_SIDE);
-    let size = if purpose == Purpose::Avatar { (side, side) } else { fit(stored_size, pixels) };
-    if animation.is_some() {
+    let may_move = matches!(purpose, Purpose::Attachment | Purpose::Emoji);
+    let animation = if may_move { animation::strip(bytes, format)? } else { None };
+    if let Some((_, bytes)) = &animation {
+        if purpose == Purpose::Emoji && bytes.len() > ANIMATED_EMOJI_BYTES_MAX {
+            let max = ANIMATED_EMOJI_BYTES_MAX / 1_000;
+            return Err(MediaError::TooLarge(format!("An animated emoji can have at most {max} kB")));
+        }
         // The animation loses its orientation with its metadata, and the preview must match it.
         decoded.orientation = Orientation::NoTransforms;
     }
-    let picture = normalize(decoded, size)?;
-    let wants_preview = purpose == Purpose::Attachment
-        && (animation.is_some() || fit(picture.dimensions(), PREVIEW_PIXELS) != picture.dimensions());
+    let side =
+        square.map(|side| if purpose == Purpose::Icon { side } else { side.min(stored_size.0).min(stored_size.1) });
+    let picture = normalize(decoded, side.map_or_else(|| fit(stored_size, pixels), |side| (side, side)))?;
+    let small = resize(&picture, fit(picture.dimensions(), PREVIEW_PIXELS))?;
+    let wants_preview =
+        animation.is_some() || (purpose == Purpose::Attachment && small.dimensions() != picture.dimensions());
     let output = match animation {
         Some((format, bytes)) => {
             fs::write(folder.join(OUTPUT), bytes).map(|()| Rendition { format, size: stored_size })?
         }
-        None => write(&picture, format, &folder.join(OUTPUT))?,
+        None => {
+            write(&picture, if purpose == Purpose::Icon { ImageFormat::Png } else { format }, &folder.join(OUTPUT))?
+        }
     };
-    let small = resize(&picture, fit(picture.dimensions(), PREVIEW_PIXELS))?;
     let preview = wants_preview.then(|| write(&small, ImageFormat::Jpeg, &folder.join(PREVIEW))).transpose()?;
     Ok(Processed { output, preview, blurhash: blurhash(&small), duration_ms: None })
 }

@@ -1,18 +1,21 @@
 //! Video and audio pass through without their metadata. If `ffmpeg` is installed, it converts what browsers cannot play,
-//! and decodes a frame for the preview. It inherits the limits of the child process.
+//! and decodes a frame for the preview.
 
 use std::fs;
-use std::io::ErrorKind;
+use std::io::{self, Write};
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use super::detect::Container;
+use super::ffmpeg::{self, Outcome};
 use super::model::{Format, INPUT, Limits, MediaError, OUTPUT, Processed, Rendition};
 use super::stream::Streams;
 use super::{mp3, mp4, picture, webm};
 
 /// The most pixels in a frame of a video: 4K, in either of its widths.
 pub(crate) const VIDEO_PIXELS_MAX: u64 = 4_096 * 2_304;
+
+/// The bytes of the output that are synced at once.
+const SYNC_BYTES: usize = 512 << 10;
 
 /// The arguments of `ffmpeg` that write H.264 and AAC in MP4, at most 1,280 pixels on a side.
 const CONVERT: &str = "-map 0:v:0? -map 0:a:0? -map_metadata -1 -map_chapters -1 \
@@ -66,23 +69,24 @@ fn write_stripped(mut bytes: Vec<u8>, container: Container, folder: &Path) -> Re
     if streams.video.is_empty() && streams.format() == Format::WebM {
         return Err(MediaError::invalid("WebM without video is not supported. Save the audio as MP3 or M4A"));
     }
-    fs::write(folder.join(OUTPUT), bytes)?;
+    write_synced(&folder.join(OUTPUT), &bytes)?;
     Ok(streams)
 }
 
-/// Runs `ffmpeg` on a file in `folder`. Returns false if it is not installed.
+/// Writes a large file in synced pieces. Syncing it at once would hold up the journal, and so every post, on the same disk.
+fn write_synced(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = fs::File::create(path)?;
+    bytes.chunks(SYNC_BYTES).try_for_each(|piece| file.write_all(piece).and_then(|()| file.sync_data()))
+}
+
+/// Runs `ffmpeg` on a video or audio file in `folder`. Returns false if it is not installed.
 fn ffmpeg(folder: &Path, input: &str, container: Container, arguments: &str) -> Result<bool, MediaError> {
-    // With a fixed demuxer and protocol, the file cannot be a playlist that names other files or URLs.
     let demuxer = if container == Container::WebM { "matroska" } else { "mov" };
-    let mut command = Command::new("ffmpeg");
-    command.args("-nostdin -y -v quiet -threads 2 -filter_threads 1 -protocol_whitelist file".split(' '));
-    command.args(["-f", demuxer, "-i", input]).args(arguments.split_whitespace());
-    match command.current_dir(folder).stdout(Stdio::null()).status() {
-        Ok(status) if status.success() => Ok(true),
-        Ok(_) => Err(MediaError::invalid(
+    match ffmpeg::run(folder, demuxer, input, arguments)? {
+        Outcome::Done => Ok(true),
+        Outcome::NotInstalled => Ok(false),
+        Outcome::Failed => Err(MediaError::invalid(
             "The file is damaged, or too long to convert. Export it as H.264 with AAC and upload that",
         )),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error.into()),
     }
 }

@@ -19,5 +19,6 @@ pub(crate) mod media_folder;
 pub(crate) mod media_move;
 pub(crate) mod mirror;
 pub(crate) mod reporter;
+pub(crate) mod site_pictures;
 pub(crate) mod temporary_cluster;
 pub(crate) mod topology_file;

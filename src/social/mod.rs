@@ -26,6 +26,7 @@ mod posts;
 pub(crate) mod query;
 pub(crate) mod records;
 pub(crate) mod search;
+mod site;
 pub(crate) mod streams;
 pub(crate) mod tables;
 mod timelines;

@@ -42,6 +42,7 @@ pub(crate) mod prompt;
 mod reply;
 mod restart;
 mod search;
+mod site;
 mod status;
 mod switches;
 mod thread;
@@ -156,6 +157,10 @@ const GROUPS: &[Group] = &[
                     entry::<switches::Suspend>("suspend"),
                     entry::<switches::Remove>("remove"),
                 ],
+            },
+            Row {
+                summary: "Change the site's pictures (operators)",
+                entries: &[entry::<site::Emoji>("emoji"), entry::<site::Icon>("icon")],
             },
         ],
     },

@@ -8,6 +8,7 @@ use crate::id::UserId;
 use crate::social::model::files::{MediaFiles, MediaId};
 use crate::social::model::query::Query;
 use crate::social::model::response::QueryResponse;
+use crate::social::model::site::SitePictures;
 
 impl Client {
     /// The files that the URL of an account's upload serves; `None` if it is unknown, expired, deleted or hidden. Only for
@@ -19,6 +20,11 @@ impl Client {
     /// The bytes of media that the caller's posts, profile and uploads use.
     pub(crate) async fn media_usage(&self) -> Result<u64, ClientError> {
         self.query(Query::MediaUsage(self.time()), |response| take_value(response)?).await
+    }
+
+    /// The site's icon and custom emoji. Only for operators and processes of the cluster.
+    pub(crate) async fn site_pictures(&self) -> Result<SitePictures, ClientError> {
+        self.query(Query::SitePictures, |response| take_value(response)?).await
     }
 }
 

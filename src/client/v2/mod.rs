@@ -66,4 +66,5 @@ pub use crate::wire::client::Written;
 
 // For the gateway.
 pub(crate) use crate::social::model::acme;
-pub(crate) use crate::social::model::record::key_of;
+pub(crate) use crate::social::model::record::{key_of, operator_id};
+pub(crate) use crate::social::model::site::{SitePictures, shortcode};

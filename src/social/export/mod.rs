@@ -145,14 +145,13 @@ impl Page<'_> {
         });
     }
 
-    /// Whether an account has since replaced or cleared this value about itself. No reader sees it any more.
+    /// Whether an account has since replaced or cleared this value about itself, or this picture. No reader sees it any more.
     fn is_replaced(&self, at: Hlc, user: UserId, payload: &Payload) -> bool {
-        let Payload::Record(Record { collection, key: RecordKey::Own, value: Value::Text(_) | Value::Typed(_) }) =
-            payload
-        else {
+        let Payload::Record(Record { collection, key, value: Value::Text(_) | Value::Typed(_) }) = payload else {
             return false;
         };
-        records::last(self.viewer.view.rows, user, *collection, &RecordKey::Own).is_some_and(|(last, _)| last.hlc > at)
+        (*key == RecordKey::Own || collection.holds_media())
+            && records::last(self.viewer.view.rows, user, *collection, key).is_some_and(|(last, _)| last.hlc > at)
     }
 
     fn read_log(&mut self, cursor: &mut ExportCursor) {

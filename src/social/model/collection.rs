@@ -223,6 +223,10 @@ collections! {
     AppToken: Own, Text(10), Owner(ANY), Local, ("issue", "issued"), limits::VERSION_5;
     /// `public` or `unlisted`, if the owner's boost of a post has another visibility than the post.
     BoostVisibility: Post, Text(10), Owner(ANY), Local, ("boost", "boosted"), limits::VERSION_5;
+    /// The icon of the site.
+    SiteIcon: Own, Media, Operators, Public, ("set an icon for", "set an icon for"), limits::VERSION_5;
+    /// A custom emoji, by its shortcode.
+    Emoji: Tag, Media, Operators, Public, ("add", "added"), limits::VERSION_5;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -16,5 +16,6 @@ pub(crate) mod post;
 pub(crate) mod query;
 pub(crate) mod record;
 pub(crate) mod response;
+pub(crate) mod site;
 pub(crate) mod tagged;
 pub mod text;

@@ -396,6 +396,9 @@ pub enum Query {
     /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
     #[n(33)]
     AppToken(#[n(0)] UserId),
+    /// The site's icon and custom emoji, as a value. Only for gateways and operators.
+    #[n(22)]
+    SitePictures,
 }
 
 impl Query {
@@ -433,7 +436,7 @@ impl Query {
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
-            Self::MediaFiles(..) => false,
+            Self::MediaFiles(..) | Self::SitePictures => false,
             Self::ClusterRecords(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
@@ -442,7 +445,8 @@ impl Query {
 
     /// Whether only a process of the cluster or an operator may send it.
     pub(crate) fn is_for_operators(&self) -> bool {
-        matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..)) || self.reads_secrets()
+        matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..) | Self::SitePictures)
+            || self.reads_secrets()
     }
 
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.

@@ -14,7 +14,7 @@ use crate::social::model::text;
 use crate::social::posts::publish;
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{graph, uploads};
+use crate::social::{graph, site, uploads};
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -67,6 +67,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {
             graph::check_approval(cx, *follower, value)
         }
+        (Collection::Emoji, RecordKey::Tag(name), Value::Typed(_)) => site::check_emoji(cx, name),
         (_, _, _) if record.deletes_account_of(cx.user) => publish::check_nothing_left(cx),
         (_, _, _) => Ok(()),
     }

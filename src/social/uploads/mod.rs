@@ -81,7 +81,8 @@ pub(crate) fn check_attachable(cx: Context<'_>, files: &MediaFiles) -> Result<()
 
 /// The admission of a record whose value is an attachment.
 pub(crate) fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
-    let Some(attachment) = record.attachment() else { return Ok(()) };
+    // Operators store their files themselves, as an import does.
+    let Some(attachment) = record.attachment().filter(|_| !record.collection.is_for_operators()) else { return Ok(()) };
     if record.collection != Collection::Upload {
         return check_attachable(cx, &attachment.files);
     }

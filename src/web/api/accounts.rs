@@ -32,7 +32,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    json(&account(&users::find(&caller, &id).await?, &caller.base))
+    json(&account(&users::find(&caller, &id).await?, &caller.base, &*caller.gateway.site().await))
 }
 
 #[derive(Deserialize)]
@@ -46,18 +46,20 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
     for names in user_refs(&caller, &id)? {
         profiles.extend(caller.client.profiles(Query::Profiles(names)).await?);
     }
-    accounts_response(&caller, &profiles)
+    accounts_response(&caller, &profiles).await
 }
 
 /// For each of these accounts, its newest followers among the accounts that the user follows.
 async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
     let (page, mut found) = (PageParams::default().page(PageSize::ACCOUNTS), Vec::new());
+    let site = caller.gateway.site().await;
     for names in user_refs(&caller, &id)? {
         for profile in caller.client.profiles(Query::Profiles(names)).await? {
             caller.gateway.rate_limits.request(caller.principal)?;
             let list = Related::FamiliarFollowers(profile.name);
             let followers = users::related(&caller, &list, &page, None).await?.unwrap_or_default();
-            let accounts: Vec<_> = followers.iter().map(|(_, follower)| account(follower, &caller.base)).collect();
+            let accounts: Vec<_> =
+                followers.iter().map(|(_, follower)| account(follower, &caller.base, &site)).collect();
             found.push(json!({"id": ids::of_user(profile.user), "accounts": accounts}));
         }
     }
@@ -71,7 +73,7 @@ struct Lookup {
 
 async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
     let name = local_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
-    json(&account(&caller.client.profile(Some(name)).await?, &caller.base))
+    json(&account(&caller.client.profile(Some(name)).await?, &caller.base, &*caller.gateway.site().await))
 }
 
 async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {

@@ -71,7 +71,7 @@ async fn verify(User(caller): User, headers: HeaderMap) -> ApiResult {
 
 /// Responds with the user's account, bypassing the cache.
 async fn own(caller: &Caller) -> ApiResult {
-    json(&own_account(&caller.client.profile(None).await?, &caller.base))
+    json(&own_account(&caller.client.profile(None).await?, &caller.base, &*caller.gateway.site().await))
 }
 
 #[derive(Default, Deserialize)]

@@ -4,11 +4,13 @@ use axum::routing::get;
 use maud::html;
 use serde_json::{Value, json};
 
-use crate::client::v2::{Query, QueryResponse};
+use crate::client::v2::{Query, QueryResponse, operator_id};
 use crate::time::Hlc;
 use crate::topology::{Readers, Registration};
 use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX};
+use crate::web::entities::attachment::original_url;
 use crate::web::entities::dates::time;
+use crate::web::entities::emoji;
 use crate::web::error::ApiResult;
 use crate::web::oauth::login::registration_notice;
 use crate::web::response::json;
@@ -31,6 +33,7 @@ pub(super) fn routes() -> Routes {
         .route("/api/v2/instance", get(version_2))
         .route("/api/v1/instance/extended_description", get(async || document(DESCRIPTION)))
         .route("/api/v1/instance/privacy_policy", get(privacy_policy))
+        .route("/api/v1/custom_emojis", get(custom_emojis))
         .route("/nodeinfo/2.0", get(node_info))
         .route("/health", get(async || "OK"))
 }
@@ -103,9 +106,24 @@ async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
     Ok(visitor.gateway.client().query(Query::Totals, take).await?)
 }
 
+/// The URL of the site's icon, and its description.
+async fn icon(visitor: &Visitor) -> (String, &str) {
+    let own =
+        visitor.gateway.site().await.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), &visitor.base));
+    own.map_or_else(
+        || (format!("{}/icon.png", visitor.base), "Birds in flight"),
+        |url| (url, &*visitor.gateway.topology.cluster),
+    )
+}
+
+async fn custom_emojis(visitor: Visitor) -> ApiResult {
+    json(&emoji::all(&*visitor.gateway.site().await, &visitor.base))
+}
+
 async fn version_1(visitor: Visitor) -> ApiResult {
     let ((users, posts), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
+    let (icon, _) = icon(&visitor).await;
     json(&json!({
         "uri": host(base),
         "title": visitor.gateway.topology.cluster,
@@ -115,7 +133,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
         "version": VERSION,
         "urls": {"streaming_api": stream_url(base)},
         "stats": {"user_count": users, "status_count": posts, "domain_count": 1},
-        "thumbnail": format!("{base}/icon.png"),
+        "thumbnail": icon,
         "languages": ["en"],
         "registrations": registration == Registration::Open,
         "approval_required": false,
@@ -129,6 +147,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
 async fn version_2(visitor: Visitor) -> ApiResult {
     let ((users, _), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
+    let (icon, icon_description) = icon(&visitor).await;
     json(&json!({
         "domain": host(base),
         "title": visitor.gateway.topology.cluster,
@@ -137,8 +156,8 @@ async fn version_2(visitor: Visitor) -> ApiResult {
         "source_url": base,
         "description": DESCRIPTION,
         "usage": {"users": {"active_month": users}},
-        "thumbnail": {"url": format!("{base}/icon.png"), "description": "Birds in flight", "versions": {}},
-        "icon": [],
+        "thumbnail": {"url": icon, "description": icon_description, "versions": {}},
+        "icon": [{"src": icon, "size": format!("{0}x{0}", media::ICON_SIDE)}],
         "languages": ["en"],
         "configuration": configuration(&visitor),
         "registrations": {

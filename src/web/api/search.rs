@@ -95,7 +95,8 @@ async fn search(
         }
     }
     let known = caller.accounts(names(&found)).await?;
-    let accounts: Vec<Value> = users.iter().map(|profile| account(profile, &caller.base)).collect();
+    let site = caller.gateway.site().await;
+    let accounts: Vec<Value> = users.iter().map(|profile| account(profile, &caller.base, &site)).collect();
     json(&json!({"accounts": accounts, "statuses": statuses(&found, &known, &caller.base), "hashtags": hashtags}))
 }
 
@@ -104,7 +105,7 @@ async fn search_accounts(
     Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
 ) -> ApiResult {
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
-    accounts_response(&caller, &find_users(&caller, &query, window).await?)
+    accounts_response(&caller, &find_users(&caller, &query, window).await?).await
 }
 
 #[derive(Deserialize)]
@@ -122,7 +123,7 @@ async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offs
         Some(found) => found,
         None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,
     };
-    accounts_response(&caller, &found)
+    accounts_response(&caller, &found).await
 }
 
 /// The users that a search with this `following` parameter returns.

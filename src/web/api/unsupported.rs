@@ -15,7 +15,6 @@ const DISMISSING: &str = "dismissing single notifications. Clear all notificatio
 /// Lists that anyone may read. All paths here are relative to `/api/`.
 const PUBLIC_LISTS: &[&str] = &[
     "v1/announcements",
-    "v1/custom_emojis",
     "v1/instance/activity",
     "v1/instance/domain_blocks",
     "v1/instance/languages",

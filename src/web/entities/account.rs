@@ -9,13 +9,14 @@ use serde_json::{Value, json};
 
 use crate::client::Presentation;
 use crate::client::text::Syntax;
-use crate::client::v2::{MediaFiles, Profile, Visibility};
+use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use crate::convert;
 use crate::id::UserId;
 use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment::original_url;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::day;
+use crate::web::entities::emoji;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 
@@ -75,12 +76,14 @@ impl Preferences {
 pub(crate) struct Account {
     pub(crate) profile: Profile,
     pub(crate) json: Box<RawValue>,
+    /// The emoji that the entity was made with. The user's statuses take theirs from here too.
+    pub(crate) site: Arc<SitePictures>,
 }
 
 impl Account {
-    pub(crate) fn new(profile: Profile, base: &str) -> ApiResult<Self> {
-        let json = serde_json::value::to_raw_value(&account(&profile, base)).map_err(ApiError::internal)?;
-        Ok(Self { profile, json })
+    pub(crate) fn new(profile: Profile, base: &str, site: Arc<SitePictures>) -> ApiResult<Self> {
+        let json = serde_json::value::to_raw_value(&account(&profile, base, &site)).map_err(ApiError::internal)?;
+        Ok(Self { profile, json, site })
     }
 
     pub(crate) fn id(&self) -> String {
@@ -115,7 +118,7 @@ pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
 }
 
 /// The `Account` entity.
-pub(crate) fn account(profile: &Profile, base: &str) -> Value {
+pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let Profile { user, name, display_name, about, last_post, posts, following, followers, since, locked, .. } =
         profile;
     let (id, name) = (ids::of_user(*user), handle(name));
@@ -124,6 +127,8 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
     let avatar = uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{id}.png"));
     let header = uploaded(profile.header.as_deref()).unwrap_or_else(|| format!("{base}/header.png"));
     let preferences = Preferences::of(profile);
+    let texts = preferences.fields.iter().flat_map(|(name, value)| [name, value]).chain([display_name, about]);
+    let emojis = emoji::used_in(texts.map(String::as_str), site, base);
     json!({
         "id": id,
         "username": name,
@@ -154,7 +159,7 @@ pub(crate) fn account(profile: &Profile, base: &str) -> Value {
         "show_featured": false,
         "feature_approval": Approval::DENIED,
         "noindex": !preferences.discoverable,
-        "emojis": [],
+        "emojis": emojis,
         "roles": [],
         "fields": fields(profile, &preferences, base),
         "moved": null,
@@ -178,7 +183,7 @@ fn fields(profile: &Profile, preferences: &Preferences, base: &str) -> Vec<Value
 }
 
 /// The `CredentialAccount` entity: an account with the settings that only its owner sees.
-pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
+pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let preferences = Preferences::of(profile);
     let fields =
         preferences.fields.iter().map(|(name, value)| json!({"name": name, "value": value, "verified_at": null}));
@@ -198,7 +203,7 @@ pub(crate) fn own_account(profile: &Profile, base: &str) -> Value {
     });
     let role =
         json!({"id": "-99", "name": "", "permissions": "0", "color": "", "highlighted": false, "collection_limit": 0});
-    let mut account = account(profile, base);
+    let mut account = account(profile, base, site);
     if let Value::Object(account) = &mut account {
         account.insert("source".to_owned(), source);
         account.insert("role".to_owned(), role);
@@ -213,7 +218,7 @@ mod tests {
     #[test]
     fn handles_are_lowercase() {
         let profile = Profile { name: "Iena".to_owned(), ..Profile::default() };
-        let account = account(&profile, "http://g");
+        let account = account(&profile, "http://g", &SitePictures::default());
         assert_eq!([&account["acct"], &account["username"], &account["url"]], ["iena", "iena", "http://g/@iena"]);
     }
 

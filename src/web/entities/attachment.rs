@@ -24,6 +24,11 @@ pub(crate) fn original_url(files: &MediaFiles, owner: UserId, base: &str) -> Opt
     url(files, (ORIGINAL, files.original.as_ref()), owner, base)
 }
 
+/// The URL of the preview, if there is one.
+pub(super) fn preview_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
+    url(files, (PREVIEW, files.preview.as_ref()), owner, base)
+}
+
 /// The attachments of a post.
 pub(crate) fn of_post(post: &PostView, base: &str) -> Vec<Value> {
     post.attachments().iter().map(|one| attachment(one, post.details.user, base)).collect()
@@ -33,7 +38,7 @@ pub(crate) fn of_post(post: &PostView, base: &str) -> Vec<Value> {
 pub(crate) fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Value {
     let Attachment { files, size, preview_size, duration_ms, blurhash, description, focus, .. } = attachment;
     let original = original_url(files, owner, base);
-    let preview = url(files, (PREVIEW, files.preview.as_ref()), owner, base).or_else(|| match attachment.kind() {
+    let preview = preview_url(files, owner, base).or_else(|| match attachment.kind() {
         "image" => original.clone(),
         "audio" => None,
         // Apps expect a preview of every video.

@@ -9,6 +9,7 @@ pub(crate) mod attachment;
 mod content;
 pub(crate) mod conversation;
 pub(crate) mod dates;
+pub(crate) mod emoji;
 pub(crate) mod notification;
 pub(crate) mod relationship;
 pub(crate) mod status;

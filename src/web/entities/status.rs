@@ -14,7 +14,7 @@ use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::time;
-use crate::web::entities::tag;
+use crate::web::entities::{emoji, tag};
 use crate::web::ids;
 
 /// A post, or a boost of one.
@@ -49,7 +49,7 @@ pub(crate) struct Status<'a> {
     media_attachments: Vec<Value>,
     mentions: Vec<Mention>,
     tags: Vec<Tag>,
-    emojis: [(); 0],
+    emojis: Vec<Value>,
     card: Option<()>,
     poll: Option<()>,
     quote: Option<()>,
@@ -132,12 +132,14 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         Some(Mention { id: user.id(), username: acct.clone(), url: format!("{base}/@{acct}"), acct })
     };
     let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
+    let author = named(accounts, &post.author)?;
+    let spoiler_text = how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
         created_at: time(details.created),
         sensitive: how.is_some_and(|how| how.sensitive),
-        spoiler_text: how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str),
+        spoiler_text,
         visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
         uri: [&permanent_url(details.user, base), "/", &slug].concat(),
@@ -157,11 +159,11 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         filtered: [],
         reblog: None,
         application: None,
-        account: &named(accounts, &post.author)?.json,
+        account: &author.json,
         media_attachments: attachment::of_post(post, base),
         mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
-        emojis: [],
+        emojis: emoji::used_in([spoiler_text, &post.text], &author.site, base),
         card: None,
         poll: None,
         quote: None,
@@ -173,7 +175,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
 
 /// The `StatusEdit` entity: one version in a post's edit history.
 pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
-    let Status { content, spoiler_text, sensitive, account, .. } = original(post, accounts, base)?;
+    let Status { content, spoiler_text, sensitive, account, emojis, .. } = original(post, accounts, base)?;
     let created_at = time(post.details.edited.unwrap_or(post.details.created));
     Some(json!({
         "content": content,
@@ -182,6 +184,6 @@ pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Optio
         "created_at": created_at,
         "account": account,
         "media_attachments": attachment::of_post(post, base),
-        "emojis": [],
+        "emojis": emojis,
     }))
 }

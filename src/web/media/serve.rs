@@ -3,10 +3,10 @@
 //! A browser must never run an upload: only the types that processing writes are declared, sniffing is off, and a file
 //! that is opened as a document is sandboxed.
 
-use std::io::{Seek, SeekFrom};
+use std::io::{Read, Seek, SeekFrom};
 use std::ops::Range;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -21,8 +21,8 @@ use crate::media::Format;
 use crate::web::entities::attachment::{ORIGINAL, PREVIEW, file_name};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::caller::Visitor;
-use crate::web::server::rate_limits::RESPONSE_PART_BYTES;
-use crate::web::server::state::Routes;
+use crate::web::server::file_cache::CACHED_FILE_BYTES_MAX;
+use crate::web::server::state::{Gateway, Routes};
 
 /// The bytes of a streamed response that are read at once.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -36,7 +36,7 @@ pub(crate) fn routes() -> Routes {
 
 async fn serve(visitor: Visitor, Path((owner, id, name)): Path<(String, String, String)>) -> ApiResult {
     let (Ok(owner), Ok(id)) = (owner.parse(), id.parse::<MediaId>()) else { return Err(ApiError::not_found()) };
-    let files = visitor.gateway.client().media_files(owner, id).await?.ok_or_else(ApiError::not_found)?;
+    let files = visitor.gateway.media_files(owner, id).await?.ok_or_else(ApiError::not_found)?;
     let named = |stem, file: Option<FileRef>| file.filter(|file| file_name(stem, file) == name);
     let file = named(ORIGINAL, files.original).or(named(PREVIEW, files.preview)).ok_or_else(ApiError::not_found)?;
     let tag = format!("\"{}\"", &blake3::hash(format!("{id}{}", file.hash).as_bytes()).to_hex()[..32]);
@@ -63,23 +63,42 @@ async fn serve(visitor: Visitor, Path((owner, id, name)): Path<(String, String, 
             (response.status(StatusCode::PARTIAL_CONTENT).header(header::CONTENT_RANGE, part), bytes)
         }
     };
-    let mut content = visitor.gateway.files.open(&file).await?;
-    content.seek(SeekFrom::Start(bytes.start)).map_err(ApiError::internal)?;
     let length = bytes.end - bytes.start;
-    let mut content = tokio::fs::File::from_std(content).take(length);
-    let body = if to_usize(length) < RESPONSE_PART_BYTES {
-        let mut whole = vec![0; to_usize(length)];
-        content.read_exact(&mut whole).await.map_err(ApiError::internal)?;
-        Body::from(whole)
+    let body = if file.bytes <= CACHED_FILE_BYTES_MAX {
+        Body::from(whole(&visitor.gateway, &file).await?.slice(to_usize(bytes.start)..to_usize(bytes.end)))
     } else {
-        let permit = visitor.gateway.upload_slots.download(visitor.addr)?;
-        Body::from_stream(ReaderStream::with_capacity(content, CHUNK_BYTES).inspect(move |_| {
-            let _held = &permit;
-        }))
+        Box::pin(stream(&visitor, &file, bytes)).await?
     };
     let content_type = Format::of(&file.content_type).map_or("application/octet-stream", Format::content_type);
     let response = response.header(header::CONTENT_TYPE, content_type).header(header::CONTENT_LENGTH, length);
     response.body(body).map_err(ApiError::internal)
+}
+
+/// All bytes of a small file.
+async fn whole(gateway: &Gateway, file: &FileRef) -> ApiResult<Bytes> {
+    if let Some(content) = gateway.file_cache.get(file.hash) {
+        return Ok(content);
+    }
+    let (mut opened, mut content) = (Box::pin(gateway.files.open(file)).await?, vec![0; to_usize(file.bytes)]);
+    let read = move || opened.read_exact(&mut content).map(|()| (blake3::hash(&content), Bytes::from(content)));
+    let read = tokio::task::spawn_blocking(read).await.map_err(ApiError::internal)?;
+    let (hash, content) = read.map_err(ApiError::internal)?;
+    // A damaged copy must not outlast its repair.
+    if file.hash == hash.into() {
+        gateway.file_cache.insert(file.hash, content.clone());
+    }
+    Ok(content)
+}
+
+/// Some bytes of a large file, which are read as the client takes them.
+async fn stream(visitor: &Visitor, file: &FileRef, bytes: Range<u64>) -> ApiResult<Body> {
+    let mut content = visitor.gateway.files.open(file).await?;
+    content.seek(SeekFrom::Start(bytes.start)).map_err(ApiError::internal)?;
+    let content = tokio::fs::File::from_std(content).take(bytes.end - bytes.start);
+    let permit = visitor.gateway.upload_slots.download(visitor.addr)?;
+    Ok(Body::from_stream(ReaderStream::with_capacity(content, CHUNK_BYTES).inspect(move |_| {
+        let _held = &permit;
+    })))
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::client::v2::{Client, Query};
+use crate::client::v2::{Client, Query, SitePictures};
 use crate::web::entities::account::{Account, Accounts};
 use crate::web::error::ApiResult;
 
@@ -34,13 +34,19 @@ impl AccountCache {
     }
 
     /// Looks up accounts by name. Misses are not cached, because the user may be signing up right now.
-    pub(crate) async fn find(&self, client: &Client, base: &Arc<str>, names: BTreeSet<String>) -> ApiResult<Accounts> {
+    pub(crate) async fn find(
+        &self,
+        client: &Client,
+        base: &Arc<str>,
+        site: &Arc<SitePictures>,
+        names: BTreeSet<String>,
+    ) -> ApiResult<Accounts> {
         let (mut found, mut unknown) = (Accounts::new(), Vec::new());
         {
             let (known, now) = (self.lock(), Instant::now());
             for name in names {
                 let key = (Arc::clone(base), name.to_lowercase());
-                match known.get(&key).filter(|(at, _)| now - *at < TTL) {
+                match known.get(&key).filter(|(at, user)| now - *at < TTL && Arc::ptr_eq(&user.site, site)) {
                     Some((_, user)) => drop(found.insert(key.1, Some(Arc::clone(user)))),
                     None => unknown.push(key.1),
                 }
@@ -50,7 +56,7 @@ impl AccountCache {
             let profiles = client.profiles(Query::Profiles(names.to_vec())).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
             for profile in profiles {
-                let user = Arc::new(Account::new(profile, base)?);
+                let user = Arc::new(Account::new(profile, base, Arc::clone(site))?);
                 found.insert(user.profile.name.to_lowercase(), Some(user));
             }
             self.remember(base, names, &found);

@@ -205,7 +205,7 @@ impl Caller {
 
     /// Looks up accounts by name.
     pub(crate) async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
-        self.gateway.accounts.find(&self.client, &self.base, names).await
+        self.gateway.accounts.find(&self.client, &self.base, &self.gateway.site().await, names).await
     }
 }
 

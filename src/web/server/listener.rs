@@ -110,6 +110,8 @@ impl<S, A: Accept<TcpStream, Placed<S>>> Accept<TcpStream, S> for Connections<A>
     type Future = Either<Ready<io::Result<(A::Stream, A::Service)>>, A::Future>;
 
     fn accept(&self, stream: TcpStream, service: S) -> Self::Future {
+        // Otherwise the end of a streamed file would wait for an ACK. A failure only costs that time.
+        let _ = stream.set_nodelay(true);
         let place = stream.peer_addr().ok().and_then(|addr| self.places.take(convert::network(addr.ip())));
         match place {
             Some(place) => Either::Right(self.inner.accept(stream, Extension(Arc::new(place)).layer(service))),

@@ -11,15 +11,17 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
-use crate::client::v2::{Client, Profile};
+use crate::client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
 use crate::files::Files;
-use crate::id::PublicKey;
+use crate::id::{PublicKey, UserId};
 use crate::topology::{Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::account_cache::AccountCache;
+use crate::web::server::file_cache::{FileCache, SharedLookups};
 use crate::web::server::passwords::PasswordHasher;
 use crate::web::server::rate_limits::{Principal, RateLimits};
+use crate::web::server::site_cache::SiteCache;
 use crate::web::server::upload_slots::UploadSlots;
 use crate::web::token::Token;
 
@@ -49,6 +51,9 @@ pub(crate) struct Gateway {
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub(crate) passwords: PasswordHasher,
     pub(crate) upload_slots: UploadSlots,
+    pub(crate) file_cache: FileCache,
+    file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
+    site: SiteCache,
 }
 
 impl Gateway {
@@ -71,7 +76,22 @@ impl Gateway {
             names,
             accounts: AccountCache::default(),
             tokens: Mutex::default(),
+            file_cache: FileCache::default(),
+            file_lookups: SharedLookups::default(),
+            site: SiteCache::default(),
         }
+    }
+
+    /// The site's icon and custom emoji, up to a few seconds old.
+    pub(crate) async fn site(&self) -> Arc<SitePictures> {
+        self.site.get(&self.client).await
+    }
+
+    /// The files that the URL of an upload serves now.
+    pub(crate) async fn media_files(&self, owner: UserId, id: MediaId) -> ApiResult<Option<MediaFiles>> {
+        // Most callers never start their lookup, so it must not make their future large.
+        let lookup = async { Ok(Box::pin(self.client.media_files(owner, id)).await?) };
+        self.file_lookups.get((owner, id), lookup).await
     }
 
     /// The base URL with this host name, if it is one of ours. Some apps omit the port.

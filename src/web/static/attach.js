@@ -123,7 +123,7 @@ function Row({ item, number, onChange, onRemove, onMove }) {
               rows="2"
               dir="auto"
               maxlength=${DESCRIPTION_MAX}
-              placeholder="Alt text: describe it for people who cannot see or hear it"
+              placeholder="Describe it (alt text)"
               aria-label=${`Alt text of attachment ${number}`}
               value=${item.description}
               onInput=${(/** @type {{ target: HTMLTextAreaElement }} */ { target }) => onChange({ ...item, description: target.value })}

@@ -1,13 +1,14 @@
 // The text of posts and profiles. It comes as HTML; only what we know is taken over, and nothing is ever run.
 
 import { h } from "./vendor/preact-htm.js";
+import { withEmoji } from "./emoji.js";
 
 const LINK_CHARS_MAX = 42;
 
 /** The HTML of a status or a profile, as elements. */
-export function content(html) {
+export function content(html, emojis) {
   const { body } = new DOMParser().parseFromString(html, "text/html");
-  return [...body.childNodes].map(convert);
+  return [...body.childNodes].map((node) => convert(node, emojis));
 }
 
 /** The same as plain text, in one line. */
@@ -17,9 +18,9 @@ export function plain(html) {
     .body.textContent.trim();
 }
 
-function convert(node) {
-  if (node.nodeType === Node.TEXT_NODE) return node.data;
-  const children = () => [...node.childNodes].map(convert);
+function convert(node, emojis) {
+  if (node.nodeType === Node.TEXT_NODE) return withEmoji(node.data, emojis);
+  const children = () => [...node.childNodes].map((child) => convert(child, emojis));
   switch (node.localName) {
     case "p":
       return h("p", null, children());

@@ -6,6 +6,7 @@
  * @typedef {object} Account
  * @property {string} id
  * @property {string} acct
+ * @property {Emoji[]} emojis
  * @property {boolean} locked Whether new followers need approval.
  * @property {{ privacy: Visibility, follow_requests_count?: number }} [source] Present only for the logged-in account.
  */
@@ -19,6 +20,7 @@
  * @property {string} spoiler_text The content warning, or an empty string.
  * @property {Visibility} visibility
  * @property {{ id: string, acct: string }[]} mentions
+ * @property {Emoji[]} emojis
  * @property {boolean} sensitive
  * @property {Attachment[]} media_attachments
  */
@@ -32,6 +34,13 @@
  * @property {string | null} description The alt text.
  * @property {string | null} blurhash
  * @property {{ original: { aspect?: number }, small?: object, focus?: { x: number, y: number } }} meta
+ */
+
+/**
+ * @typedef {object} Emoji
+ * @property {string} shortcode The name, without its colons.
+ * @property {string} url
+ * @property {string} static_url The first frame, if it is animated.
  */
 
 /**

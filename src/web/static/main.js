@@ -18,7 +18,7 @@ import { Mesh } from "./mesh.js";
 import { Messages } from "./messages.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
 import { deliver, useOutbox } from "./outbox.js";
-import { Avatar, Suggestions, nameOf } from "./people.js";
+import { Avatar, Suggestions, richNameOf } from "./people.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
@@ -155,7 +155,7 @@ function Navigation({ account, mayRead }) {
         <div class="account">
           <a href="/@${account.acct}" title="Your profile" data-place="profile">
             <${Avatar} of=${account} size=${36} />
-            <span class="label"><b>${nameOf(account)}</b><br /><span class="acct">@${account.acct}</span></span>
+            <span class="label"><b>${richNameOf(account)}</b><br /><span class="acct">@${account.acct}</span></span>
           </a>
           <${AccountMenu} />
         </div>

@@ -3,6 +3,7 @@
 import { html, useEffect } from "./vendor/preact-htm.js";
 import { Compose } from "./compose.js";
 import { plain } from "./content.js";
+import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
 import { loadMoreConversations, markRead, reloadConversations, removeConversation, useInbox } from "./conversations.js";
 import { Menu, closeDialog, confirm, openDialog } from "./dialog.js";
@@ -57,12 +58,12 @@ function Row({ conversation }) {
     <${Avatar} of=${people[0]} />
     <div class="who">
       <header>
-        <span class="name">${people.map(nameOf).join(", ")}</span>
+        <span class="name">${withEmoji(people.map(nameOf).join(", "), people.flatMap(({ emojis }) => emojis))}</span>
         <span class="acct">${people.map(({ acct }) => `@${acct}`).join(", ")}</span>
         ${unread && html`<span class="unread-dot" title="Unread"></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
       </header>
-      <a class="excerpt" id=${excerpt} href=${addressOf(status)}>${sender}<bdi>${text}</bdi></a>
+      <a class="excerpt" id=${excerpt} href=${addressOf(status)}>${sender}<bdi>${withEmoji(text, status.emojis)}</bdi></a>
     </div>
     <${Menu} label="Conversation options" items=${menuOf(conversation)} />
   </article>`;

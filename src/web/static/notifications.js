@@ -3,11 +3,12 @@
 import { html, useEffect } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
+import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
 import { openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
-import { AvatarLink, People, nameOf } from "./people.js";
+import { AvatarLink, People, richNameOf } from "./people.js";
 import { Post, addressOf } from "./post.js";
 import { keepPerson, keepPost, recount, shunned, signalOf } from "./posts.js";
 import { RequestState, RequestsLink } from "./requests.js";
@@ -117,10 +118,10 @@ function Notification({ ids }) {
     ${icon(sign)}
     <${AvatarLink} of=${account} size=${36} />
     <p id=${label}>
-      <a class="name" href="/@${account.acct}">${nameOf(account)}</a> ${
+      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> ${
         account.display_name && html`<span class="acct">@${account.acct}</span>`
       } ${text} <span class="when"><${Ago} at=${at} /></span>
-      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${status.spoiler_text || plain(status.content) || attachmentSummary(status)}</a>`}
+      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(status.content) || attachmentSummary(status), status.emojis)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
   </article>`;

@@ -4,6 +4,7 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
+import { withEmoji } from "./emoji.js";
 import { icon } from "./icons.js";
 import { invalidateListsOf, readListsAnew } from "./lists.js";
 import { me } from "./me.js";
@@ -12,6 +13,9 @@ import { personOf, shunned } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
 
 export const nameOf = (account) => account.display_name || account.username;
+
+/** The name with its custom emoji, as elements. */
+export const richNameOf = (account) => withEmoji(nameOf(account), account.emojis);
 
 /** What a person is called where only one line is read out: anybody may take the display name of somebody else. */
 export const bothNamesOf = (account) => `${nameOf(account)} @${account.acct}`;
@@ -95,8 +99,8 @@ export function PersonRow({ account, relation, onChange, children }) {
   return html`<article class="person" tabindex="-1" aria-label=${bothNamesOf(account)}>
     <${AvatarLink} of=${account} />
     <div class="who">
-      <a class="name" href="/@${account.acct}">${nameOf(account)}</a> <span class="acct">@${account.acct} <${LockMark} of=${account} /></span>
-      ${account.note && html`<p class="excerpt" dir="auto">${plain(account.note)}</p>`}
+      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> <span class="acct">@${account.acct} <${LockMark} of=${account} /></span>
+      ${account.note && html`<p class="excerpt" dir="auto">${withEmoji(plain(account.note), account.emojis)}</p>`}
     </div>
     <${FollowButton} account=${account} relation=${relation} onChange=${onChange} />${children}
   </article>`;

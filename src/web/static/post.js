@@ -5,12 +5,13 @@ import { get } from "./api.js";
 import { edit, reply } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
+import { withEmoji } from "./emoji.js";
 import { Gallery } from "./gallery.js";
 import { icon } from "./icons.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
 import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
-import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate } from "./people.js";
+import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
@@ -130,7 +131,7 @@ function Reason({ id, boost, status, isPinned }) {
     const name = nameOf(boost.account);
     // Anybody may take the same display name.
     return html`<p class="reason" id=${id}>
-      ${icon("boost")} <a href="/@${acct}"><bdi>${name}</bdi>${name !== acct && ` @${acct}`}</a> boosted
+      ${icon("boost")} <a href="/@${acct}"><bdi>${richNameOf(boost.account)}</bdi>${name !== acct && ` @${acct}`}</a> boosted
     </p>`;
   }
   return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} Pinned</p>` : null;
@@ -165,14 +166,14 @@ function Text({ status, id, mayFold = false }) {
       lang=${status.language ?? undefined}
       onfocusin=${isFolded ? unfold : undefined}
     >
-      ${content(status.content)}
+      ${content(status.content, status.emojis)}
     </div>
     ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}
     <${Gallery} status=${status} />`;
   if (!warning) return text;
   return html`<div>
     <p class="warning" id=${id} dir="auto">
-      ${warning}
+      <span>${withEmoji(warning, status.emojis)}</span>
       <button class="quiet-button" data-action="unfold" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
         ${isOpen ? "Show less" : "Show more"}
       </button>
@@ -219,7 +220,7 @@ function draw({ outer, status, place, isPinned }) {
     <${Reason} id=${reason} boost=${outer.reblog && outer} status=${status} isPinned=${isPinned} />
     <${AvatarLink} of=${account} />
     <header>
-      <a class="name" href="/@${account.acct}">${nameOf(account)}</a>
+      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a>
       <span class="acct">@${account.acct}</span>
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}

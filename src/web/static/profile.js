@@ -6,12 +6,13 @@ import { get, patch, query } from "./api.js";
 import { write } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
+import { withEmoji } from "./emoji.js";
 import { icon } from "./icons.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
 import { me, setMe } from "./me.js";
 import { writeMessage } from "./messages.js";
 import { pins } from "./outbox.js";
-import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, useRelations } from "./people.js";
+import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
 import { ProfilePictures, isUploaded } from "./profile-pictures.js";
@@ -154,20 +155,20 @@ function Head({ account, setAccount, relation, setRelation }) {
       }
       <${FollowButton} account=${account} relation=${relation} onChange=${setRelation} />
     </div>
-    <h2>${nameOf(account)}<${LockMark} of=${account} /></h2>
+    <h2>${richNameOf(account)}<${LockMark} of=${account} /></h2>
     <p class="acct">
       @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
       ${relation?.muting && html`<span class="tag">Muted</span>`}
     </p>
-    <div class="text" dir="auto">${content(account.note)}</div>
+    <div class="text" dir="auto">${content(account.note, account.emojis)}</div>
     ${
       account.fields.length > 0 &&
       html`<dl>
         ${account.fields.map(
           ({ name, value }) =>
             html`<div>
-              <dt>${name}</dt>
-              <dd dir="auto">${content(value)}</dd>
+              <dt>${withEmoji(name, account.emojis)}</dt>
+              <dd dir="auto">${content(value, account.emojis)}</dd>
             </div>`,
         )}
       </dl>`

@@ -44,8 +44,7 @@ const UI_PATHS: &[&str] = &[
 ];
 
 /// Files that also have a fixed URL, because browsers and apps refer to them by it.
-const FIXED_PATHS: &[&str] =
-    &["/favicon.ico", "/header.png", "/icon.png", "/icon.svg", "/manifest.webmanifest", "/page.css", "/service.js"];
+const FIXED_PATHS: &[&str] = &["/header.png", "/manifest.webmanifest", "/page.css", "/service.js"];
 
 /// The placeholder in `index.html` for the hash of the assets.
 const VERSION_MARK: &str = "{version}";
@@ -87,8 +86,8 @@ static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
 enum Cache {
     /// The URL changes with the content.
     Forever,
-    /// For images at fixed URLs.
-    OneDay,
+    /// For images at fixed URLs. An operator may replace the icon.
+    Briefly,
     /// The browser must revalidate its copy before each use.
     Revalidate,
     /// Nothing is stored, because a restored tab would skip revalidation.
@@ -120,7 +119,7 @@ fn find(name: &str) -> Option<&'static [u8]> {
 fn respond(name: &str, bytes: impl IntoResponse, cache: &Cache) -> Response {
     let cache = match cache {
         Cache::Forever => "public, max-age=31536000, immutable",
-        Cache::OneDay => "public, max-age=86400",
+        Cache::Briefly => "public, max-age=600",
         Cache::Revalidate => "no-cache",
         Cache::Never => "no-store",
     };
@@ -148,14 +147,14 @@ async fn versioned(Path((version, name)): Path<(String, String)>, headers: Heade
     file(&name, &headers, &cache)
 }
 
-/// Serves one of [`FIXED_PATHS`].
-async fn named(uri: Uri, headers: HeaderMap) -> Response {
+/// Serves a file at its fixed URL.
+pub(super) async fn named(uri: Uri, headers: HeaderMap) -> Response {
     let name = match uri.path().trim_start_matches('/') {
         // Browsers request it for pages that declare no icon.
         "favicon.ico" => "icon.png",
         name => name,
     };
-    let cache = if content_type(name).starts_with("image/") { Cache::OneDay } else { Cache::Revalidate };
+    let cache = if content_type(name).starts_with("image/") { Cache::Briefly } else { Cache::Revalidate };
     with_etag(&headers, || file(name, &headers, &cache))
 }
 
@@ -234,8 +233,8 @@ mod tests {
         assert_eq!(cache(&ask("/static/old/main.js", "").await.1), "no-cache");
         // The page says whether a user is logged in, and a restored tab would not revalidate it.
         assert_eq!(cache(&ask("/", "").await.1), "no-store");
-        let (_, headers, _) = ask("/icon.png", "").await;
-        let (status, _, body) = ask("/icon.png", headers[header::ETAG].to_str().unwrap()).await;
+        let (_, headers, _) = ask("/header.png", "").await;
+        let (status, _, body) = ask("/header.png", headers[header::ETAG].to_str().unwrap()).await;
         assert_eq!((status, body.as_str()), (StatusCode::NOT_MODIFIED, ""));
         // The back button must not show the previous user's data.
         assert_eq!(cache(&ask("/api/v1/bookmarks", "").await.1), "no-store");

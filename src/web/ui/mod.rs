@@ -2,10 +2,11 @@
 
 mod assets;
 mod avatars;
+mod icon;
 
 use crate::web::server::state::Routes;
 
 /// The routes of the web UI, including the fallback for every unknown path.
 pub(crate) fn routes() -> Routes {
-    assets::routes().merge(avatars::routes())
+    assets::routes().merge(avatars::routes()).merge(icon::routes())
 }

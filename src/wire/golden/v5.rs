@@ -15,6 +15,7 @@ use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision}
 use crate::social::model::query::{DirectoryOrder, Query, Related, TimeRange};
 use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
+use crate::social::model::site::SitePictures;
 use crate::social::model::tagged;
 use crate::social::model::text::Syntax;
 use crate::time::{Hlc, Wall};
@@ -184,7 +185,9 @@ fn files() -> Vec<Sample> {
     let (hash, id) = (FileHash([7; 32]), MediaId(user()));
     let content = Content { hash, bytes: 300 };
     let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
-    let value = Value::of(&Attachment::new(MediaFiles { id, original, preview: None }));
+    let files = MediaFiles { id, original, preview: None };
+    let site = SitePictures { icon: Some(files.clone()), emoji: [("goose".to_owned(), files.clone())].into() };
+    let value = Value::of(&Attachment::new(files));
     let record = |collection: Collection, key| {
         sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
     };
@@ -196,6 +199,10 @@ fn files() -> Vec<Sample> {
         record(Collection::Header, RecordKey::Own),
         sample("Query.MediaFiles", RequestBody::Query(Query::MediaFiles(user(), id, Wall(400)))),
         sample("Query.MediaUsage", RequestBody::Query(Query::MediaUsage(Wall(400)))),
+        record(Collection::SiteIcon, RecordKey::Own),
+        record(Collection::Emoji, RecordKey::Tag("goose".parse().unwrap())),
+        sample("Query.SitePictures", RequestBody::Query(Query::SitePictures)),
+        sample("Queried.SitePictures", Response::Queried(QueryResponse::Value(Value::of(&site)))),
         sample("File.Put", Body(FileRequest::Put(content))),
         sample("File.Get", Body(FileRequest::Get(content))),
         sample("File.Collect", Body(FileRequest::Collect(proposal))),

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use super::{download, fetch, samples, send_form, upload};
+use super::{download, fetch, samples, send_form, site, upload};
 use crate::harness::app::text;
 use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
 
@@ -42,6 +42,11 @@ impl Posted {
     fn path(&self, cluster: &Cluster, host: &str) -> PathBuf {
         let hash = blake3::hash(&self.content).to_hex();
         cluster.path(&format!("data/{host}/media/{}/{hash}", &hash[..2]))
+    }
+
+    /// The URL at a gateway that does not have the file in memory.
+    fn uncached(&self, app: &App) -> Value {
+        text(&self.url).replace(&app.doors[0].to_string(), &app.doors[1].to_string()).into()
     }
 
     /// The number of hosts that have an intact copy.
@@ -127,7 +132,7 @@ async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete()
     }
     until("scrubbed", async || damaged.copies(&cluster) == 3).await;
     fs::remove_file(damaged.path(&cluster, GATEWAYS)).unwrap();
-    assert_eq!(block_in_place(|| download(&damaged.url)), damaged.content, "a miss is fetched");
+    assert_eq!(block_in_place(|| download(&damaged.uncached(&app))), damaged.content, "a miss is fetched");
 
     kill(&mut cluster, "lenss3").await;
     block_in_place(|| app.call("DELETE", &format!("/api/v1/statuses/{}", deleted.id), "", &Value::Null));
@@ -152,7 +157,7 @@ async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete()
     })
     .await;
     cluster.wait("alarmed", |status| status.alarms.iter().any(|alarm| alarm.contains("lacks 1 media file"))).await;
-    assert_eq!(block_in_place(|| fetch(&lost.url, &[])).status(), 503);
+    assert_eq!(block_in_place(|| fetch(&lost.uncached(&app), &[])).status(), 503);
     assert!(gauge(&cluster, 2, "media_bytes").await >= Some(damaged.content.len() as u64));
     assert!(cluster.gaggle(&["status"]).await.out.contains("MISSING"));
     cluster.gaggle(&["backup", "create", "file", "--host", "lenss4", "--json"]).await.json();
@@ -176,10 +181,11 @@ async fn backups_and_exports_include_files() {
     let changed =
         block_in_place(|| send_form(&app, "PATCH", "/api/v1/accounts/update_credentials", &[("avatar", &avatar)], &[]));
     let avatar = (changed.1["avatar"].clone(), block_in_place(|| download(&changed.1["avatar"])));
+    let emoji = site::add_twice(&cluster, &app).await;
     cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
 
     let exported = cluster.gaggle(&["export", "--media", "files"]).await;
-    assert_eq!((exported.status, exported.out.matches("\"v\":3").count()), (Some(0), 2), "{exported:?}");
+    assert_eq!((exported.status, exported.out.matches("\"v\":3").count()), (Some(0), 3), "{exported:?}");
     fs::write(cluster.path("all.jsonl"), exported.out).unwrap();
     // The host may lack a file, and the backup then takes it from another.
     drop(fs::remove_file(post.path(&cluster, "lenss3")));
@@ -203,6 +209,7 @@ async fn backups_and_exports_include_files() {
     assert!(with.status == Some(0) && !with.err.contains("not imported"), "{with:?}");
     cluster.wait("complete", |status| status.is_healthy() && status.is_converged()).await;
     assert_eq!(block_in_place(|| [download(&post.url), download(&avatar.0)]), [post.content, avatar.1]);
+    assert_eq!(block_in_place(|| download(&emoji.0)), emoji.1);
 
     let recorded = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/export-3.txt");
     assert_eq!(cluster.gaggle(&["import", recorded, "--json"]).await.json()["imported"], 3);

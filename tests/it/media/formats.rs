@@ -17,6 +17,7 @@ pub(super) fn check_all(app: &App, folder: &Path) {
     check_pictures(app);
     check_rejections(app);
     check_audio(app);
+    check_heic(app, folder);
     check_videos(app, folder);
 }
 
@@ -99,6 +100,10 @@ fn check_audio(app: &App) {
         assert_eq!(part.headers()["content-range"], format!("bytes {}-{}/41700", bytes.start, bytes.end - 1));
         assert_eq!(part.body()[..], whole.body()[bytes]);
     }
+    // A file of this size is streamed from the disk.
+    let long = upload(app, &[samples::mp3(), whole.body().repeat(110)].concat());
+    assert!(download(&long["url"]) == whole.body().repeat(111));
+    assert_eq!(fetch(&long["url"], &[("range", "bytes=41710-41799")]).body()[..], whole.body()[10..100]);
     assert_eq!(fetch(&audio["url"], &[("range", "bytes=41700-")]).status(), 416);
     assert_eq!(fetch(&audio["url"], &[("if-none-match", whole.headers()["etag"].to_str().unwrap())]).status(), 304);
     assert_eq!(fetch(&text(&audio["url"]).replace(".mp3", ".html").into(), &[]).status(), 404);
@@ -109,6 +114,13 @@ fn check_audio(app: &App) {
     assert_eq!(image::load_from_memory(&download(&covered["preview_url"])).unwrap().width(), 64);
     let mixed = json!({"media_ids": [audio["id"], upload(app, &samples::photo())["id"]]});
     assert_eq!(app.ask("POST", "/api/v1/statuses", &mixed.to_string()).0, 422);
+}
+
+fn check_heic(app: &App, folder: &Path) {
+    let Some(file) = samples::heic(folder) else { return skip("HEIC: ffmpeg with libx265 is not installed") };
+    let picture = stored(app, &file);
+    assert_eq!(picture.dimensions(), (60, 120));
+    assert!(is_near(&picture, (30, 30), RED) && is_near(&picture, (30, 90), BLUE), "{:?}", picture.get_pixel(30, 30));
 }
 
 fn check_videos(app: &App, folder: &Path) {

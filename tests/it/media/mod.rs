@@ -5,6 +5,7 @@ mod durability;
 mod formats;
 mod posts;
 pub(crate) mod samples;
+mod site;
 
 use std::thread;
 
@@ -99,4 +100,5 @@ async fn uploads_are_cleaned_attached_served_and_removed() {
         bob
     });
     check_commands(&cluster, &bob).await;
+    site::check_all(&cluster, &bob).await;
 }

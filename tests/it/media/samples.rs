@@ -80,3 +80,43 @@ pub(crate) fn video(folder: &Path, name: &str, codec: &str) -> Option<Vec<u8>> {
 pub(crate) fn has_secret(bytes: &[u8]) -> bool {
     bytes.windows(SECRET.len()).any(|part| part == SECRET.as_bytes())
 }
+
+/// A HEIC picture as phones write it: a grid that is larger than the picture, with a rotation. Its two tiles of 64 by 64
+/// pixels are red and blue. It is 120 by 60 pixels before a quarter turn clockwise. `None` without `ffmpeg` or its encoder.
+pub(crate) fn heic(folder: &Path) -> Option<Vec<u8>> {
+    let atom = |kind: &str, parts: &[&[u8]]| {
+        let content = parts.concat();
+        [&u32::try_from(content.len() + 8).unwrap().to_be_bytes(), kind.as_bytes(), &content].concat()
+    };
+    let numbers = |numbers: &[usize]| -> Vec<u8> {
+        numbers.iter().flat_map(|number| u16::try_from(*number).unwrap().to_be_bytes()).collect()
+    };
+    // The decoder configuration and the frame of a one-frame video.
+    let tile = |[red, green, blue]: [u8; 3]| {
+        let source = format!("color=0x{red:02x}{green:02x}{blue:02x}:s=64x64");
+        let arguments = format!("-nostdin -y -f lavfi -i {source} -frames:v 1 -c:v libx265 -qp 4 tile.mp4");
+        let made = Command::new("ffmpeg").args(arguments.split(' ')).current_dir(folder).output().ok()?;
+        let video = made.status.success().then(|| std::fs::read(folder.join("tile.mp4")).unwrap())?;
+        Some([b"hvcC", b"mdat"].map(|kind| {
+            let at = video.windows(4).position(|found| found == kind).unwrap();
+            let size = u32::from_be_bytes(video[at - 4..at].try_into().unwrap());
+            video[at + 4..][..usize::try_from(size).unwrap() - 8].to_vec()
+        }))
+    };
+    let ([configuration, red], [_, blue]) = (tile(RED)?, tile(BLUE)?);
+    let grid = numbers(&[0, 1, 120, 60]);
+    let head = [atom("ftyp", &[b"heic\0\0\0\0mif1"]), atom("mdat", &[&red, &blue, SECRET.as_bytes()])].concat();
+    let locations =
+        [[1, 1, 0, 1, 0, grid.len()], [2, 0, 0, 1, 28, red.len()], [3, 0, 0, 1, 28 + red.len(), blue.len()]];
+    let properties =
+        [atom("hvcC", &[&configuration]), atom("ispe", &[&numbers(&[0, 0, 0, 120, 0, 60])]), atom("irot", &[&[3]])];
+    let associations = atom("ipma", &[&numbers(&[0, 0, 0, 3]), &[0, 1, 2, 2, 3], &[0, 2, 1, 0x81], &[0, 3, 1, 0x81]]);
+    let meta = [
+        atom("pitm", &[&numbers(&[0, 0, 1])]),
+        atom("iloc", &[&numbers(&[0x100, 0, 0x2200, 3]), &numbers(&locations.concat())]),
+        atom("iref", &[&[0; 4], &atom("dimg", &[&numbers(&[1, 2, 2, 3])])]),
+        atom("iprp", &[&atom("ipco", &[&properties.concat()]), &associations]),
+        atom("idat", &[&grid]),
+    ];
+    Some([head, atom("meta", &[&[0; 4], &meta.concat()])].concat())
+}

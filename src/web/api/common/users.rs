@@ -47,8 +47,9 @@ pub(crate) async fn relationship_with(caller: &Caller, user: &str) -> ApiResult<
 }
 
 /// Responds with a list of accounts.
-pub(crate) fn accounts_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
-    json(&profiles.iter().map(|profile| account(profile, &caller.base)).collect::<Vec<_>>())
+pub(crate) async fn accounts_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
+    let site = caller.gateway.site().await;
+    json(&profiles.iter().map(|profile| account(profile, &caller.base, &site)).collect::<Vec<_>>())
 }
 
 /// One page of related users, the newest relation first. `None` before cluster version 5.
@@ -75,7 +76,7 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     }
     let links = page.links(&found);
     let profiles: Vec<Profile> = found.into_iter().map(|(_, profile)| profile).collect();
-    Ok(with_links(accounts_response(caller, &profiles)?, caller, uri, links))
+    Ok(with_links(accounts_response(caller, &profiles).await?, caller, uri, links))
 }
 
 /// [`related_response`] before cluster version 5. The list is ordered by account id, and can only be read downwards.
@@ -92,5 +93,5 @@ async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts
         newest: found.first().map(id),
         oldest: found.last().filter(|_| found.len() >= to_usize(limit)).map(id),
     };
-    Ok(with_links(accounts_response(caller, &found)?, caller, uri, links))
+    Ok(with_links(accounts_response(caller, &found).await?, caller, uri, links))
 }

@@ -1,0 +1,103 @@
+//! Decodes a HEIC picture with `ffmpeg`. Its versions before 7.1 cannot open the container, so it gets the bare frames.
+
+use std::fs;
+use std::path::Path;
+
+use image::metadata::Orientation;
+use image::{DynamicImage, RgbImage};
+use moxcms::{ColorProfile, DataColorSpace};
+
+use super::decode::{Decoded, check_size, profile};
+use super::ffmpeg::{self, Outcome};
+use super::heif::{Primary, Reader, primary, property};
+use super::model::MediaError;
+
+/// The codes of ITU-T H.273 for colour primaries and for matrices.
+const BT_709: u32 = 1;
+const BT_2020: u32 = 9;
+const DISPLAY_P3: u32 = 12;
+
+fn unreadable() -> MediaError {
+    MediaError::invalid("The HEIC picture is damaged, or of a kind that is not supported. Export it as JPEG")
+}
+
+/// Decodes a picture of at most `pixels_max`. The result may be scaled down, but not below `pixels_needed`.
+pub(super) fn decode(bytes: &[u8], pixels_max: u64, pixels_needed: u64, folder: &Path) -> Result<Decoded, MediaError> {
+    let picture = primary(bytes).ok_or_else(unreadable)?;
+    check_size(picture.size, pixels_max)?;
+    let [left, top, width, height] = crop(&picture).ok_or_else(unreadable)?;
+    let divisor = u32::try_from((u64::from(width) * u64::from(height) / pixels_needed).isqrt()).unwrap_or(1).max(1);
+    let (scaled_width, scaled_height) = (width.div_ceil(divisor), height.div_ceil(divisor));
+    let ((columns, rows), (colours, profile)) = (picture.grid, colours(&picture));
+    let arguments = format!(
+        "-xerror -vf tile={columns}x{rows},crop={width}:{height}:{left}:{top}:exact=1,\
+         scale={scaled_width}:{scaled_height}:flags=bicubic+accurate_rnd+full_chroma_int{colours} \
+         -frames:v 1 -pix_fmt rgb24 -f rawvideo frame"
+    );
+    fs::write(folder.join("tiles"), &picture.stream)?;
+    match ffmpeg::run(folder, "hevc", "tiles", &arguments)? {
+        Outcome::Done => {}
+        Outcome::Failed => return Err(unreadable()),
+        Outcome::NotInstalled => {
+            return Err(MediaError::invalid(
+                "This server cannot convert HEIC. Export the picture as JPEG, or ask an operator to install ffmpeg",
+            ));
+        }
+    }
+    let pixels = RgbImage::from_raw(scaled_width, scaled_height, fs::read(folder.join("frame"))?);
+    let mut pixels = DynamicImage::ImageRgb8(pixels.ok_or_else(unreadable)?);
+    for (kind, content) in &picture.properties {
+        // The angle counts quarter turns anticlockwise. An EXIF orientation only repeats these properties.
+        pixels.apply_orientation(match (kind, content.first().map(|value| value & 3)) {
+            (b"irot", Some(1)) => Orientation::Rotate270,
+            (b"irot", Some(2)) => Orientation::Rotate180,
+            (b"irot", Some(3)) => Orientation::Rotate90,
+            (b"imir", Some(0)) => Orientation::FlipVertical,
+            (b"imir", Some(1)) => Orientation::FlipHorizontal,
+            _ => Orientation::NoTransforms,
+        });
+    }
+    Ok(Decoded { pixels: pixels.into_rgba8(), orientation: Orientation::NoTransforms, profile })
+}
+
+/// The left, top, width and height of the part that is displayed. The file gives its size and the offset of its centre.
+fn crop(picture: &Primary<'_>) -> Option<[u32; 4]> {
+    let (full_width, full_height) = picture.size;
+    let Some(aperture) = property(&picture.properties, b"clap") else { return Some([0, 0, full_width, full_height]) };
+    let mut reader = Reader(aperture);
+    let mut halves = || (2 * i64::from(reader.number(4)?.cast_signed())).checked_div(reader.number(4)?.into());
+    let (width, height, x, y) = (halves()? / 2, halves()? / 2, halves()?, halves()?);
+    let span = |full: u32, length: i64, offset: i64| {
+        let length = u32::try_from(length).ok().filter(|length| (1..=full).contains(length))?;
+        let slack = i64::from(full - length);
+        Some((u32::try_from(((slack + offset) / 2).clamp(0, slack)).ok()?, length))
+    };
+    let ((left, width), (top, height)) = (span(full_width, width, x)?, span(full_height, height, y)?);
+    Some([left, top, width, height])
+}
+
+/// The options with which `ffmpeg` converts to RGB, and the profile of the result. Without options it follows the frames.
+fn colours(picture: &Primary<'_>) -> (String, Option<ColorProfile>) {
+    let of_type = |wanted: &[u8]| {
+        let mut colours = picture.properties.iter().filter(|(kind, _)| kind == b"colr");
+        colours.find_map(|(_, content)| content.strip_prefix(wanted))
+    };
+    let embedded = profile(of_type(b"prof").or_else(|| of_type(b"rICC")).map(Vec::from), DataColorSpace::Rgb);
+    let codes = of_type(b"nclx").and_then(|codes| {
+        let mut reader = Reader(codes);
+        Some([reader.number(2)?, reader.number(2)?, reader.number(2)?, reader.number(1)?])
+    });
+    let Some([primaries, _transfer, matrix, flags]) = codes else { return (String::new(), embedded) };
+    let matrix = match matrix {
+        BT_709 => "bt709",
+        BT_2020 => "bt2020",
+        _ => "bt601",
+    };
+    let named = match primaries {
+        DISPLAY_P3 => Some(ColorProfile::new_display_p3()),
+        BT_2020 => Some(ColorProfile::new_bt2020()),
+        _ => None,
+    };
+    let range = if flags & 0x80 == 0 { "tv" } else { "pc" };
+    (format!(":in_color_matrix={matrix}:in_range={range}"), embedded.or(named))
+}

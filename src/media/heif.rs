@@ -1,0 +1,185 @@
+//! Reads the container of a HEIC picture: which coded tiles make up the primary picture, and how it is displayed.
+//!
+//! A file lists *items*, each with a type, the location of its data and a list of properties. The primary item is one HEVC
+//! frame or, as phones write it, a grid of such frames.
+
+use super::boxes::{Atom, children};
+
+/// The prefix of each unit in a raw HEVC stream.
+const START_CODE: [u8; 4] = [0, 0, 0, 1];
+/// The most tiles in a grid. A picture of 50 megapixels has about 200.
+const TILES_MAX: usize = 4_096;
+
+/// The type of a property, and its content.
+pub(super) type Property<'a> = ([u8; 4], &'a [u8]);
+
+/// The primary picture of a file.
+pub(super) struct Primary<'a> {
+    /// A raw HEVC stream with one frame per tile, row by row.
+    pub(super) stream: Vec<u8>,
+    /// The number of columns and rows.
+    pub(super) grid: (u32, u32),
+    /// The width and height before cropping and rotation.
+    pub(super) size: (u32, u32),
+    /// Its properties, in the order in which they apply.
+    pub(super) properties: Vec<Property<'a>>,
+}
+
+/// Reads big-endian numbers from the start of some bytes.
+pub(super) struct Reader<'a>(pub(super) &'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn bytes(&mut self, count: usize) -> Option<&'a [u8]> {
+        self.0.split_off(..count)
+    }
+
+    /// A number of `width` bytes; `None` if it exceeds 32 bits.
+    pub(super) fn number(&mut self, width: usize) -> Option<u32> {
+        self.bytes(width)?.iter().try_fold(0_u32, |sum, byte| Some(sum.checked_mul(256)? + u32::from(*byte)))
+    }
+
+    fn length(&mut self, width: usize) -> Option<usize> {
+        self.number(width)?.try_into().ok()
+    }
+
+    /// Reads the version and the flags that begin a box. Returns them, after the width of item ids, which grows in the
+    /// version `wide_since`.
+    fn header(&mut self, wide_since: u32) -> Option<(usize, u32, u32)> {
+        let (version, flags) = (self.number(1)?, self.number(3)?);
+        Some((if version < wide_since { 2 } else { 4 }, version, flags))
+    }
+}
+
+/// A file, and the boxes in its `meta` box.
+struct Items<'a> {
+    file: &'a [u8],
+    meta: Vec<Atom>,
+}
+
+/// The primary picture; `None` if the file is damaged, or holds something else than HEVC.
+pub(super) fn primary(file: &[u8]) -> Option<Primary<'_>> {
+    let meta = children(file, 0..file.len())?.into_iter().find(|atom| &atom.kind == b"meta")?;
+    let items = Items { file, meta: children_after(file, &meta, 4)? };
+    let mut reader = items.reader(b"pitm")?;
+    let (width, ..) = reader.header(1)?;
+    let id = reader.number(width)?;
+    let mut properties = items.properties(id)?;
+    let mut reader = Reader(property(&properties, b"ispe")?.get(4..)?);
+    let size = (reader.number(4)?, reader.number(4)?);
+    let (grid, tiles) = if property(&properties, b"hvcC").is_some() { ((1, 1), vec![id]) } else { items.grid(id)? };
+    // Some writers describe the colours only for the tiles.
+    properties.extend(items.properties(*tiles.first()?)?.into_iter().filter(|(kind, _)| kind == b"colr"));
+    let mut stream = Vec::new();
+    for tile in tiles {
+        append_frame(&mut stream, property(&items.properties(tile)?, b"hvcC")?, &items.data(tile)?)?;
+        // Tiles may share their data, but not so often that the stream becomes huge.
+        if stream.len() > 2 * file.len() + (1 << 20) {
+            return None;
+        }
+    }
+    Some(Primary { stream, grid, size, properties })
+}
+
+/// The content of the first property of a type.
+pub(super) fn property<'a>(properties: &[Property<'a>], kind: &[u8; 4]) -> Option<&'a [u8]> {
+    properties.iter().find(|(found, _)| found == kind).map(|(_, content)| *content)
+}
+
+/// The boxes in a box, after its own fields.
+fn children_after(file: &[u8], parent: &Atom, skipped: usize) -> Option<Vec<Atom>> {
+    let start = Some(parent.body.start + skipped).filter(|start| *start <= parent.body.end)?;
+    children(file, start..parent.body.end)
+}
+
+/// Appends the parameter sets of a decoder configuration, and then the units of a frame.
+fn append_frame(stream: &mut Vec<u8>, configuration: &[u8], frame: &[u8]) -> Option<()> {
+    let mut append = |reader: &mut Reader<'_>, width| {
+        let length = reader.length(width)?;
+        stream.extend([&START_CODE, reader.bytes(length)?].concat());
+        Some(())
+    };
+    let mut sets = Reader(configuration.get(21..)?);
+    let width = (sets.length(1)? & 3) + 1;
+    for _ in 0..sets.number(1)? {
+        let (_type, count) = (sets.number(1)?, sets.number(2)?);
+        (0..count).try_for_each(|_| append(&mut sets, 2))?;
+    }
+    let mut units = Reader(frame);
+    while !units.0.is_empty() {
+        append(&mut units, width)?;
+    }
+    Some(())
+}
+
+impl<'a> Items<'a> {
+    fn atom(&self, kind: &[u8; 4]) -> Option<&Atom> {
+        self.meta.iter().find(|atom| atom.kind == *kind)
+    }
+
+    fn content(&self, atom: &Atom) -> &'a [u8] {
+        &self.file[atom.body.clone()]
+    }
+
+    fn reader(&self, kind: &[u8; 4]) -> Option<Reader<'a>> {
+        self.atom(kind).map(|atom| Reader(self.content(atom)))
+    }
+
+    fn properties(&self, item: u32) -> Option<Vec<Property<'a>>> {
+        let parts = children_after(self.file, self.atom(b"iprp")?, 0)?;
+        let all = children_after(self.file, parts.iter().find(|atom| &atom.kind == b"ipco")?, 0)?;
+        let mut found = Vec::new();
+        for associations in parts.iter().filter(|atom| &atom.kind == b"ipma") {
+            let mut reader = Reader(self.content(associations));
+            let (id_width, _, flags) = reader.header(1)?;
+            let (index_width, mask) = if flags & 1 == 0 { (1, 0x7f) } else { (2, 0x7fff) };
+            for _ in 0..reader.number(4)? {
+                let id = reader.number(id_width)?;
+                for _ in 0..reader.number(1)? {
+                    // Indexes count from 1.
+                    let atom = (reader.length(index_width)? & mask).checked_sub(1).and_then(|index| all.get(index));
+                    found.extend(atom.filter(|_| id == item).map(|atom| (atom.kind, self.content(atom))));
+                }
+            }
+        }
+        Some(found)
+    }
+
+    /// The data of an item, which is in pieces in the file or in the `idat` box.
+    fn data(&self, item: u32) -> Option<Vec<u8>> {
+        let mut reader = self.reader(b"iloc")?;
+        let (id_width, version, _) = reader.header(2)?;
+        let widths = reader.length(2)?;
+        let [offset_width, length_width, base_width, index_width] = [12, 8, 4, 0].map(|shift| (widths >> shift) & 15);
+        for _ in 0..reader.number(id_width)? {
+            let (id, method) = (reader.number(id_width)?, if version == 0 { 0 } else { reader.number(2)? & 15 });
+            let (_other_file, base) = (reader.number(2)?, reader.length(base_width)?);
+            let mut data = Vec::new();
+            for _ in 0..reader.number(2)? {
+                reader.bytes(if version == 0 { 0 } else { index_width })?;
+                let (start, length) = (base.checked_add(reader.length(offset_width)?)?, reader.length(length_width)?);
+                if id == item && data.len() <= self.file.len() {
+                    let source = if method == 0 { self.file } else { self.reader(b"idat")?.0 };
+                    data.extend(source.get(start..)?.get(..length)?);
+                }
+            }
+            if id == item {
+                return Some(data);
+            }
+        }
+        None
+    }
+
+    /// The columns and rows of a grid, and its tiles.
+    fn grid(&self, item: u32) -> Option<((u32, u32), Vec<u32>)> {
+        let [0, _, rows, columns, ..] = self.data(item)?[..] else { return None };
+        let (columns, rows) = (u32::from(columns) + 1, u32::from(rows) + 1);
+        let (width, ..) = self.reader(b"iref")?.header(1)?;
+        let tiles = children_after(self.file, self.atom(b"iref")?, 4)?.iter().find_map(|reference| {
+            let mut reader = Reader(self.content(reference));
+            let (from, count) = (reader.number(width)?, reader.number(2)?);
+            let is_wanted = &reference.kind == b"dimg" && from == item && count == columns * rows;
+            is_wanted.then(|| (0..count).map(|_| reader.number(width)).collect::<Option<Vec<_>>>())?
+        })?;
+        (tiles.len() <= TILES_MAX).then_some(((columns, rows), tiles))
+    }
+}
