@@ -94,6 +94,7 @@ impl QueryRequest {
                 let key = key.clone().try_map(|name| names::resolve(rows, &name))?;
                 QueryResponse::Value(view.value(user, *collection, &key))
             }
+            Query::Records(collection, after) => records::list::page(view, user, *collection, after.as_ref()),
             Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
                 Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
                 value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),

@@ -32,6 +32,7 @@ mod cluster;
 mod handle;
 mod media;
 pub(super) mod read;
+mod records;
 mod stream;
 mod uploads;
 pub(super) mod write;

@@ -399,6 +399,9 @@ pub enum Query {
     /// The site's icon and custom emoji, as a value. Only for gateways and operators.
     #[n(22)]
     SitePictures,
+    /// One page of the caller's records in a collection, after a key.
+    #[n(34)]
+    Records(#[n(0)] Collection, #[n(1)] Option<RecordKey>),
 }
 
 impl Query {
@@ -437,7 +440,7 @@ impl Query {
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
-            Self::ClusterRecords(..) => false,
+            Self::ClusterRecords(..) | Self::Records(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
         }
@@ -452,6 +455,6 @@ impl Query {
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
         matches!(self, Self::ClusterRecords(..) | Self::AppToken(_))
-            || matches!(self, Self::Record(collection, _) if collection.is_secret())
+            || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
     }
 }

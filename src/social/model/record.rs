@@ -157,7 +157,7 @@ pub struct Record<A = UserId> {
     pub value: Value,
 }
 
-positional!(Record<String>, RecordKey<String>, Value);
+positional!(Record<String>, RecordKey<String>, RecordKey, Value);
 
 impl<A> Record<A> {
     /// Its value, if that is an attachment.

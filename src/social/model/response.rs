@@ -8,7 +8,7 @@ use super::attachment::Attachment;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
 use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
-use super::record::Value;
+use super::record::{RecordKey, Value};
 use super::text::{NO_TEXT, Part, Syntax};
 use crate::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::replica::keys::Timestamp;
@@ -438,4 +438,15 @@ pub enum QueryResponse {
     /// Hashtags with their positions in a list, the newest first.
     #[n(31)]
     DatedTags(#[n(0)] Vec<(Hlc, String)>),
+    /// A page of an owner's records in one collection.
+    #[n(34)]
+    #[non_exhaustive]
+    Records {
+        /// The key, timestamp and value of each record that is not deleted, by ascending key.
+        #[n(0)]
+        found: Vec<(RecordKey, Hlc, Value)>,
+        /// The key after which the next page starts, if there may be one.
+        #[n(1)]
+        next: Option<RecordKey>,
+    },
 }

@@ -1,7 +1,6 @@
 //! Reads of the cluster's own records, which operators own and no user may see.
 
-use std::iter::successors;
-
+use super::list;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::social::context::bad_request;
@@ -10,11 +9,6 @@ use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value, ope
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::view::View;
 use crate::time::Hlc;
-
-/// The keys that one page covers, including deleted ones.
-const PAGE_KEYS: usize = 128;
-
-const _: () = assert!(PAGE_KEYS * crate::limits::RECORD_BYTES_MAX < crate::limits::ANSWER_BYTES_MAX);
 
 /// One page of a collection. `user` is the account that the request acts for, so a gateway cannot read it for a user.
 pub(crate) fn read(
@@ -29,25 +23,20 @@ pub(crate) fn read(
     if !collection.is_of_cluster() {
         return Err(bad_request("this collection cannot be listed"));
     }
-    let keys: Vec<UserId> = keys(view, collection, after).take(PAGE_KEYS).collect();
-    let found = keys.iter().filter_map(|key| item(view, collection, *key)).collect();
-    Ok(QueryResponse::ClusterRecords { found, next: keys.get(PAGE_KEYS - 1).copied() })
+    let (found, next) = list::after(view, user, collection, after.map(RecordKey::Id).as_ref());
+    let found = found.into_iter().filter_map(with_id).collect();
+    Ok(QueryResponse::ClusterRecords { found, next: next.as_ref().and_then(id) })
 }
 
 /// All records of a type, by ascending key.
 pub(crate) fn list<T: OperatorRecord>(view: View<'_>) -> Vec<Stored<T>> {
-    keys(view, T::COLLECTION, None).filter_map(|key| Stored::decode(item(view, T::COLLECTION, key)?)).collect()
+    list::all(view, operator_id(), T::COLLECTION).filter_map(|item| Stored::decode(with_id(item)?)).collect()
 }
 
-fn keys(view: View<'_>, collection: Collection, after: Option<UserId>) -> impl Iterator<Item = UserId> {
-    let next = move |after: Option<UserId>| {
-        let key = view.next_key(operator_id(), collection, after.map(RecordKey::Id).as_ref())?;
-        if let RecordKey::Id(id) = key { Some(id) } else { None }
-    };
-    successors(next(after), move |key| next(Some(*key)))
+fn id(key: &RecordKey) -> Option<UserId> {
+    if let RecordKey::Id(id) = key { Some(*id) } else { None }
 }
 
-fn item(view: View<'_>, collection: Collection, key: UserId) -> Option<(UserId, Hlc, Value)> {
-    let (at, row) = view.record(operator_id(), collection, &RecordKey::Id(key))?;
-    (row.record.value != Value::Off).then_some((key, at.hlc, row.record.value))
+fn with_id((key, written, value): list::Item) -> Option<(UserId, Hlc, Value)> {
+    Some((id(&key)?, written, value))
 }

@@ -1,6 +1,7 @@
 //! The admission of records. Most of it follows from the collection's declaration; [`check_feature`] lists the rest.
 
 pub(crate) mod cluster;
+pub(crate) mod list;
 
 use crate::error::{ErrorCode, Refusal};
 use crate::id::UserId;

@@ -149,6 +149,7 @@ impl Query {
                 return None;
             }
             Self::Export(cursor, _) => Question::Export(cursor),
+            Self::Records(..) => return None,
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;
             }

@@ -269,7 +269,7 @@ impl QueryResponse {
             }
             Self::OnlyHidden { upto } => Answer::OnlyHidden { upto },
             Self::DatedProfiles(_) | Self::DatedTags(_) => return None,
-            Self::Conversations { .. } | Self::ClusterRecords { .. } => return None,
+            Self::Conversations { .. } | Self::ClusterRecords { .. } | Self::Records { .. } => return None,
         })
     }
 }

@@ -1,0 +1,34 @@
+//! Lists the caller's records.
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::error::ErrorCode;
+use crate::social::model::collection::Collection;
+use crate::social::model::query::Query;
+use crate::social::model::response::QueryResponse;
+use crate::social::records::list::Item;
+
+impl Client {
+    /// All the caller's records in a collection, by ascending key. A server that cannot list records has none.
+    pub(crate) async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
+        let (mut all, mut after) = (Vec::new(), None);
+        loop {
+            let take = |response| {
+                if let QueryResponse::Records { found, next } = response { Some((found, next)) } else { None }
+            };
+            let (found, next) = match self.query(Query::Records(collection, after), take).await {
+                Err(ClientError::Refused(error))
+                    if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) && all.is_empty() =>
+                {
+                    return Ok(all);
+                }
+                page => page?,
+            };
+            all.extend(found);
+            after = next;
+            if after.is_none() {
+                return Ok(all);
+            }
+        }
+    }
+}
