@@ -37,6 +37,7 @@ pub mod core;
 pub mod error;
 mod files;
 pub mod id;
+mod jobs;
 pub mod limits;
 mod media;
 pub mod net;

@@ -448,6 +448,12 @@ pub fn disk_low_bytes(size: u64) -> u64 {
 pub(crate) const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
 /// The custom emoji of a site, which one response lists. More are rejected.
 pub(crate) const EMOJI_MAX: usize = 1_000;
+/// A record that holds a post or a version vector.
+pub(crate) const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
+/// The scheduled posts of an account. More are rejected.
+pub(crate) const SCHEDULED_POSTS_MAX: usize = 300;
+/// The subscriptions of an account that get its pushes. Older ones get none.
+pub(crate) const PUSH_SUBSCRIPTIONS_MAX: usize = 20;
 /// How long after its last write an upload can be attached.
 pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
 /// Writes of one upload's record. Each is a reference that every pass over the files must check.

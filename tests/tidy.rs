@@ -32,6 +32,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("social", &["replica"]),
     ("wire", &["replica", "social"]),
     ("service", &["replica", "social", "wire"]),
+    ("jobs", &["replica", "social", "service"]),
     ("core", &["social", "service", "wire"]),
     ("store", &["social", "service"]),
     ("net", &["wire"]),
@@ -39,7 +40,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
     ("client", &["replica", "social", "service", "wire", "net"]),
     ("media", &[]),
-    ("web", &["files", "client", "media"]),
+    ("web", &["jobs", "files", "client", "media"]),
     ("ops", &["files", "client", "runtime", "web"]),
     ("cli", &["media", "client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
@@ -221,7 +222,7 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
 
 /// Whether a file is held to the core's bans.
 fn is_pure(path: &str) -> bool {
-    ["src/replica/", "src/social/", "src/service/"].iter().any(|folder| path.starts_with(folder))
+    ["src/replica/", "src/social/", "src/service/", "src/jobs/"].iter().any(|folder| path.starts_with(folder))
         || path.starts_with("src/core/")
         || path.starts_with("src/client/session")
         || PLAIN.iter().any(|word| path == format!("src/{word}.rs"))

@@ -93,7 +93,7 @@ pub(crate) fn admit(
     let request = if is_import { Cow::Owned(with_local_ids(rows, request.clone())) } else { Cow::Borrowed(request) };
     let OperationRequest { key, id, op, rules, scope } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
-    let user = if is_import { UserId::of(key) } else { devices::authenticate(rows, UserId::of(key))? };
+    let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
     let cx = Context {
         rows,
         held: host.held,

@@ -3,6 +3,7 @@
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PublicKey, RequestId, UserId, VersionVector};
 use crate::replica::rows::Rows;
+use crate::social::model::job::job_account;
 use crate::social::model::query::Scope;
 use crate::social::tables::view::View;
 use crate::time::Wall;
@@ -68,6 +69,11 @@ impl<'a> Context<'a> {
     /// The rows of all held entries, whether readers see them yet or not.
     pub(crate) fn view(&self) -> View<'a> {
         View::new(self.rows, self.held)
+    }
+
+    /// Whether a background job writes for the account.
+    pub(crate) fn is_job(&self) -> bool {
+        job_account(&self.key).is_some()
     }
 
     /// Whether the write is imported. It was admitted once already, so most checks do not apply.

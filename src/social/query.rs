@@ -20,7 +20,7 @@ use crate::social::search::{self, hashtags};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{PostCache, Viewer};
-use crate::social::{conversations, export, graph, notifications, records, site, timelines, uploads};
+use crate::social::{conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
 use crate::topology::Readers;
 
 /// A query, and who sends it.
@@ -111,6 +111,8 @@ impl QueryRequest {
                 QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
             }
             Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
+            Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&jobs::read(view, user, scanned, *now)?)),
+            Query::AccountRecord(owner, collection, key) => jobs::record(view, user, (*owner, *collection, key))?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })

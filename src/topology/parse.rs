@@ -48,6 +48,8 @@ struct RawTopology {
     people: RawPeople,
     #[serde(default)]
     media: RawMedia,
+    #[serde(default)]
+    outbound: RawOutbound,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     #[serde(default)]
@@ -84,6 +86,12 @@ impl RawPeople {
             registrations_per_hour: self.registrations_per_hour.map_or(usual.registrations_per_hour, NonZeroU64::get),
         }
     }
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, deny_unknown_fields)]
+struct RawOutbound {
+    allow_private: bool,
 }
 
 #[derive(Deserialize, Default)]
@@ -282,6 +290,7 @@ impl Checker<'_> {
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
+            allows_private_outbound: raw.outbound.allow_private,
             bucket: raw.media.bucket(source)?,
             ..Settings::default()
         })

@@ -26,6 +26,8 @@ pub(crate) struct Settings {
     pub(crate) media: MediaConfig,
     /// The bucket for media files, if they are not kept on the hosts' disks.
     pub(crate) bucket: Option<BucketConfig>,
+    /// Whether requests to URLs that users choose may reach private and loopback addresses.
+    pub(crate) allows_private_outbound: bool,
     /// The `public` address of each host that has one.
     pub(super) public: BTreeMap<HostId, IpAddr>,
     /// The `listen` address of each process that has one.

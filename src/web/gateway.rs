@@ -26,7 +26,7 @@ use crate::web::server::middleware;
 use crate::web::server::restart::serve_until_restart;
 use crate::web::server::state::Gateway;
 use crate::web::server::tls::{Certificate, CurrentCertificate};
-use crate::web::{api, dns, floating, oauth, ui};
+use crate::web::{api, dns, floating, jobs, oauth, ui};
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -147,6 +147,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
+    tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(files.reload_on_change(current));
     }

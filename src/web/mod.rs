@@ -13,10 +13,12 @@
 //! |---|---|
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
 //! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
+//! | `jobs` | runs background jobs |
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `api` | the client API: one module per resource, each with its own routes |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
+//! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
@@ -28,9 +30,12 @@ mod error;
 mod floating;
 mod gateway;
 mod ids;
+mod jobs;
 mod media;
 mod oauth;
+mod outbound;
 mod params;
+mod push;
 mod readiness;
 mod response;
 mod scopes;

@@ -30,6 +30,7 @@
 
 mod cluster;
 mod handle;
+mod jobs;
 mod media;
 pub(super) mod read;
 mod records;

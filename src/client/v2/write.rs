@@ -14,7 +14,7 @@ use crate::limits;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::query::{Scope, Timeline};
-use crate::social::model::record::Value;
+use crate::social::model::record::{RecordKey, Value};
 use crate::time::{DAY, Wall};
 use crate::topology::AckLevel;
 use crate::wire::client::{RequestBody, Response, Written};
@@ -122,6 +122,12 @@ impl Client {
         // Writes come first: they lead away from a host that is catching up, and does not know all posts.
         for collection in Collection::personal() {
             self.write_unless(ErrorCode::NotJoined, Operation::set_own(collection, Value::Off)).await?;
+        }
+        for (key, ..) in self.own_records(Collection::ScheduledPost).await? {
+            if let RecordKey::Id(key) = key {
+                let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off);
+                self.write_unless(ErrorCode::UnknownPost, op).await?;
+            }
         }
         let mut count = 0;
         for posts in [Timeline::By(name.clone()), Timeline::Marked(Collection::Remove)] {

@@ -94,11 +94,12 @@ impl Node {
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
         // Processes poll their own records. That opens no session, or the host would never be idle.
-        let (key, share) = if matches!(query, Some(Query::ClusterRecords(..))) && request.key.is_none() {
-            (operator_key(), Share::Key(operator_id()))
-        } else {
-            self.sessions.log_in(now.mono, client, request.key)?
-        };
+        let (key, share) =
+            if matches!(query, Some(Query::ClusterRecords(..) | Query::Jobs(..))) && request.key.is_none() {
+                (operator_key(), Share::Key(operator_id()))
+            } else {
+                self.sessions.log_in(now.mono, client, request.key)?
+            };
         let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
         // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.

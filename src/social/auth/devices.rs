@@ -14,6 +14,7 @@ use crate::replica::rows::{Rows, Walk};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::account::Device;
 use crate::social::model::collection::Collection;
+use crate::social::model::job::job_account;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::moderation;
 use crate::social::tables::{names, records};
@@ -48,6 +49,15 @@ pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refus
     let user = account_of(rows, key).filter(|user| *user != operator_id()).ok_or_else(revoked)?;
     moderation::check_active(rows, user)?;
     Ok(user)
+}
+
+/// [`authenticate`] for a write, which a gateway may also send for an account in a background job.
+pub(crate) fn authenticate_writer(rows: &dyn Rows, key: &PublicKey, source: Source) -> Result<UserId, Refusal> {
+    match job_account(key) {
+        Some(user) if source == Source::Door => moderation::check_active(rows, user).map(|()| user),
+        Some(_) => Err(not_registered()),
+        None => authenticate(rows, UserId::of(key)),
+    }
 }
 
 /// The account that a key acts for, if it is registered and active.

@@ -110,6 +110,12 @@ impl Page<'_> {
         if !payload.media_files().is_empty() && moderation::check_not_deleted(view.rows, user).is_err() {
             return;
         }
+        // Only its author may know of a post that is not published.
+        if matches!(&payload, Payload::Record(record) if record.collection.is_scheduled())
+            && (self.viewer.scope == Scope::Unrestricted || moderation::check_not_deleted(view.rows, user).is_err())
+        {
+            return;
+        }
         let audience = audience(view.rows, &payload);
         if !self.viewer.may_know(user, audience.as_ref()) {
             return;
@@ -150,7 +156,7 @@ impl Page<'_> {
         let Payload::Record(Record { collection, key, value: Value::Text(_) | Value::Typed(_) }) = payload else {
             return false;
         };
-        (*key == RecordKey::Own || collection.holds_media())
+        (*key == RecordKey::Own || collection.holds_media() || collection.is_scheduled())
             && records::last(self.viewer.view.rows, user, *collection, key).is_some_and(|(last, _)| last.hlc > at)
     }
 

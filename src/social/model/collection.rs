@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::acme;
 use super::host;
+use super::job;
 use super::post::{AUDIENCES_SINCE, Visibility};
 use super::tagged::{self, positional};
 use crate::limits;
@@ -64,6 +65,11 @@ pub(crate) enum ValueType {
 /// The value type `T`.
 const fn typed<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
     ValueType::Typed(|bytes| bytes.len() <= limits::RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
+}
+
+/// The value type `T`, with a higher limit.
+const fn large<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
+    ValueType::Typed(|bytes| bytes.len() <= limits::LARGE_RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
 }
 
 /// Who may write the records of a collection.
@@ -227,6 +233,18 @@ collections! {
     SiteIcon: Own, Media, Operators, Public, ("set an icon for", "set an icon for"), limits::VERSION_5;
     /// A custom emoji, by its shortcode.
     Emoji: Tag, Media, Operators, Public, ("add", "added"), limits::VERSION_5;
+    /// A background job that waits for its time or for another attempt, by the hash of its task.
+    Job: Id, typed::<job::Job>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    /// How far a gateway has handled the jobs that log entries cause.
+    JobCheckpoint: Id, large::<job::Checkpoint>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    /// A post that is published later.
+    ScheduledPost: Id, large::<job::ScheduledPost>(), Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_6;
+    /// An attachment of a scheduled post, by the id of its upload.
+    ScheduledMedia: Id, Media, Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_6;
+    /// The key with which the cluster signs push messages.
+    PushKey: Id, typed::<job::PushKey>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    /// The push subscription of an access token, by its device id.
+    PushSubscription: Id, typed::<job::PushSubscription>(), Owner(FEW), Secret, ("subscribe", "subscribed"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -256,6 +274,10 @@ impl OperatorRecord for acme::Attempt {
     const COLLECTION: Collection = Collection::AcmeAttempt;
 }
 
+impl OperatorRecord for job::PushKey {
+    const COLLECTION: Collection = Collection::PushKey;
+}
+
 impl OperatorRecord for host::Member {
     const COLLECTION: Collection = Collection::HostMember;
 }
@@ -280,6 +302,11 @@ impl Collection {
     pub(crate) fn personal() -> impl Iterator<Item = Self> {
         let is_personal = |schema: Schema| schema.key == KeyType::Own && matches!(schema.value, ValueType::Text(_));
         Self::ALL.iter().copied().filter(move |collection| is_personal(collection.schema()) && collection.is_exported())
+    }
+
+    /// Whether it holds posts that are not published yet.
+    pub(crate) fn is_scheduled(self) -> bool {
+        matches!(self, Self::ScheduledPost | Self::ScheduledMedia)
     }
 
     /// Whether only operators write it.

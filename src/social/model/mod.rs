@@ -10,6 +10,7 @@ pub(crate) mod collection;
 pub(crate) mod export;
 pub(crate) mod files;
 pub(crate) mod host;
+pub(crate) mod job;
 pub(crate) mod operation;
 pub(crate) mod payload;
 pub(crate) mod post;

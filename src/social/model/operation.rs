@@ -136,6 +136,11 @@ impl Operation {
         matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, .. }) if !visibility.is_restricted())
     }
 
+    /// Whether it stores the state of background jobs, which must not use up the operators' quota.
+    pub(crate) fn tracks_jobs(&self) -> bool {
+        matches!(self, Self::Record(Record { collection: Collection::Job | Collection::JobCheckpoint, .. }))
+    }
+
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.
     pub(crate) fn frees_space(&self) -> bool {
         match self {

@@ -396,6 +396,12 @@ pub enum Query {
     /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
     #[n(33)]
     AppToken(#[n(0)] UserId),
+    /// The background jobs that are due at a time, and those of the entries after a cursor, as a value. Only for gateways.
+    #[n(40)]
+    Jobs(#[n(0)] VersionVector, #[n(1)] Wall),
+    /// A record of any account, as a page of at most one. Only for gateways.
+    #[n(41)]
+    AccountRecord(#[n(0)] UserId, #[n(1)] Collection, #[n(2)] RecordKey),
     /// The site's icon and custom emoji, as a value. Only for gateways and operators.
     #[n(22)]
     SitePictures,
@@ -439,6 +445,7 @@ impl Query {
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
+            Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::ClusterRecords(..) | Self::Records(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
@@ -454,7 +461,7 @@ impl Query {
 
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
-        matches!(self, Self::ClusterRecords(..) | Self::AppToken(_))
+        matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
             || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
     }
 }

@@ -19,11 +19,12 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
-use crate::social::uploads;
 use crate::social::viewer::{Viewer, unknown_post};
+use crate::social::{scheduled, uploads};
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
+    scheduled::check_publication(cx)?;
     // The parent of an imported post may be gone.
     let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
     parent.map_or(Ok(()), |parent| check_target(cx, parent))?;

@@ -12,7 +12,7 @@ use crate::time::Hlc;
 /// The keys that one page covers, including deleted ones.
 const PAGE_KEYS: usize = 128;
 
-const _: () = assert!(PAGE_KEYS * crate::limits::RECORD_BYTES_MAX < crate::limits::ANSWER_BYTES_MAX);
+const _: () = assert!(PAGE_KEYS * crate::limits::LARGE_RECORD_BYTES_MAX < crate::limits::ANSWER_BYTES_MAX);
 
 /// A record that is not deleted: its key, the timestamp of its last write, and its value.
 pub(crate) type Item = (RecordKey, Hlc, Value);
@@ -44,7 +44,7 @@ fn keys(view: View<'_>, owner: UserId, of: Collection, after: Option<RecordKey>)
     successors(view.next_key(owner, of, after.as_ref()), move |key| view.next_key(owner, of, Some(key)))
 }
 
-fn item(view: View<'_>, owner: UserId, collection: Collection, key: RecordKey) -> Option<Item> {
+pub(crate) fn item(view: View<'_>, owner: UserId, collection: Collection, key: RecordKey) -> Option<Item> {
     let (at, row) = view.record(owner, collection, &key)?;
     (row.record.value != Value::Off).then_some((key, at.hlc, row.record.value))
 }

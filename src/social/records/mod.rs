@@ -15,7 +15,7 @@ use crate::social::model::text;
 use crate::social::posts::publish;
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{graph, site, uploads};
+use crate::social::{graph, scheduled, site, uploads};
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -63,6 +63,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         (Collection::About, _, Value::Text(bio)) if bio.is_long() => {
             text::check_length(bio.as_str(), "").map_err(|error| bad_request(error.to_string()))
         }
+        (Collection::ScheduledPost, RecordKey::Id(key), value) => scheduled::check_record(cx, *key, value),
         (Collection::Invite, RecordKey::Id(hash), value) => invites::check_write(cx, *hash, value),
         (Collection::Follow, RecordKey::Account(followee), Value::On) => graph::check_follow(cx, *followee),
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {

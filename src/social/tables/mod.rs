@@ -5,6 +5,7 @@
 
 pub(crate) mod files;
 pub(crate) mod item;
+pub(crate) mod jobs;
 pub(crate) mod lists;
 pub(crate) mod names;
 pub(crate) mod posts;

@@ -113,7 +113,7 @@ pub(crate) fn last(
     last_with_prefix(rows, &prefix(owner, collection, key))
 }
 
-fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, RecordRow)> {
+pub(super) fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, RecordRow)> {
     let mut last = None;
     rows.descend(Table::Settings, prefix, &keys::end(prefix), &mut |key, value| {
         last = RecordRow::parse(key, value);

@@ -8,7 +8,7 @@ use crate::replica::trim::Trim;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{files, item, names, posts, records, topic};
+use crate::social::tables::{files, item, jobs, names, posts, records, topic};
 use crate::time::Hlc;
 
 impl Payload {
@@ -158,7 +158,10 @@ impl payload::Payload for Payload {
         }
         match effect.kind {
             Kind::Register => names::index(rows, effect.user),
-            Kind::Record => records::index(rows, effect.user, effect.subject),
+            Kind::Record => {
+                records::index(rows, effect.user, effect.subject);
+                jobs::index(rows, effect.user, effect.subject);
+            }
             Kind::Post | Kind::Trim | Kind::Revision => {}
         }
     }

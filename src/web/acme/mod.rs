@@ -26,6 +26,7 @@ use std::sync::Arc;
 use axum::Router;
 
 use crate::id::ProcessId;
+use crate::jobs::Turns;
 use crate::topology::{Acme, Web};
 use crate::web::server::state::Gateway;
 use crate::web::server::tls::{CurrentCertificate, unix_now};
@@ -57,14 +58,12 @@ impl AcmeService<'_> {
         let Some((url, name)) = topology.web.url.clone().zip(topology.web.host()) else { return };
         let routes = challenge::routes(gateway.client(), renewal::account_key(settings), url).merge(other_routes);
         gateway.tasks.spawn(challenge::serve(routes, SocketAddr::new(ip, settings.http), topology.clone(), me));
-        let gateways =
-            topology.processes().filter(|process| process.http.is_some()).map(|process| process.id).collect();
         let renewal = Renewal {
             client: gateway.client(),
             settings: settings.clone(),
             base: base.to_owned(),
             name: name.to_ascii_lowercase(),
-            schedule: Schedule { me, gateways, started: unix_now() },
+            schedule: Schedule { turns: Turns::new(topology, me), started: unix_now() },
             current,
         };
         gateway.tasks.spawn(renewal.run());

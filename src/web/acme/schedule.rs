@@ -2,10 +2,11 @@
 //!
 //! All gateways compute the same due time from the replicated records, and take turns after it. The one whose turn comes
 //! writes an [`Attempt`], which holds the others back. So a dead gateway delays a renewal by one turn, and the backoff
-//! holds for the whole cluster and across restarts.
+//! holds for the whole cluster and across restarts. Turns and backoff are those of every [job](crate::jobs), but the
+//! state is in the version 5 record, which gateways of that version read too.
 
-use crate::client::ProcessId;
 use crate::client::v2::acme::Attempt;
+use crate::jobs::{Backoff, Turns};
 use crate::web::server::tls::Validity;
 
 /// How long one attempt may take.
@@ -16,11 +17,9 @@ const TURN_MIN: u64 = 2;
 /// The turns between the removal of a host and the replacement of the keys that it knew. By then it is disconnected.
 const REMOVAL_TURNS: u64 = 6;
 /// The first and longest pause after a failed order. Let's Encrypt allows five failures at once, then one in 12 minutes.
-const ORDER_PAUSE: u64 = 60;
-const ORDER_PAUSE_MAX: u64 = 3_600;
+const ORDERS: Backoff = Backoff { first: 60, max: 3_600 };
 /// The first and longest pause after an attempt that did not reach the CA.
-const OUTAGE_PAUSE: u64 = 5;
-const OUTAGE_PAUSE_MAX: u64 = 600;
+const OUTAGES: Backoff = Backoff { first: 5, max: 600 };
 /// The pause after a success, even if a wrong clock makes the certificate look old. Let's Encrypt issues five a week.
 const SUCCESS_PAUSE: u64 = 2 * 24 * 3_600;
 /// The longest pause. An attempt that asks for far more was written under a wrong clock.
@@ -40,9 +39,7 @@ pub(super) enum FailureKind {
 /// One gateway's place in the cluster.
 #[derive(Debug, Clone)]
 pub(super) struct Schedule {
-    pub(super) me: ProcessId,
-    /// All gateways, in the order of the topology.
-    pub(super) gateways: Vec<ProcessId>,
+    pub(super) turns: Turns,
     /// When this gateway started. Turns count from here if the order is overdue, as after a restart of the whole cluster.
     pub(super) started: u64,
 }
@@ -68,34 +65,33 @@ impl Schedule {
         // Exposed keys do not wait for the pause after a success.
         let pausing = last.filter(|last| exposed.is_none() || last.orders + last.outages > 0);
         let retry_at = pausing.map(|last| last.retry_at).filter(|at| *at <= now + 2 * PAUSE_MAX);
-        needed_at.max(retry_at).unwrap_or(0).max(self.started) + length * self.rank(last)
-    }
-
-    /// The number of gateways that go first. After a failure that gateway goes last, because the fault may be its own.
-    fn rank(&self, last: Option<&Attempt>) -> u64 {
         let failed = last.filter(|last| last.orders + last.outages > 0).map(|last| last.by);
-        let first = self.gateways.iter().position(|gateway| Some(*gateway) == failed).map_or(0, |index| index + 1);
-        let turns = self.gateways.iter().cycle().skip(first).take(self.gateways.len());
-        turns.take_while(|gateway| **gateway != self.me).count() as u64
+        needed_at.max(retry_at).unwrap_or(0).max(self.started) + length * self.turns.rank_after(failed)
     }
 
     /// The record to write before an attempt. It counts as a failed order, in case this gateway dies meanwhile.
     pub(super) fn begin(&self, now: u64, last: Option<&Attempt>) -> Attempt {
         let (orders, outages) = last.map_or((0, 0), |last| (last.orders, last.outages));
-        let retry_at = now + ATTEMPT_MAX + doubled(ORDER_PAUSE, orders, ORDER_PAUSE_MAX);
-        Attempt { by: self.me, retry_at, orders: orders + 1, outages, error: last.and_then(|last| last.error.clone()) }
+        let retry_at = now + ATTEMPT_MAX + ORDERS.pause(orders);
+        Attempt {
+            by: self.turns.me,
+            retry_at,
+            orders: orders + 1,
+            outages,
+            error: last.and_then(|last| last.error.clone()),
+        }
     }
 }
 
 /// The record that replaces `begun` after a failure.
 pub(super) fn failed(now: u64, begun: &Attempt, kind: FailureKind, error: String) -> Attempt {
     let earlier = begun.orders.saturating_sub(1);
-    let pause = doubled(ORDER_PAUSE, earlier, ORDER_PAUSE_MAX);
+    let pause = ORDERS.pause(earlier);
     let (orders, outages, pause) = match kind {
-        FailureKind::NoOrder => (earlier, begun.outages + 1, doubled(OUTAGE_PAUSE, begun.outages, OUTAGE_PAUSE_MAX)),
+        FailureKind::NoOrder => (earlier, begun.outages + 1, OUTAGES.pause(begun.outages)),
         FailureKind::Rejected => (begun.orders, 0, pause),
         FailureKind::RateLimited(until) => {
-            (begun.orders, 0, until.map_or(ORDER_PAUSE_MAX, |until| until.saturating_sub(now)).clamp(pause, PAUSE_MAX))
+            (begun.orders, 0, until.map_or(ORDERS.max, |until| until.saturating_sub(now)).clamp(pause, PAUSE_MAX))
         }
     };
     Attempt { by: begun.by, retry_at: now + pause, orders, outages, error: Some(error) }
@@ -105,10 +101,6 @@ pub(super) fn failed(now: u64, begun: &Attempt, kind: FailureKind, error: String
 pub(super) fn succeeded(now: u64, begun: &Attempt, validity: Validity) -> Attempt {
     let retry_at = now + SUCCESS_PAUSE.min(validity.lifetime() / 3);
     Attempt { by: begun.by, retry_at, orders: 0, outages: 0, error: None }
-}
-
-fn doubled(first: u64, times: u32, max: u64) -> u64 {
-    (first << times.min(16)).min(max)
 }
 
 #[cfg(test)]
@@ -121,7 +113,7 @@ mod tests {
 
     fn gateways() -> [Schedule; 3] {
         let ids = ["A", "B", "C"].map(|id| id.parse().unwrap());
-        ids.map(|me| Schedule { me, gateways: ids.to_vec(), started: START })
+        ids.map(|me| Schedule { turns: Turns { me, gateways: ids.to_vec() }, started: START })
     }
 
     fn turns(now: u64, certificate: Option<Validity>, last: Option<&Attempt>) -> [u64; 3] {

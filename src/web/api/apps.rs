@@ -58,7 +58,7 @@ async fn register(visitor: Visitor, Params(params): Params<RegisterParams>) -> A
     visitor.gateway.rate_limits.app(visitor.addr)?;
     visitor.gateway.client().on_behalf_of(key).write(Operation::set_own(Collection::App, Value::Text(text))).await?;
     let id = UserId::of(&key).to_string();
-    let mut entity = application(&id, &app);
+    let mut entity = application(&id, &app, &visitor.gateway.push_key().await);
     entity["client_id"] = id.into();
     entity["client_secret"] = secret.into();
     entity["client_secret_expires_at"] = 0.into();
@@ -78,11 +78,11 @@ async fn verify(visitor: Visitor) -> ApiResult {
         }
         (None, None) => return Err(ApiError::unauthorized()),
     };
-    json(&application(&id, &find_app(&gateway, &id).await?))
+    json(&application(&id, &find_app(&gateway, &id).await?, &gateway.push_key().await))
 }
 
 /// The `Application` entity, without credentials.
-fn application(id: &str, app: &App) -> Json {
+fn application(id: &str, app: &App, vapid_key: &str) -> Json {
     json!({
         "id": id,
         "name": app.name,
@@ -90,6 +90,6 @@ fn application(id: &str, app: &App) -> Json {
         "scopes": app.scopes.split_whitespace().collect::<Vec<_>>(),
         "redirect_uri": app.redirect_uris.join("\n"),
         "redirect_uris": app.redirect_uris,
-        "vapid_key": "",
+        "vapid_key": vapid_key,
     })
 }

@@ -21,7 +21,7 @@ use crate::{limits, media};
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
 const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts, \
-     hashtags, pictures, video, followers-only posts and direct messages. It does not support polls or scheduled posts.";
+     hashtags, pictures, video, followers-only posts and direct messages. It does not support polls.";
 const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
      to your followers and the accounts that they mention, and direct messages only to the accounts that they mention. Only \
      you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
@@ -38,16 +38,17 @@ pub(super) fn routes() -> Routes {
         .route("/health", get(async || "OK"))
 }
 
-fn configuration(visitor: &Visitor) -> Value {
+async fn configuration(visitor: &Visitor) -> Value {
     let base = &*visitor.base;
     let local = match visitor.gateway.topology.readers {
         Readers::Everybody => "public",
         Readers::People => "authenticated",
     };
+    let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
     json!({
         "urls": {"streaming": stream_url(base), "status": null, "about": base, "privacy_policy": null, "terms_of_service": null},
-        "vapid": {"public_key": ""},
+        "vapid": {"public_key": push_key},
         "accounts": {
             "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
             "max_note_length": limits::ABOUT_CHARS_MAX,
@@ -138,7 +139,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
         "registrations": registration == Registration::Open,
         "approval_required": false,
         "invites_enabled": registration == Registration::Invite,
-        "configuration": configuration(&visitor),
+        "configuration": configuration(&visitor).await,
         "contact_account": null,
         "rules": [],
     }))
@@ -159,7 +160,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
         "thumbnail": {"url": icon, "description": icon_description, "versions": {}},
         "icon": [{"src": icon, "size": format!("{0}x{0}", media::ICON_SIDE)}],
         "languages": ["en"],
-        "configuration": configuration(&visitor),
+        "configuration": configuration(&visitor).await,
         "registrations": {
             "enabled": registration == Registration::Open,
             "invites_enabled": registration == Registration::Invite,

@@ -21,7 +21,9 @@ mod media;
 mod notification_groups;
 mod notifications;
 mod preferences;
+mod push;
 mod relationships;
+mod scheduled;
 mod search;
 mod statuses;
 mod streaming;
@@ -56,7 +58,9 @@ fn resources() -> Routes {
         .merge(notification_groups::routes())
         .merge(notifications::routes())
         .merge(preferences::routes())
+        .merge(push::routes())
         .merge(relationships::routes())
+        .merge(scheduled::routes())
         .merge(search::routes())
         .merge(statuses::routes())
         .merge(streaming::routes())

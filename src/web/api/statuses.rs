@@ -15,6 +15,7 @@ use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusa
 use crate::id::{PostText, RequestId};
 use crate::web::api::common::attachments::{AttachmentParams, added};
 use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
+use crate::web::api::scheduled::{self, ScheduleParams};
 use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
@@ -158,9 +159,9 @@ async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
 async fn create(
     User(caller): User,
     headers: HeaderMap,
-    Params((params, media)): Params<(StatusParams, AttachmentParams)>,
+    Params((params, media, schedule)): Params<(StatusParams, AttachmentParams, ScheduleParams)>,
 ) -> ApiResult {
-    let me = caller.me()?;
+    let (me, later) = (caller.me()?, schedule.time(&caller)?);
     let request = request_id(&caller.client, &headers);
     let parent = match &params.in_reply_to_id {
         Some(id) => match find(&caller.client, id).await {
@@ -173,18 +174,22 @@ async fn create(
     let attachments = match media.resolve(&caller, &[]).await {
         Ok(attachments) => attachments,
         // An earlier attempt may have used the uploads.
+        Err(error) if later.is_some() => return scheduled::created_by(&caller, &request).await.map_err(|_| error),
         Err(error) => return created_by(&caller, request).await.map_err(|_| error),
     };
     let ((text, warning), visibility) =
         (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
     let used = added(&attachments, &[]);
     let post = NewPost {
-        reply_to: parent.map(|parent| parent.post_id()),
+        reply_to: parent.as_ref().map(PostView::post_id),
         presentation: params.presentation(warning, visibility, Preferences::of(me).presentation())?,
         visibility,
         attachments: Some(attachments).filter(|attachments| !attachments.is_empty()),
         ..NewPost::new(text)
     };
+    if let Some(at) = later {
+        return scheduled::create(&caller, request, at, (post, parent)).await;
+    }
     let written = caller.client.write(Operation::Post(post)).id(request.clone()).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::IdReused, .. })) = &written {
         let message = "This Idempotency-Key was already used for a different post. Use a new key for each post";

@@ -44,7 +44,6 @@ const MUTE: &[Rule] = &[
 const STATUS: &[Rule] = &[
     // Only the options make a poll: some apps send its other fields with every edit.
     Rule("poll[options]", Only::Empty, "polls"),
-    Rule("scheduled_at", Only::Empty, "scheduled posts"),
     Rule("quoted_status_id", Only::Empty, "quotes"),
     Rule("quote_id", Only::Empty, "quotes"),
     Rule("quote_approval_policy", Only::WordIfPublic("nobody"), "quotes. The quote policy must be nobody"),
@@ -119,7 +118,8 @@ const ROUTES: &[Route] = &[
     Route("POST", "/api/v1/statuses/{id}/unpin", Scope("write:accounts"), &[]),
     Route("POST", "/api/v1/statuses/{id}/unreblog", Scope("write:statuses"), &[]),
     Route("GET", "/api/v1/scheduled_statuses", Scope("read:statuses"), &[]),
-    Route("POST", "/api/v1/scheduled_statuses", NO_USER, &[]),
+    Route("GET", "/api/v1/scheduled_statuses/{id}", Scope("read:statuses"), &[]),
+    Route("PUT DELETE", "/api/v1/scheduled_statuses/{id}", Scope("write:statuses"), &[]),
     Route("POST", "/api/v1/media", Scope("write:media"), &[]),
     Route("POST", "/api/v2/media", Scope("write:media"), &[]),
     Route("GET", "/api/v1/media/{id}", Scope("write:media read"), &[]),
@@ -172,7 +172,7 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/v2/notifications/{group}", Scope("read:notifications"), &[]),
     Route("GET", "/api/v2/notifications/{group}/accounts", Scope("read:notifications"), &[]),
     Route("GET POST PUT DELETE", "/api/v2/notifications/{group}/dismiss", NO_USER, &[]),
-    Route("GET POST PUT DELETE", "/api/v1/push/subscription", NO_USER, &[]),
+    Route("GET POST PUT DELETE", "/api/v1/push/subscription", Scope("push"), &[]),
     // The server and its apps
     Route("GET", "/api/v1/announcements", NO_USER, &[]),
     Route("POST", "/api/v1/apps", NO_USER, &[]),

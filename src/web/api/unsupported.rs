@@ -35,7 +35,6 @@ const USER_LISTS: &[(&str, Option<&str>)] = &[
     ("v1/filters", Some("filters")),
     ("v1/lists", Some("lists")),
     ("v1/notifications/requests", Some("notification requests")),
-    ("v1/scheduled_statuses", Some("scheduled posts")),
     ("v1/suggestions", None),
     ("v2/filters", Some("filters")),
     ("v2/suggestions", None),
@@ -47,7 +46,6 @@ const ACCOUNT_LISTS: &[&str] = &["endorsements", "featured_tags", "identity_proo
 /// Resources that never exist (404) and cannot be created (422).
 const RESOURCES: &[(&str, &str)] = &[
     ("v1/notifications/{id}/dismiss", DISMISSING),
-    ("v1/push/subscription", "push notifications"),
     ("v1/reports", "reports. Contact an administrator instead"),
     ("v1/statuses/{id}/interaction_policy", "quotes"),
     ("v2/notifications/{group}/dismiss", DISMISSING),

@@ -17,6 +17,8 @@ use crate::files::Files;
 use crate::id::{PublicKey, UserId};
 use crate::topology::{Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
+use crate::web::outbound::Outbound;
+use crate::web::push::KeyCache;
 use crate::web::server::account_cache::AccountCache;
 use crate::web::server::file_cache::{FileCache, SharedLookups};
 use crate::web::server::passwords::PasswordHasher;
@@ -41,6 +43,8 @@ pub(crate) struct Gateway {
     client: Client,
     pub(crate) topology: Topology,
     pub(crate) files: Files,
+    pub(crate) outbound: Outbound,
+    push_key: KeyCache,
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
@@ -72,6 +76,8 @@ impl Gateway {
             topology,
             upload_slots: UploadSlots::new(files.config()),
             files,
+            outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
+            push_key: KeyCache::default(),
             started: Instant::now(),
             names,
             accounts: AccountCache::default(),
@@ -85,6 +91,11 @@ impl Gateway {
     /// The site's icon and custom emoji, up to a few seconds old.
     pub(crate) async fn site(&self) -> Arc<SitePictures> {
         self.site.get(&self.client).await
+    }
+
+    /// The cluster's public VAPID key; empty before cluster version 6.
+    pub(crate) async fn push_key(&self) -> String {
+        self.push_key.public(&self.client).await
     }
 
     /// The files that the URL of an upload serves now.

@@ -6,6 +6,7 @@
 mod tagged;
 mod v5;
 mod v6;
+mod v6_jobs;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

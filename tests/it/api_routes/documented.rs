@@ -172,7 +172,13 @@ fn check_scopes(ann: &App, anonymous: &App) {
         let is_allowed = row.scope == "-" || is_relationship;
         if row.path != "/oauth/revoke" {
             assert_eq!(status(&follow, row) != 403, is_allowed, "{} {} with follow", row.method, row.path);
-            assert_eq!(status(&all, row) == 403, row.scope == "session", "{} {}", row.method, row.path);
+            assert_eq!(
+                status(&all, row) == 403,
+                ["session", "push"].contains(&row.scope.as_str()),
+                "{} {}",
+                row.method,
+                row.path
+            );
         }
     }
     let [posts, notifications] = ["read:statuses", "read:notifications"].map(token);

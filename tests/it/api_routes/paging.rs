@@ -77,6 +77,9 @@ fn check_posts(checker: &mut Checker<'_>, others: &[App]) {
     }
     checker.check("v1/timelines/tag/{tag}?", "tea", "/id", &posts);
     checker.check("v1/accounts/{id}/statuses?", &ann.id, "/id", &posts);
+    let schedule = |year: &u32| act(ann, "statuses", &format!("status=later&scheduled_at={year}-01-01T00:00:00Z"));
+    let scheduled: Vec<String> = shuffled(&[2090, 2091, 2092, 2093, 2094]).iter().map(schedule).collect();
+    checker.check("v1/scheduled_statuses?", "", "/id", &scheduled);
     let marked = shuffled(&posts);
     for (action, route) in [
         ("favourite", "v1/favourites?"),

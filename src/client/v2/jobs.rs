@@ -1,0 +1,79 @@
+//! The calls with which gateways find, store and finish background jobs.
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::error::ErrorCode;
+use crate::id::{UserId, VersionVector};
+use crate::social::model::collection::Collection;
+use crate::social::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
+use crate::social::model::operation::Operation;
+use crate::social::model::query::Query;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::QueryResponse;
+use crate::time::Hlc;
+
+fn take_value(response: QueryResponse) -> Option<Value> {
+    if let QueryResponse::Value(value) = response { Some(value) } else { None }
+}
+
+impl Client {
+    /// The same session, for a job that writes as an account. It cannot read.
+    pub(crate) fn as_account(&self, user: UserId) -> Self {
+        self.on_behalf_of(job_key(user))
+    }
+
+    /// A record of any account. Only for processes of the cluster.
+    pub(crate) async fn account_record(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        key: RecordKey,
+    ) -> Result<Value, ClientError> {
+        Ok(self.dated_account_record(owner, collection, key).await?.map_or(Value::Off, |(_, value)| value))
+    }
+
+    /// The same with the timestamp of its last write; `None` if it is deleted.
+    pub(crate) async fn dated_account_record(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        key: RecordKey,
+    ) -> Result<Option<(Hlc, Value)>, ClientError> {
+        let take = |response| if let QueryResponse::Records { found, .. } = response { Some(found) } else { None };
+        Ok(self
+            .query(Query::AccountRecord(owner, collection, key), take)
+            .await?
+            .pop()
+            .map(|(_, at, value)| (at, value)))
+    }
+
+    /// The jobs that are due, and those of the entries after `scanned`.
+    pub(crate) async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
+        self.query(Query::Jobs(scanned, self.time()), |response| take_value(response)?.get()).await
+    }
+
+    /// Stores a job that is due now, unless its task was ever stored.
+    #[allow(dead_code, reason = "not every kind of job is stored by a request")]
+    pub(crate) async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
+        self.enqueue_job(&Job::new(task, self.time())).await
+    }
+
+    /// Stores a job, unless its task was ever stored.
+    pub(crate) async fn enqueue_job(&self, job: &Job) -> Result<(), ClientError> {
+        let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(job));
+        match self.write(op).id(job.task.enqueue_id()).await {
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
+    pub(crate) async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
+        for id in &post.media {
+            let op = Operation::set(Collection::ScheduledMedia, id.key(), Value::Off);
+            self.write_unless(ErrorCode::NotJoined, op).await?;
+        }
+        let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off);
+        self.write_unless(ErrorCode::NotJoined, op).await
+    }
+}

@@ -1,0 +1,196 @@
+//! Scheduled statuses. `POST /api/v1/statuses` creates them, and a background job publishes them.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::client::v2::{
+    Attachment, Collection, NewPost, Operation, PostView, Query, QueryResponse, RecordKey, Timeline, Value, key_of,
+};
+use crate::client::{ClientError, ErrorCode, PageOf};
+use crate::id::{RequestId, UserId};
+use crate::jobs::ScheduledPost;
+use crate::time::{Hlc, Wall};
+use crate::web::api::common::paging::{PageParams, PageSize, with_links};
+use crate::web::entities::account::default_visibility;
+use crate::web::entities::attachment::attachment;
+use crate::web::entities::dates::time;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::media::uploads;
+use crate::web::params::Params;
+use crate::web::response::{empty_object, json};
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+/// The latest time that can be scheduled, in microseconds: the year 2100 begins.
+const TIME_MAX: u64 = 4_102_444_800_000_000;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/scheduled_statuses", get(list))
+        .route("/api/v1/scheduled_statuses/{id}", get(read).put(update).delete(delete))
+}
+
+/// When to publish a post.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ScheduleParams {
+    scheduled_at: Option<String>,
+}
+
+impl ScheduleParams {
+    /// The requested time, if there is one. Without an offset it is in UTC.
+    pub(super) fn time(&self, caller: &Caller) -> ApiResult<Option<Wall>> {
+        let Some(text) = self.scheduled_at.as_deref().map(str::trim) else { return Ok(None) };
+        let parsed = text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse());
+        let parsed =
+            parsed.map_err(|_| ApiError::invalid("scheduled_at must be a time such as 2040-01-31T18:00:00Z"))?;
+        let at =
+            u64::try_from(parsed.as_microsecond()).ok().filter(|at| (caller.client.time().0..TIME_MAX).contains(at));
+        at.map(|at| Some(Wall(at))).ok_or_else(|| ApiError::invalid("scheduled_at must be in the future, before 2100"))
+    }
+}
+
+/// One of the caller's scheduled posts.
+struct Stored {
+    key: UserId,
+    /// Its id: the timestamp of its first write.
+    created: Hlc,
+    value: ScheduledPost,
+}
+
+async fn all(caller: &Caller) -> ApiResult<Vec<Stored>> {
+    let decode = |(key, written, value): (RecordKey, Hlc, Value)| {
+        let (RecordKey::Id(key), value) = (key, value.get::<ScheduledPost>()?) else { return None };
+        Some(Stored { key, created: value.created.unwrap_or(written), value })
+    };
+    Ok(caller.client.own_records(Collection::ScheduledPost).await?.into_iter().filter_map(decode).collect())
+}
+
+async fn find(caller: &Caller, id: &str) -> ApiResult<Stored> {
+    all(caller).await?.into_iter().find(|one| ids::of_timestamp(one.created) == id).ok_or_else(ApiError::not_found)
+}
+
+/// The `ScheduledStatus` entity. `error` is Gaggle's own.
+async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiResult<Json> {
+    let (post, mut attachments) = (&value.post, Vec::new());
+    for id in &value.media {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
+        let found = caller.client.query(Query::Record(Collection::ScheduledMedia, id.key()), take).await?;
+        let owner = caller.me()?.user;
+        attachments.extend(found.get::<Attachment>().map(|found| attachment(&found, owner, &caller.base)));
+    }
+    let parent = match post.reply_to.clone() {
+        Some(parent) => caller.client.page(Timeline::One(parent), PageOf::Newest { before: None }, 1).await?.pop(),
+        None => None,
+    };
+    let options = post.presentation.as_deref().cloned().unwrap_or_default();
+    let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
+    Ok(json!({
+        "id": ids::of_timestamp(*created),
+        "scheduled_at": time(Hlc::at(value.at)),
+        "params": {
+            "text": if is_only_media { "" } else { post.text.as_str() },
+            "poll": null,
+            "media_ids": Some(value.media.iter().map(ToString::to_string).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()),
+            "sensitive": options.sensitive,
+            "spoiler_text": options.warning,
+            "visibility": post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(default_visibility(caller.me()?)),
+            "in_reply_to_id": parent.map(|parent| ids::of_timestamp(parent.details.created)),
+            "language": options.language,
+            "application_id": 0,
+            "scheduled_at": null,
+            "idempotency": null,
+            "with_rate_limit": false,
+        },
+        "media_attachments": attachments,
+        "error": value.failure,
+    }))
+}
+
+/// Responds with the scheduled post that the user created with this request.
+pub(super) async fn created_by(caller: &Caller, request: &RequestId) -> ApiResult {
+    let found = all(caller).await?.into_iter().find(|one| one.key == key_of(request.as_str()));
+    let gone = "The post with this Idempotency-Key was already published or cancelled. Use a new key";
+    json(&entity(caller, &found.ok_or_else(|| ApiError::unprocessable(gone))?).await?)
+}
+
+/// Schedules a post. `parent` is the post that it replies to.
+pub(super) async fn create(
+    caller: &Caller,
+    request: RequestId,
+    at: Wall,
+    (mut post, parent): (NewPost, Option<PostView>),
+) -> ApiResult {
+    // A later change of the default must not widen the audience. A restricted parent limits it by itself.
+    let (default, inherited) = (default_visibility(caller.me()?), parent.as_ref().map(PostView::visibility));
+    if !inherited.is_some_and(|inherited| inherited.is_restricted() && inherited >= default) {
+        post.visibility = post.visibility.or(Some(default).max(inherited));
+    }
+    let attachments = post.attachments.take().unwrap_or_default();
+    if attachments.iter().any(|one| one.kind() == "unknown" || (attachments.len() > 1 && one.kind() != "image")) {
+        return Err(ApiError::invalid("Attach either pictures or one video or audio file, once they are processed"));
+    }
+    let media: Vec<_> = attachments.iter().map(|one| one.files.id).collect();
+    let (key, value) = (key_of(request.as_str()), ScheduledPost { at, post, media, created: None, failure: None });
+    // The record comes first, so that no file is held without it.
+    let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::of(&value));
+    let created = match caller.client.write(op).id(request.clone()).await {
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => {
+            return Err(ApiError::unprocessable("This Idempotency-Key was already used for a different post"));
+        }
+        written => written?.accepted.hlc,
+    };
+    // A retry finds the post moved, cancelled or published.
+    if !all(caller).await?.iter().any(|one| one.key == key && one.value == value) {
+        return created_by(caller, &request).await;
+    }
+    for one in &attachments {
+        let op = Operation::set(Collection::ScheduledMedia, one.files.id.key(), Value::of(one));
+        if let Err(error) = caller.client.write(op).await {
+            if matches!(&error, ClientError::Refused(error) if error.code == ErrorCode::BadRequest) {
+                caller.client.remove_scheduled(key, &value).await?;
+            }
+            return Err(error.into());
+        }
+    }
+    uploads::release(caller, value.media.clone()).await;
+    json(&entity(caller, &Stored { key, created, value }).await?)
+}
+
+async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let page = params.page(PageSize::POSTS);
+    let found = page.range().select(all(&caller).await?.into_iter().map(|one| (one.created, one)).collect(), Some);
+    let mut entities = Vec::new();
+    for (_, one) in &found {
+        entities.push(entity(&caller, one).await?);
+    }
+    Ok(with_links(json(&entities)?, &caller, &uri, page.links(&found)))
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    json(&entity(&caller, &find(&caller, &id).await?).await?)
+}
+
+async fn update(User(caller): User, Path(id): Path<String>, Params(params): Params<ScheduleParams>) -> ApiResult {
+    let mut stored = find(&caller, &id).await?;
+    // The response has the text.
+    if stored.value.post.visibility.is_none_or(|visibility| visibility.is_restricted()) {
+        caller.check_scope("read:statuses")?;
+    }
+    if let Some(at) = params.time(&caller)? {
+        stored.value = ScheduledPost { at, created: Some(stored.created), failure: None, ..stored.value };
+        let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(stored.key), Value::of(&stored.value));
+        caller.client.write(op).await?;
+    }
+    json(&entity(&caller, &stored).await?)
+}
+
+async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let stored = find(&caller, &id).await?;
+    caller.client.remove_scheduled(stored.key, &stored.value).await?;
+    Ok(empty_object())
+}

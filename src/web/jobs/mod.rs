@@ -1,0 +1,134 @@
+//! Runs background jobs in a gateway. [`crate::jobs`] decides which, and [`tasks`] does the work.
+
+mod publish;
+mod push;
+mod tasks;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::time::{sleep, timeout};
+
+use crate::client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use crate::client::{ClientError, ErrorCode};
+use crate::id::ProcessId;
+use crate::jobs::{Batch, Job, RUN_MAX, Retry, Scheduler, Task, Turns, begin, fail};
+use crate::web::server::state::Gateway;
+
+/// The jobs that a gateway runs at once.
+const RUNNING_MAX: usize = 128;
+/// A job from the log that takes longer than this is stored, so that a slow server does not hold the checkpoint back.
+const QUICK: Duration = Duration::from_secs(2);
+/// The pause after the cluster could not be read, and after it could not store a job.
+const READ_PAUSE: Duration = Duration::from_secs(5);
+const WRITE_PAUSE: Duration = Duration::from_secs(30);
+
+#[derive(Clone)]
+struct Runner {
+    gateway: Arc<Gateway>,
+    me: ProcessId,
+    slots: Arc<Semaphore>,
+}
+
+/// Runs jobs until the process ends.
+pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
+    let (client, mut scheduler) = (gateway.client(), Scheduler::new(Turns::new(&gateway.topology, me)));
+    let runner = Runner { gateway, me, slots: Arc::new(Semaphore::new(RUNNING_MAX)) };
+    loop {
+        let page = client.jobs(scheduler.scanned().clone()).await;
+        let Ok(page) = page.inspect_err(|error| tracing::debug!(%error, "cannot read the jobs")) else {
+            sleep(READ_PAUSE).await;
+            continue;
+        };
+        let mut plan = scheduler.plan(client.time(), page, runner.slots.available_permits());
+        for job in plan.stored {
+            let slot = runner.slot().await;
+            runner.gateway.tasks.spawn(runner.clone().run_stored(job, slot));
+        }
+        if let Some(batch) = plan.batch
+            && let Err(error) = runner.run_batch(&batch, &mut scheduler).await
+        {
+            tracing::warn!(%error, "cannot store the progress of jobs");
+            plan.pause = WRITE_PAUSE;
+        }
+        sleep(plan.pause).await;
+    }
+}
+
+impl Runner {
+    async fn slot(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.slots).acquire_owned().await.ok()
+    }
+
+    async fn attempt(&self, task: &Task) -> Result<(), Retry> {
+        let result = timeout(RUN_MAX, tasks::perform(&self.gateway, task)).await.map_err(Retry::of).flatten();
+        result.inspect_err(|Retry(error)| tracing::info!(job = %task.key(), error, "a job failed, and will be retried"))
+    }
+
+    /// Replaces the record of a stored job, or with `None` removes it. If that fails, the job runs again.
+    async fn store(&self, task: &Task, job: Option<&Job>) -> bool {
+        let op = Operation::set(Collection::Job, RecordKey::Id(task.key()), job.map_or(Value::Off, Value::of));
+        let written = self.gateway.client().write_unless(ErrorCode::NotJoined, op).await;
+        written.inspect_err(|error| tracing::warn!(%error, "cannot store the state of a job")).is_ok()
+    }
+
+    async fn finish(&self, begun: &Job, result: Result<(), Retry>) {
+        let failed = result.is_err().then(|| fail(self.gateway.client().time(), begun));
+        self.store(&begun.task, failed.as_ref()).await;
+    }
+
+    async fn run_stored(self, job: Job, _slot: Option<OwnedSemaphorePermit>) {
+        if job.task.has_own_record() {
+            // After a failure, the record is still due.
+            let _ = self.attempt(&job.task).await;
+            return;
+        }
+        let Some(begun) = begin(self.gateway.client().time(), &job, self.me) else {
+            tracing::warn!(job = %job.task.key(), attempts = job.attempts, "a job is given up");
+            self.store(&job.task, None).await;
+            return;
+        };
+        if self.store(&job.task, Some(&begun)).await {
+            self.finish(&begun, self.attempt(&job.task).await).await;
+        }
+    }
+
+    async fn run_batch(&self, batch: &Batch, scheduler: &mut Scheduler) -> Result<(), ClientError> {
+        let results = join_all(batch.jobs.iter().map(|job| self.run_caused(job))).await;
+        results.into_iter().collect::<Result<(), _>>()?;
+        scheduler.handled(batch);
+        let key = RecordKey::Id(key_of(self.me.to_string()));
+        let op = Operation::set(Collection::JobCheckpoint, key, Value::of(&batch.checkpoint));
+        self.gateway.client().write(op).await.map(drop)
+    }
+
+    /// Returns once a job from the log is done or stored.
+    async fn run_caused(&self, job: &Job) -> Result<(), ClientError> {
+        let (client, slot) = (self.gateway.client(), self.slot().await);
+        // A perishable job does not wait for its cause's timestamp, which may be slightly ahead of this clock.
+        let early = Duration::from_micros(job.due.0.saturating_sub(client.time().0));
+        let is_due = early.is_zero() || (early < QUICK && job.task.is_perishable());
+        let Some(begun) = begin(client.time(), job, self.me).filter(|_| is_due) else {
+            return client.enqueue_job(job).await;
+        };
+        let ((sender, mut ended), runner, task) = (oneshot::channel(), self.clone(), job.task.clone());
+        self.gateway.tasks.spawn(async move {
+            let _ = sender.send(runner.attempt(&task).await);
+            drop(slot);
+        });
+        match timeout(QUICK, &mut ended).await {
+            Ok(Ok(Ok(()))) => Ok(()),
+            Ok(_) => client.enqueue_job(&fail(client.time(), &begun)).await,
+            Err(_) => {
+                client.enqueue_job(&begun).await?;
+                let runner = self.clone();
+                self.gateway
+                    .tasks
+                    .spawn(async move { runner.finish(&begun, ended.await.map_err(Retry::of).flatten()).await });
+                Ok(())
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Sends one notification to one push subscription.
+//!
+//! It reads the notification with the subscription's own token. So a push reveals nothing that the app could not fetch, and
+//! whatever hides a notification from the list also stops its push.
+
+use std::sync::Arc;
+
+use serde_json::{Value as Json, json};
+use url::Url;
+
+use crate::client::ErrorCode;
+use crate::client::v2::{
+    Collection, FollowState, Notification, Operation, Query, QueryResponse, ReadOnes, RecordKey, Value, first_of,
+};
+use crate::id::UserId;
+use crate::jobs::{PushPolicy, PushSubscription, Retry, Task};
+use crate::time::Hlc;
+use crate::web::entities::account::named;
+use crate::web::entities::notification::{numeric_id, type_name};
+use crate::web::error::ApiResult;
+use crate::web::outbound::OutboundError;
+use crate::web::push::{Keys, message};
+use crate::web::server::caller::Caller;
+use crate::web::server::state::Gateway;
+use crate::web::token::Token;
+
+/// The most characters of a name, and of a post, in a message. Push services take 4 kB.
+const NAME_CHARS_MAX: usize = 60;
+const BODY_CHARS_MAX: usize = 140;
+
+pub(super) async fn run(gateway: &Arc<Gateway>, owner: UserId, key: UserId, at: Hlc) -> Result<(), Retry> {
+    let client = gateway.client();
+    let read = || client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key));
+    let stored = read().await?;
+    let Some(subscription) = stored.get::<PushSubscription>() else { return Ok(()) };
+    let keys = Keys::load(&client).await?;
+    let token = keys.unseal(&subscription.sealed_token).and_then(|text| Token::parse(&text));
+    let (Some(token), Ok(endpoint)) = (token, Url::parse(&subscription.endpoint)) else { return Ok(()) };
+    let payload = match payload(gateway, &subscription, token, at).await {
+        Err(error) if error.rejects_token() => None,
+        result => result?,
+    };
+    let Some(payload) = payload.map(|payload| payload.to_string()) else { return Ok(()) };
+    let (id, now) = (Task::Push(owner, key, at).key(), client.time().0 / 1_000_000);
+    let (headers, body) =
+        message(&keys, (&subscription, &endpoint), (id, payload.as_bytes()), now).map_err(Retry::of)?;
+    let host = endpoint.host_str().unwrap_or_default();
+    let response = match gateway.outbound.post(&endpoint, headers, body).await {
+        Err(OutboundError::Forbidden(error)) => {
+            tracing::info!(host, error, "a push endpoint is not allowed");
+            return Ok(());
+        }
+        result => result?,
+    };
+    if response.is_transient() {
+        return Err(Retry(format!("{host} responded with {}", response.status)));
+    }
+    // The subscription has ended, unless the app has replaced it meanwhile.
+    if matches!(response.status.as_u16(), 404 | 410) && read().await? == stored {
+        let op = Operation::set(Collection::PushSubscription, RecordKey::Id(key), Value::Off);
+        client.as_account(owner).write_unless(ErrorCode::NotJoined, op).await?;
+    } else if !response.status.is_success() {
+        tracing::info!(host, status = %response.status, "a push service rejected a message");
+    }
+    Ok(())
+}
+
+/// The message for the notification with this timestamp, if the subscriber has one and wants it.
+async fn payload(gateway: &Arc<Gateway>, to: &PushSubscription, token: Token, at: Hlc) -> ApiResult<Option<Json>> {
+    // A browser's token stays in its cookie, where scripts cannot read it.
+    let access_token = if token.is_session() { String::new() } else { token.text().to_owned() };
+    let caller = Caller::of_token(Arc::clone(gateway), to.base.as_str().into(), token).await?;
+    let query =
+        Query::Notifications { read: ReadOnes::Included, before: first_of(Hlc(at.0.saturating_add(1))), limit: 1 };
+    let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
+    let found = caller.client.query(query, take).await?;
+    let Some(one) = found.into_iter().find(|one| one.timestamp.hlc == at) else { return Ok(None) };
+    if !is_wanted(&caller, to, &one).await? {
+        return Ok(None);
+    }
+    let accounts = caller.accounts([one.by.clone()].into()).await?;
+    let Some(account) = named(&accounts, &one.by) else { return Ok(None) };
+    let name = if account.profile.display_name.is_empty() { &one.by } else { &account.profile.display_name };
+    let may_read = caller.check_scope("read:notifications read:statuses").is_ok();
+    let post = one.post.as_ref().filter(|post| may_read || !post.visibility().is_restricted());
+    Ok(Some(json!({
+        "access_token": access_token,
+        "preferred_locale": "en",
+        "notification_id": numeric_id(&one),
+        "notification_type": type_name(one.kind),
+        "icon": json!(account.json)["avatar"],
+        "title": title(type_name(one.kind), &shortened(name, NAME_CHARS_MAX)),
+        "body": post.map(|post| shortened(post.headline(), BODY_CHARS_MAX)).unwrap_or_default(),
+    })))
+}
+
+async fn is_wanted(caller: &Caller, to: &PushSubscription, one: &Notification) -> ApiResult<bool> {
+    if !to.alerts.iter().any(|alert| alert == type_name(one.kind)) {
+        return Ok(false);
+    }
+    let relationship = || caller.client.relationships(vec![one.by.clone()]);
+    Ok(match to.policy {
+        PushPolicy::All => true,
+        PushPolicy::Followed => relationship().await?.iter().any(|found| found.outgoing == FollowState::Following),
+        PushPolicy::Follower => relationship().await?.iter().any(|found| found.incoming == FollowState::Following),
+        PushPolicy::Nobody => false,
+    })
+}
+
+fn title(kind: &str, name: &str) -> String {
+    match kind {
+        "mention" => format!("{name} mentioned you"),
+        "follow" => format!("{name} followed you"),
+        "follow_request" => format!("{name} requested to follow you"),
+        "favourite" => format!("{name} liked your post"),
+        "reblog" => format!("{name} boosted your post"),
+        "quote" => format!("{name} quoted your post"),
+        "status" => format!("{name} posted"),
+        "poll" => format!("A poll by {name} has ended"),
+        _ => format!("New notification from {name}"),
+    }
+}
+
+fn shortened(text: &str, max: usize) -> String {
+    if text.chars().count() <= max { text.to_owned() } else { text.chars().take(max - 1).chain(['…']).collect() }
+}

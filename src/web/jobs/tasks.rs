@@ -1,0 +1,36 @@
+//! Routes each task to its feature.
+
+use std::sync::Arc;
+
+use super::{publish, push};
+use crate::client::ClientError;
+use crate::jobs::{Retry, Task};
+use crate::web::error::ApiError;
+use crate::web::outbound::OutboundError;
+use crate::web::server::state::Gateway;
+
+/// Makes one attempt. A task that can never succeed returns `Ok` too.
+pub(super) async fn perform(gateway: &Arc<Gateway>, task: &Task) -> Result<(), Retry> {
+    match task {
+        Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
+        Task::Push(owner, key, at) => push::run(gateway, *owner, *key, *at).await,
+    }
+}
+
+impl From<ClientError> for Retry {
+    fn from(error: ClientError) -> Self {
+        Self::of(error)
+    }
+}
+
+impl From<OutboundError> for Retry {
+    fn from(error: OutboundError) -> Self {
+        Self::of(error)
+    }
+}
+
+impl From<ApiError> for Retry {
+    fn from(error: ApiError) -> Self {
+        Self::of(error.message())
+    }
+}

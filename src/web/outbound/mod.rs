@@ -1,0 +1,234 @@
+//! The HTTP client for every URL that a user has chosen. It limits time, size and redirects, and uses no proxy.
+//!
+//! Each hop resolves its host once, checks the addresses, and connects only to those. So neither a redirect nor a changing
+//! DNS response can lead it into a private network.
+
+mod guard;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::error::Error;
+use std::future::{Ready, ready};
+use std::iter::successors;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
+use http_body_util::{BodyExt, Full};
+use hyper_rustls::HttpsConnectorBuilder;
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::dns::Name;
+use hyper_util::rt::TokioExecutor;
+use rustls::{ClientConfig, RootCertStore};
+use url::{Host, Position, Url};
+
+/// How long a request may take, with all its redirects and its body.
+const TIME_MAX: Duration = Duration::from_secs(10);
+/// How long connecting may take. The addresses of a host share it.
+const CONNECT_MAX: Duration = Duration::from_secs(6);
+const REDIRECTS_MAX: usize = 3;
+/// How much of the response to a POST is read.
+const POST_RESPONSE_BYTES_MAX: usize = 4 << 10;
+const USER_AGENT: &str = concat!("Gaggle/", env!("CARGO_PKG_VERSION"));
+
+/// Why a request has no response.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum OutboundError {
+    /// The URL, or one that it redirects to, is not allowed. A retry would fail too.
+    #[error("{0}")]
+    Forbidden(String),
+    /// The server could not be reached, or was too slow.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// The error with its causes, which hyper does not print.
+fn failed(error: impl Error + 'static) -> OutboundError {
+    let causes = successors(Some(&error as &(dyn Error + 'static)), |error| (*error).source());
+    OutboundError::Failed(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
+}
+
+/// A response.
+#[derive(Debug)]
+#[allow(dead_code, reason = "each caller reads other fields")]
+pub(crate) struct Fetched {
+    /// The URL of the last hop.
+    pub(crate) url: Url,
+    pub(crate) status: StatusCode,
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Vec<u8>,
+    /// Whether the body was cut at the limit.
+    pub(crate) is_truncated: bool,
+}
+
+impl Fetched {
+    /// Whether the same request may succeed later.
+    pub(crate) fn is_transient(&self) -> bool {
+        self.status.is_server_error() || matches!(self.status.as_u16(), 408 | 429)
+    }
+
+    fn redirect(&self) -> Option<Url> {
+        let location = self.headers.get(header::LOCATION).filter(|_| self.status.is_redirection())?;
+        self.url.join(location.to_str().ok()?).ok()
+    }
+}
+
+/// The client.
+#[derive(Debug)]
+pub(crate) struct Outbound {
+    is_allowed: fn(IpAddr) -> bool,
+    time_max: Duration,
+    /// The machine's root certificates, which are loaded for the first request.
+    roots: OnceLock<Arc<RootCertStore>>,
+}
+
+impl Outbound {
+    /// A client that reaches only public addresses.
+    pub(crate) fn public() -> Self {
+        Self { is_allowed: guard::is_public, time_max: TIME_MAX, roots: OnceLock::new() }
+    }
+
+    /// A client that reaches every address.
+    pub(crate) fn unguarded() -> Self {
+        Self { is_allowed: |_| true, ..Self::public() }
+    }
+
+    /// Rejects a URL that is forbidden whatever its name resolves to.
+    pub(crate) fn check(&self, url: &Url) -> Result<(), OutboundError> {
+        if !matches!(url.scheme(), "http" | "https") || !url.username().is_empty() || url.password().is_some() {
+            return Err(OutboundError::Forbidden(
+                "only HTTP and HTTPS URLs without credentials are allowed".to_owned(),
+            ));
+        }
+        literal(url).map_or(Ok(()), |ip| self.check_address(ip))
+    }
+
+    /// Whether it may reach private addresses.
+    pub(crate) fn allows_private(&self) -> bool {
+        (self.is_allowed)(std::net::Ipv4Addr::LOCALHOST.into())
+    }
+
+    fn check_address(&self, ip: IpAddr) -> Result<(), OutboundError> {
+        if (self.is_allowed)(ip) {
+            Ok(())
+        } else {
+            Err(OutboundError::Forbidden(format!("{ip} is not a public address")))
+        }
+    }
+
+    /// Fetches up to `bytes_max` of a resource, and follows redirects.
+    #[allow(dead_code, reason = "only link previews fetch")]
+    pub(crate) async fn get(
+        &self,
+        url: &Url,
+        accept: &'static str,
+        bytes_max: usize,
+    ) -> Result<Fetched, OutboundError> {
+        let hops = async {
+            let mut url = url.clone();
+            for _ in 0..=REDIRECTS_MAX {
+                let headers = HeaderMap::from_iter([(header::ACCEPT, HeaderValue::from_static(accept))]);
+                let fetched = self.send(Method::GET, url, (headers, Vec::new()), bytes_max).await?;
+                let Some(next) = fetched.redirect() else { return Ok(fetched) };
+                url = next;
+            }
+            Err(OutboundError::Forbidden(format!("it redirects more than {REDIRECTS_MAX} times")))
+        };
+        tokio::time::timeout(self.time_max, hops).await.map_err(failed)?
+    }
+
+    /// Sends a body. It follows no redirect.
+    pub(crate) async fn post(&self, url: &Url, headers: HeaderMap, body: Vec<u8>) -> Result<Fetched, OutboundError> {
+        let sent = self.send(Method::POST, url.clone(), (headers, body), POST_RESPONSE_BYTES_MAX);
+        tokio::time::timeout(self.time_max, sent).await.map_err(failed)?
+    }
+
+    /// The addresses of a URL's host. One forbidden address rejects all.
+    async fn resolve(&self, url: &Url) -> Result<Vec<SocketAddr>, OutboundError> {
+        self.check(url)?;
+        let port = url.port_or_known_default().unwrap_or_default();
+        let addrs: Vec<SocketAddr> = match literal(url) {
+            Some(ip) => vec![SocketAddr::new(ip, port)],
+            None => {
+                tokio::net::lookup_host((url.host_str().unwrap_or_default(), port)).await.map_err(failed)?.collect()
+            }
+        };
+        addrs.iter().try_for_each(|addr| self.check_address(addr.ip()))?;
+        Ok(addrs)
+    }
+
+    fn tls(&self) -> Result<ClientConfig, rustls::Error> {
+        let roots = self.roots.get_or_init(|| {
+            let mut roots = RootCertStore::empty();
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            Arc::new(roots)
+        });
+        let config = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+        Ok(config
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(Arc::clone(roots))
+            .with_no_client_auth())
+    }
+
+    /// One hop, on its own connection.
+    async fn send(
+        &self,
+        method: Method,
+        url: Url,
+        (mut headers, body): (HeaderMap, Vec<u8>),
+        bytes_max: usize,
+    ) -> Result<Fetched, OutboundError> {
+        let mut tcp = HttpConnector::new_with_resolver(Resolved(self.resolve(&url).await?));
+        tcp.enforce_http(false);
+        tcp.set_connect_timeout(Some(CONNECT_MAX));
+        let tls = HttpsConnectorBuilder::new().with_tls_config(self.tls().map_err(failed)?);
+        let connector = tls.https_or_http().enable_http1().wrap_connector(tcp);
+        let client: Client<_, Full<Bytes>> =
+            Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector);
+        let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(Full::from(body));
+        let mut request = request.map_err(|error| OutboundError::Forbidden(error.to_string()))?;
+        headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
+        *request.headers_mut() = headers;
+        let (parts, mut incoming) = client.request(request).await.map_err(failed)?.into_parts();
+        let mut body = Vec::new();
+        while body.len() <= bytes_max && !parts.status.is_redirection() {
+            let Some(frame) = incoming.frame().await else { break };
+            body.extend_from_slice(&frame.map_err(failed)?.into_data().unwrap_or_default());
+        }
+        let is_truncated = body.len() > bytes_max;
+        body.truncate(bytes_max);
+        Ok(Fetched { url, status: parts.status, headers: parts.headers, body, is_truncated })
+    }
+}
+
+/// The address in a URL, in whatever notation it was written.
+fn literal(url: &Url) -> Option<IpAddr> {
+    match url.host()? {
+        Host::Ipv4(ip) => Some(ip.into()),
+        Host::Ipv6(ip) => Some(ip.into()),
+        Host::Domain(_) => None,
+    }
+}
+
+/// A resolver that returns addresses that have been checked.
+#[derive(Clone)]
+struct Resolved(Vec<SocketAddr>);
+
+impl tower::Service<Name> for Resolved {
+    type Response = std::vec::IntoIter<SocketAddr>;
+    type Error = Infallible;
+    type Future = Ready<Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, _: Name) -> Self::Future {
+        ready(Ok(self.0.clone().into_iter()))
+    }
+}

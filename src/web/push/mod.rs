@@ -1,0 +1,7 @@
+//! Web Push: the cluster's key, and the encryption of messages. `web::jobs` decides what is sent.
+
+mod encryption;
+mod keys;
+
+pub(crate) use encryption::{is_valid_subscriber, message};
+pub(crate) use keys::{KeyCache, Keys};
