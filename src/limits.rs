@@ -53,6 +53,20 @@ pub const COUNT_MAX: u32 = 10_000;
 pub const SEARCH_WORDS_MAX: usize = 32;
 /// Posts and boosts that one answer looks at: a reader may have hidden most of them.
 pub const ANSWER_EFFECTS_MAX: usize = 10_000;
+/// Lists of one account.
+pub(crate) const LISTS_MAX: usize = 50;
+/// Filters of one account.
+pub(crate) const FILTERS_MAX: usize = 100;
+/// Keywords and posts in all filters of one account.
+pub(crate) const FILTER_RULES_MAX: usize = 500;
+/// Matching filters that a post reports, and matching keywords of each.
+pub(crate) const FILTER_MATCHES_MAX: usize = 5;
+/// Characters in the title of a list or a filter, and in a keyword.
+pub(crate) const TITLE_CHARS_MAX: usize = 100;
+/// Characters in a note on an account.
+pub(crate) const NOTE_CHARS_MAX: usize = 1_000;
+/// Hashtags that one profile features.
+pub(crate) const FEATURED_TAGS_MAX: usize = 10;
 /// Profiles in one answer.
 pub const ANSWER_PEOPLE_MAX: usize = 100;
 /// Notifications in one answer.

@@ -340,6 +340,7 @@ impl Output {
             NotificationKind::Mention => "mentioned you",
             NotificationKind::Reply => "replied to you",
             NotificationKind::Follow => "followed you",
+            NotificationKind::Status => "posted",
             NotificationKind::Like => "liked your post",
             NotificationKind::Boost => "boosted your post",
         };

@@ -23,6 +23,7 @@ pub(crate) mod jobs;
 pub(crate) mod model;
 mod moderation;
 mod notifications;
+mod personal;
 mod posts;
 pub(crate) mod query;
 pub(crate) mod records;

@@ -100,6 +100,7 @@ impl QueryRequest {
                 value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),
             },
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
+            Query::Personal(query) => super::personal::read(viewer, query)?,
             Query::FollowedTags => hashtags::followed(view, user),
             Query::Totals => {
                 QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }

@@ -434,7 +434,7 @@ fn check_refusals(ann: &App) {
         ("POST", "/api/v1/statuses", &many, 413),
         ("POST", "/api/v1/statuses", "{\"status\": \"as she said\", \"quote_id\": \"7\"}", 422),
         ("GET", "/api/v1/timelines/tag/a?all[]=b&all[]=c&all[]=d&all[]=e&all[]=f", "", 422),
-        ("POST", "/api/v1/lists", "{\"title\": \"x\"}", 422),
+        ("POST", "/api/v1/lists", "{\"title\": \" \"}", 422),
         ("PUT", "/api/v1/statuses/7/interaction_policy", "", 422),
         ("GET", "/api/v1/push/subscription", "", 403),
         ("POST", "/oauth/revoke", "", 403),

@@ -27,6 +27,7 @@ mod invite;
 mod join;
 mod leave;
 mod list;
+mod lists;
 mod login;
 mod logout;
 mod man;
@@ -130,6 +131,7 @@ const GROUPS: &[Group] = &[
                     entry::<profile::ShowProfile>("profile"),
                     entry::<followers::Requests>("requests"),
                     entry::<followers::Followers>("followers"),
+                    entry::<lists::Lists>("lists"),
                 ],
             },
             Row {

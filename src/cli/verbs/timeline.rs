@@ -62,6 +62,9 @@ struct List {
     /// Show the direct messages of all your conversations
     #[arg(long)]
     direct: bool,
+    /// Show the posts of one of your lists, by its title or id
+    #[arg(long = "list", id = "list", value_name = "LIST")]
+    title: Option<String>,
 }
 
 impl From<List> for StreamKind {
@@ -78,7 +81,10 @@ impl From<List> for StreamKind {
 
 impl PersonVerb for ShowTimeline {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let list = StreamKind::from(self.list);
+        let list = match self.list.title.clone() {
+            Some(title) => StreamKind::List(super::lists::find(session, &title).await?),
+            None => StreamKind::from(self.list),
+        };
         let posts = list.posts().unwrap_or(Timeline::Home);
         let period = period(self.since.as_deref(), self.until.as_deref(), &Zoned::now())?;
         let since = period.since.clone();

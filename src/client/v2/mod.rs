@@ -32,6 +32,7 @@ mod cluster;
 mod handle;
 mod jobs;
 mod media;
+pub(crate) mod personal;
 pub(super) mod read;
 mod records;
 mod stream;
@@ -54,6 +55,7 @@ pub use crate::social::model::export::{ExportCursor, ExportItem};
 pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;
 pub use crate::social::model::payload::Payload;
+pub use crate::social::model::personal::PersonalQuery;
 pub use crate::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };

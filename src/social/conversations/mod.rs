@@ -54,6 +54,10 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
         let marker = view.value(user, collection, &RecordKey::Id(id.0)).get::<Marker>();
         marker.is_none_or(|marker| last.details.created > marker.upto)
     };
-    let unread = last.details.user != user && is_after(Collection::ConversationRead);
+    // A marker at zero marks the conversation as unread, even if its last message is the viewer's own.
+    let is_marked = view.record(user, Collection::ConversationRead, &RecordKey::Id(id.0)).is_some_and(|(at, row)| {
+        at.hlc > last.details.created && row.record.value.get::<Marker>() == Some(Marker::default())
+    });
+    let unread = is_marked || (last.details.user != user && is_after(Collection::ConversationRead));
     is_after(Collection::ConversationRemoved).then(|| Conversation { id, last: last.clone(), unread })
 }

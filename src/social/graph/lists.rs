@@ -12,7 +12,7 @@ use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
 use crate::social::moderation;
 use crate::social::tables::{names, records};
-use crate::social::viewer::{Follows, Interests, Viewer};
+use crate::social::viewer::{Follows, Interests, Viewer, mutes};
 use crate::time::Hlc;
 
 /// A [`Related`] with its names resolved and its access checked.
@@ -88,6 +88,8 @@ impl<'a> List<'a> {
     fn profile(&self, user: UserId) -> Option<Profile> {
         let (view, me, follows) = (self.viewer.view, self.viewer.user, self.follows);
         let is_listed = match &self.relation {
+            Relation::Of(owner, Collection::Mute) => !mutes::has_expired(view, *owner, user),
+            Relation::Of(owner, Collection::FeaturedAccount) => follows.is_following(*owner, user),
             // A follow that is listed here but not among the followers would reveal a block.
             Relation::Of(owner, collection) => *collection != Collection::Follow || follows.is_following(*owner, user),
             Relation::To(RecordKey::Account(followee), Collection::Follow) => follows.is_following(user, *followee),
@@ -156,7 +158,7 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
             user,
             outgoing: follows.state(viewer.user, user),
             incoming: follows.state(user, viewer.user),
-            muted: is_on(Collection::Mute),
+            muted: is_on(Collection::Mute) && !mutes::has_expired(view, viewer.user, user),
             blocked: is_on(Collection::Block),
             suspended: moderation::is_suspended(view.rows, user).then_some(true),
         }

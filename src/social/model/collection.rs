@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::acme;
 use super::host;
 use super::job;
+use super::personal;
 use super::post::{AUDIENCES_SINCE, Visibility};
 use super::tagged::{self, positional};
 use crate::limits;
@@ -245,6 +246,34 @@ collections! {
     PushKey: Id, typed::<job::PushKey>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
     /// The push subscription of an access token, by its device id.
     PushSubscription: Id, typed::<job::PushSubscription>(), Owner(FEW), Secret, ("subscribe", "subscribed"), limits::VERSION_6;
+    /// A list of followed accounts. The collections from here to `NotificationPolicy` stay adjacent: one lookup tests them all.
+    List: Id, typed::<personal::ListSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_6;
+    /// A membership in a list.
+    ListMember: Id, typed::<personal::ListMember>(), Owner(FEW), Private, ("list", "listed"), limits::VERSION_6;
+    /// A filter for posts.
+    Filter: Id, typed::<personal::FilterSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_6;
+    /// A keyword or a post of a filter.
+    FilterRule: Id, typed::<personal::FilterRule>(), Owner(FEW), Private, ("filter", "filtered"), limits::VERSION_6;
+    /// Silences notifications about a post and all replies below it.
+    MutedThread: Post, Toggle, Owner(ANY), Private, ("mute", "muted"), limits::VERSION_6;
+    /// Which posts of a followed account the owner wants.
+    FollowOptions: Account, typed::<personal::FollowOptions>(), Owner(FEW), Private, ("set options for", "set options for"), limits::VERSION_6;
+    /// Notifies the owner of each post of a followed account.
+    NotifyOfPosts: Account, Toggle, Owner(FEW), Private, ("subscribe to", "subscribed to"), limits::VERSION_6;
+    /// A dismissed notification, by its timestamp.
+    DismissedNotification: Id, Toggle, Owner(ANY), Local, ("dismiss", "dismissed"), limits::VERSION_6;
+    /// Whose notifications are filtered or dropped.
+    NotificationPolicy: Own, typed::<personal::NotificationPolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_6;
+    /// The decision on an account's filtered notifications.
+    NotificationRequest: Account, typed::<personal::RequestDecision>(), Owner(ANY), Private, ("decide on", "decided on"), limits::VERSION_6;
+    /// The end of a mute, and whether it covers notifications.
+    MuteOptions: Account, typed::<personal::MuteOptions>(), Owner(FEW), Private, ("mute", "muted"), limits::VERSION_6;
+    /// A private note on an account.
+    AccountNote: Account, typed::<personal::Note>(), Owner(FEW), Private, ("annotate", "annotated"), limits::VERSION_6;
+    /// A hashtag on the owner's profile.
+    FeaturedTag: Tag, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
+    /// An account on the owner's profile.
+    FeaturedAccount: Account, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

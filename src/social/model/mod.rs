@@ -13,6 +13,7 @@ pub(crate) mod host;
 pub(crate) mod job;
 pub(crate) mod operation;
 pub(crate) mod payload;
+pub(crate) mod personal;
 pub(crate) mod post;
 pub(crate) mod query;
 pub(crate) mod record;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::collection::Collection;
 use super::export::ExportCursor;
 use super::files::MediaId;
+use super::personal::PersonalQuery;
 use super::post::{ConversationId, PostId};
 use super::record::RecordKey;
 use super::tagged::positional;
@@ -82,6 +83,9 @@ pub enum Timeline {
     /// The messages of one conversation.
     #[n(15)]
     Conversation(#[n(0)] ConversationId),
+    /// The posts and boosts of the members of one of the viewer's lists.
+    #[n(80)]
+    List(#[n(0)] u64),
 }
 
 impl Timeline {
@@ -120,6 +124,9 @@ pub enum StreamKind {
     /// The direct messages that the viewer sends or receives.
     #[n(6)]
     Direct,
+    /// The posts and boosts of the members of one of the viewer's lists.
+    #[n(80)]
+    List(#[n(0)] u64),
 }
 
 impl StreamKind {
@@ -133,6 +140,7 @@ impl StreamKind {
             Self::Hashtag(tag) => Timeline::Hashtag(tag.clone()),
             Self::Marked(collection) => Timeline::Marked(*collection),
             Self::Direct => Timeline::Direct,
+            Self::List(id) => Timeline::List(*id),
         })
     }
 }
@@ -379,6 +387,9 @@ pub enum Query {
     /// One page of the hashtags that the caller follows, by the time of the follow.
     #[n(31)]
     FollowedTagsByTime(#[n(0)] TimeRange),
+    /// A read of lists, options of follows and mutes, or other personal settings.
+    #[n(80)]
+    Personal(#[n(0)] PersonalQuery),
     /// One page of the discoverable accounts.
     #[n(32)]
     #[non_exhaustive]
@@ -444,6 +455,9 @@ impl Query {
             Self::Notifications { before, .. } => before.is_some(),
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
+            Self::Personal(query) => {
+                matches!(query, PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications)
+            }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,

@@ -7,6 +7,7 @@ use super::account::{Device, Profile, Relationship};
 use super::attachment::Attachment;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
+use super::personal::Annotations;
 use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
 use super::record::{RecordKey, Value};
 use super::text::{NO_TEXT, Part, Syntax};
@@ -80,6 +81,9 @@ pub struct PostDetails {
     /// The viewer's toggles that are on for it: like, boost, bookmark, pin.
     #[n(9)]
     pub marks: Vec<Collection>,
+    /// The viewer's filters that match it, and whether its thread is muted.
+    #[n(80)]
+    pub(crate) annotations: Option<Box<Annotations>>,
     /// Its display options.
     #[n(10)]
     pub presentation: Option<Box<Presentation>>,
@@ -161,7 +165,8 @@ impl PostView {
     /// The bytes of its parts whose size a user controls.
     pub(crate) fn content_bytes(&self) -> usize {
         let recipients = self.details.recipient_names.iter().map(|name| name.len() + 2 * size_of::<UserId>());
-        let attachments = self.attachments().iter().map(Attachment::content_bytes);
+        let annotations = self.details.annotations.as_deref().map(Annotations::bytes);
+        let attachments = self.attachments().iter().map(Attachment::content_bytes).chain(annotations);
         self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
     }
 }
@@ -210,6 +215,9 @@ pub enum NotificationKind {
     /// An account requests to follow the viewer. It becomes [`Self::Follow`] once it is approved.
     #[n(5)]
     FollowRequest,
+    /// An account posted, and the viewer has asked to be notified of its posts.
+    #[n(80)]
+    Status,
 }
 
 /// The direct messages among one set of accounts, as one of them sees it.

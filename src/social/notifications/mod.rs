@@ -1,5 +1,7 @@
 //! Notifications: what other accounts did that concerns the viewer. The read marker is shared by all devices.
 
+mod policy;
+
 use std::collections::BTreeSet;
 
 use crate::convert::to_usize;
@@ -8,8 +10,11 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
+use crate::social::model::personal::Verdict;
+use crate::social::model::post::Visibility;
 use crate::social::model::query::{ReadOnes, Scope};
-use crate::social::model::response::{Notification, NotificationKind, QueryResponse};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -21,6 +26,23 @@ use crate::time::Hlc;
 
 /// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
 pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {
+    select(viewer, Verdict::Accept, read, before, limit)
+}
+
+/// The newest notifications that the viewer's policy has filtered.
+pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
+    let has_policy = viewer.view.has_written(viewer.user, Collection::NotificationPolicy);
+    select(viewer, Verdict::Filter, ReadOnes::Included, None, if has_policy { u32::MAX } else { 0 })
+}
+
+/// The notifications with this verdict.
+fn select(
+    viewer: &Viewer<'_>,
+    wanted: Verdict,
+    read: ReadOnes,
+    before: Option<Timestamp>,
+    limit: u32,
+) -> QueryResponse {
     let (view, user) = (viewer.view, viewer.user);
     let position = |collection| view.text(user, collection).parse().map_or(Hlc::ZERO, Hlc);
     let marker = match read {
@@ -28,19 +50,26 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
         ReadOnes::Included => Hlc::ZERO,
     };
     let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();
-    let sources = [Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
+    let mut sources = vec![Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
+    if viewer.preferences.is_used() {
+        let authors = view.accounts_on(user, Collection::NotifyOfPosts).into_iter();
+        sources.extend(authors.map(|(author, since)| Source { topic: Some(Topic::By(author)), after: Some(since) }));
+    }
     let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
     let (mut scanned, mut upto, mut toggled) = (0, Hlc::ZERO, BTreeSet::new());
     let found: Vec<Notification> = Merged::new(view, &sources, before)
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
         .take_while(|item| item.timestamp.hlc > marker)
-        .filter(|item| item.user != user && !interests.hides(item.user))
+        .filter(|item| item.user != user && !interests.silences(item.user))
         // Only the last write of a toggle counts.
         .filter(|item| item.kind != Kind::Record || toggled.insert((item.user, item.subject.clone())))
-        .filter_map(|item| match item.revised_post() {
-            Some(post) => of_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
-            None => of_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
+        .filter_map(|item| {
+            let found = match item.revised_post() {
+                Some(post) => for_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
+                None => for_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
+            };
+            found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)
         })
         .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
         .collect();
@@ -48,8 +77,36 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
     QueryResponse::Notifications { found, cursor: view.upto.clone(), next }
 }
 
-/// The notification for an edit at this timestamp, if it was the first to mention the viewer and the post still does.
+/// [`for_edit`], if the viewer accepts it.
 pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
+    let by = post.details().user;
+    for_edit(viewer, timestamp, post).filter(|one| policy::verdict(viewer, by, one) == Verdict::Accept)
+}
+
+/// [`for_item`], if the viewer accepts it.
+pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
+    for_item(viewer, item, post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
+}
+
+/// Whether a post is here only because the viewer has asked to be notified of all posts of its author.
+fn is_only_subscribed(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    viewer.preferences.is_used()
+        && viewer.view.is_on(viewer.user, Collection::NotifyOfPosts, &RecordKey::Account(post.details.user))
+        && !post.details.recipients().contains(&viewer.user)
+        && !viewer.is_mentioned_in(post)
+}
+
+/// Whether a post of a subscribed author notifies: it must belong in the home timeline, and not reply to somebody else.
+fn is_announced(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    let author = post.details.user;
+    post.visibility() != Visibility::Direct
+        && post.details.reply_to.as_ref().is_none_or(|parent| parent.author == author)
+        && Follows::new(viewer.view).is_following(viewer.user, author)
+        && viewer.preferences.follow_admits(author, &post.details)
+}
+
+/// The notification for an edit at this timestamp, if it was the first to mention the viewer and the post still does.
+fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
     let post = viewer.with_marks(viewer.reveal(post)?);
     let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
     (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
@@ -62,7 +119,7 @@ pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered)
 
 /// The notification for an item in the viewer's inbox. `post` is the post that the item created or refers to, and `by` the
 /// name of the item's account.
-pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
+fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
     let view = viewer.view;
     if moderation::is_suspended(view.rows, item.user) {
         return None;
@@ -75,7 +132,13 @@ pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, 
             return None;
         }
         let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author == viewer.user);
-        if is_reply { NotificationKind::Reply } else { NotificationKind::Mention }
+        if is_reply {
+            NotificationKind::Reply
+        } else if is_only_subscribed(viewer, post) {
+            is_announced(viewer, post).then_some(NotificationKind::Status)?
+        } else {
+            NotificationKind::Mention
+        }
     } else {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
         // A later write may have undone it.
@@ -87,7 +150,7 @@ pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, 
             // Version 1 has no such kind.
             (Collection::Follow, _) if viewer.scope == Scope::All => NotificationKind::FollowRequest,
             (Collection::Like, Some(_)) => NotificationKind::Like,
-            (Collection::Boost, Some(_)) => NotificationKind::Boost,
+            (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
             (_, _) => return None,
         }
     };

@@ -14,7 +14,6 @@ use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::moderation::Hidden;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::timelines;
 use crate::social::viewer::{Filter, Interests, Reader, Viewer};
@@ -25,7 +24,7 @@ use crate::time::Hlc;
 pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
     viewer.check_readable(post)?;
     let view = viewer.view;
-    let ids = with_ancestors(viewer, post);
+    let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
     let (interests, hidden) = (Interests::new(view, viewer.user), Hidden::new(view.rows));
     let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
     let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
@@ -119,19 +118,4 @@ fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mu
         replies.extend(turns.take(oldest.filter(is_new)).0);
     }
     replies
-}
-
-/// The post, its parent, and so on up to the root. If the root was deleted, its id still leads to its replies.
-fn with_ancestors(viewer: &Viewer<'_>, post: &PostId) -> Vec<PostId> {
-    let parent = |id: &PostId| {
-        let rows = viewer.view.rows;
-        let Some((_, row)) = posts::find(rows, id) else {
-            // A parent that retention has forgotten may have been restricted.
-            let is_known = |parent: &PostId| posts::request(rows, parent).is_some() && viewer.may_know_post(parent);
-            return posts::parent_of_deleted(rows, id).filter(is_known);
-        };
-        let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
-        reply_to.filter(|parent| viewer.may_know_parent(parent, &extension))
-    };
-    std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX / 2).collect()
 }

@@ -33,7 +33,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     }
     let mut key = request.key.clone().try_map(|name| names::resolve(cx.rows, &name))?;
     // An import reproduces each spelling's own record.
-    if let (RecordKey::Tag(tag), false) = (&mut key, cx.is_import()) {
+    if let (RecordKey::Tag(tag), false) = (&mut key, cx.is_import() || request.collection == Collection::FeaturedTag) {
         *tag = hashtags::as_followed(cx.view(), cx.user, tag);
     }
     let record = Record { collection: request.collection, key, value: request.value.clone() };
@@ -71,7 +71,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         }
         (Collection::Emoji, RecordKey::Tag(name), Value::Typed(_)) => site::check_emoji(cx, name),
         (_, _, _) if record.deletes_account_of(cx.user) => publish::check_nothing_left(cx),
-        (_, _, _) => Ok(()),
+        (_, _, _) => super::personal::check(cx, record),
     }
 }
 
@@ -118,6 +118,8 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         (true, Follow | FollowTag) => false,
         // Each request needs its own approval.
         (true, FollowApproval) => true,
+        // A new mute ends the options of the last one.
+        (true, Mute) if cx.view().record(cx.user, Collection::MuteOptions, &record.key).is_some() => true,
         // Whoever is kept out now must stay out, whatever the other side of a partition did before.
         (true, Mute | Block | Suspend | Remove | Locked) => is_import || is_cut_off,
         // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a

@@ -51,7 +51,10 @@ pub fn advance_streams(
     let (mut live, mut ended) = (Vec::new(), Vec::new());
     for stream in streams {
         // Only a registered account has a home timeline, notifications or messages.
-        let is_personal = matches!(stream.kind, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct);
+        let is_personal = matches!(
+            stream.kind,
+            StreamKind::Home | StreamKind::Notifications | StreamKind::Direct | StreamKind::List(_)
+        );
         let readers = if is_personal { Readers::People } else { stream.readers };
         let is_same = |user| {
             if stream.account.is_none_or(|account| account == user) { Ok(user) } else { Err(devices::revoked()) }

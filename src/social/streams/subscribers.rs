@@ -14,7 +14,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
 use crate::social::timelines;
-use crate::social::viewer::{Filter, Follows, Viewer};
+use crate::social::viewer::{Filter, Follows, Viewer, mutes};
 use crate::topology::Readers;
 
 /// A stream: whose it is, and what it delivers.
@@ -78,7 +78,8 @@ impl Subscribers {
     }
 
     /// The streams that an account's item in these lists notifies.
-    pub(super) fn notified(&self, rows: &dyn Rows, by: UserId, topics: &[Topic]) -> Vec<usize> {
+    pub(super) fn notified(&self, view: View<'_>, by: UserId, topics: &[Topic]) -> Vec<usize> {
+        let rows = view.rows;
         if self.notified.is_empty() {
             return Vec::new();
         }
@@ -88,11 +89,15 @@ impl Subscribers {
             }
             if let Topic::Inbox(user) = topic { Some(*user) } else { None }
         });
+        let subscribed = || records::owners(rows, &[Collection::NotifyOfPosts], &RecordKey::Account(by));
+        let users = users.chain(topics.contains(&Topic::By(by)).then(subscribed).unwrap_or_default());
         let users: BTreeSet<UserId> = users.filter(|user| *user != by && self.notified.contains_key(user)).collect();
         if users.is_empty() {
             return Vec::new();
         }
-        users.difference(&hidden_from(rows, by)).filter_map(|user| self.notified.get(user)).flatten().copied().collect()
+        let mut silencing = hidden_from(view, by);
+        silencing.retain(|user| users.contains(user) && !mutes::keeps_notifications(view, *user, by));
+        users.difference(&silencing).filter_map(|user| self.notified.get(user)).flatten().copied().collect()
     }
 
     /// The streams of single lists that have an account's item of this kind, each with its filter.
@@ -116,7 +121,7 @@ impl Subscribers {
         found.retain(|(index, filter)| {
             let viewer = &viewers[*index];
             let is_muted = filter.omits_muted()
-                && hiding.get_or_insert_with(|| hidden_from(viewer.view.rows, by)).contains(&viewer.user);
+                && hiding.get_or_insert_with(|| hidden_from(viewer.view, by)).contains(&viewer.user);
             !is_muted && (*filter != Filter::Boosts || kind == Kind::Post)
         });
         found
@@ -167,7 +172,7 @@ impl Subscribers {
 
     /// The home streams that get what an author posts and boosts.
     pub(super) fn listeners(&self, view: View<'_>, author: UserId) -> Vec<Listener> {
-        let (follows, mut excluded) = (Follows::new(view), hidden_from(view.rows, author));
+        let (follows, mut excluded) = (Follows::new(view), hidden_from(view, author));
         excluded.extend(view.accounts_on(author, Collection::Block).into_iter().map(|(user, _)| user).chain([author]));
         let followers = self.homes_on(view, Collection::Follow, &RecordKey::Account(author)).into_iter();
         let followers = followers.filter(|(user, _)| !excluded.contains(user));
@@ -179,6 +184,9 @@ impl Subscribers {
 }
 
 /// The accounts that have muted or blocked an account.
-pub(super) fn hidden_from(rows: &dyn Rows, account: UserId) -> BTreeSet<UserId> {
-    records::owners(rows, &Collection::HIDING, &RecordKey::Account(account))
+pub(super) fn hidden_from(view: View<'_>, account: UserId) -> BTreeSet<UserId> {
+    let mut owners = records::owners(view.rows, &Collection::HIDING, &RecordKey::Account(account));
+    let view = view.unbounded();
+    owners.retain(|owner| !mutes::has_expired(view, *owner, account) || mutes::hides_posts(view, *owner, account));
+    owners
 }

@@ -136,7 +136,7 @@ impl<'a> Walk<'a> {
         for index in streams {
             let viewer = &self.viewers[index];
             if let Some(post) = viewer.reveal(post.clone()) {
-                self.emit(index, event(if may_be_marked { viewer.with_marks(post) } else { post }));
+                self.emit(index, event(if may_be_marked { viewer.with_marks(post) } else { viewer.annotated(post) }));
             }
         }
         self.event_bytes(post.content_bytes())
@@ -165,6 +165,7 @@ impl<'a> Walk<'a> {
         };
         let mut homes: BTreeSet<usize> = listening(&listeners, at).filter(|index| is_plain || wants(index)).collect();
         homes.extend(listening(&self.subscribers.tag_listeners(view, topics), at).filter(wants));
+        homes.retain(|index| self.viewers[*index].preferences.home_admits(by, post.details()));
         homes
     }
 
@@ -176,7 +177,7 @@ impl<'a> Walk<'a> {
         let has_homes = !self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(by).is_empty();
         let is_for_homes = topics.contains(&Topic::By(by)) && has_homes;
         let others = self.subscribers.others(&self.viewers, by, entry.payload.kind(), &topics);
-        let notified = self.subscribers.notified(rows, by, &topics);
+        let notified = self.subscribers.notified(self.view, by, &topics);
         if !is_for_homes && others.is_empty() && notified.is_empty() {
             return 0;
         }
@@ -185,7 +186,8 @@ impl<'a> Walk<'a> {
         let mut bytes = 0;
         if let Some(post) = &post {
             let homes = if is_for_homes { self.homes(by, timestamp, post, &topics) } else { BTreeSet::new() };
-            bytes += self.emit_post(homes.into_iter().chain(listed(others, post)), post, StreamEvent::Post);
+            let others = listed(&self.viewers, others, by, post);
+            bytes += self.emit_post(homes.into_iter().chain(others), post, StreamEvent::Post);
         }
         let before = self.delivered;
         for index in notified {
@@ -231,20 +233,21 @@ impl<'a> Walk<'a> {
         let view = View::new(rows, &self.reached);
         streams.extend(self.subscribers.marked(view, &key));
         // Whoever got a boost has the post, whatever it replies to.
-        let hiding = hidden_from(rows, author);
+        let hiding = hidden_from(self.view, author);
         for (user, at) in boosts(view, &key) {
             let listeners = self.listeners(user);
             streams.extend(listening(&listeners, at).filter(|index| !hiding.contains(&self.viewers[*index].user)));
         }
-        streams.extend(listed(self.subscribers.others(&self.viewers, author, Kind::Post, &topics), &post));
-        streams.extend(self.subscribers.notified(rows, author, &topics));
+        let others = self.subscribers.others(&self.viewers, author, Kind::Post, &topics);
+        streams.extend(listed(&self.viewers, others, author, &post));
+        streams.extend(self.subscribers.notified(self.view, author, &topics));
         self.emit_post(streams, &post, StreamEvent::Edited)
     }
 
     /// Notifies the accounts that an edit mentions for the first time.
     fn pass_added_mentions(&mut self, entry: &Entry, id: &PostId, change: &Change) -> usize {
         let inboxes: Vec<Topic> = change.notifies.iter().flatten().copied().map(Topic::Inbox).collect();
-        let notified = self.subscribers.notified(self.view.rows, id.author, &inboxes);
+        let notified = self.subscribers.notified(self.view, id.author, &inboxes);
         let item = if notified.is_empty() { None } else { self.view.post(id) };
         let Some(post) = item.and_then(|item| self.renderer.render(&item)) else { return 0 };
         for index in notified {
@@ -391,9 +394,15 @@ impl<'a> Walk<'a> {
 }
 
 /// Those streams of single lists whose filter keeps a post.
-fn listed(streams: Vec<(usize, Filter)>, post: &Rendered) -> impl Iterator<Item = usize> + use<> {
+fn listed(viewers: &[Viewer<'_>], streams: Vec<(usize, Filter)>, by: UserId, post: &Rendered) -> Vec<usize> {
     let is_public = post.details().visibility() == Visibility::Public;
-    streams.into_iter().filter(move |(_, filter)| is_public || *filter != Filter::Public).map(|(index, _)| index)
+    let keeps = |(index, filter): &(usize, Filter)| {
+        if let Filter::List(id) = filter {
+            return viewers[*index].preferences.list_admits(*id, by, post.details());
+        }
+        is_public || *filter != Filter::Public
+    };
+    streams.into_iter().filter(keeps).map(|(index, _)| index).collect()
 }
 
 /// The streams that were listening at a timestamp.

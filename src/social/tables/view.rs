@@ -135,6 +135,12 @@ impl<'a> View<'a> {
         self.rows.has_any(Table::Settings, &prefix, &keys::end(&prefix))
     }
 
+    /// Whether an owner has ever written to a collection from `first` to `last`.
+    pub(crate) fn has_written_between(&self, owner: UserId, first: Collection, last: Collection) -> bool {
+        let [first, last] = [first, last].map(|collection| records::collection_prefix(owner, collection));
+        self.rows.has_any(Table::Settings, &first, &keys::end(&last))
+    }
+
     /// Since when a toggle is on. Each side of a partition may have turned it on, and then the first write counts.
     pub(crate) fn on_since(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<Timestamp> {
         let on = |before| self.record_before(owner, collection, key, before).filter(|(_, row)| row.is_on());

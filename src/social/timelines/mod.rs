@@ -47,6 +47,7 @@ pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>
     let (topic, filter) = match of {
         Timeline::Home => return Ok((home(viewer, Filter::Home), Filter::Home)),
         Timeline::HomeWithHistory => return Ok((home(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory)),
+        Timeline::List(id) => return Ok((list(viewer, *id), Filter::List(*id))),
         Timeline::Public => return Ok((vec![Source::POSTS], Filter::Public)),
         Timeline::Readable => return Ok((vec![Source::POSTS], Filter::Muted)),
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
@@ -81,6 +82,14 @@ fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
         Some(topics.map(move |topic| Source { topic: Some(topic), after: Some(since) }))
     });
     std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags.flatten()).collect()
+}
+
+/// The posts and boosts of a list's members whose follow is in effect. A deleted list has none.
+fn list(viewer: &Viewer<'_>, id: u64) -> Vec<Source> {
+    let follows = Follows::new(viewer.view);
+    let members = viewer.preferences.list(id).map(|_| viewer.preferences.members(id)).unwrap_or_default().into_iter();
+    let members = members.filter(|member| *member == viewer.user || follows.is_following(viewer.user, *member));
+    members.map(|member| Source::all(Topic::By(member))).collect()
 }
 
 /// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.

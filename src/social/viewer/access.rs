@@ -4,11 +4,14 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::follows::Follows;
+use super::preferences::Preferences;
 use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::UserId;
+use crate::limits;
 use crate::replica::rows;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
+use crate::social::model::personal::Annotations;
 use crate::social::model::post::{Audience, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, operator_id};
@@ -42,6 +45,7 @@ pub(crate) struct Viewer<'a> {
     /// The account, or the hash of a key without one.
     pub(crate) user: UserId,
     pub(crate) scope: Scope,
+    pub(crate) preferences: Preferences<'a>,
     /// Whether audiences do not apply.
     is_moderating: bool,
     blocked_by: OnceCell<BTreeSet<UserId>>,
@@ -55,7 +59,17 @@ pub(crate) struct Viewer<'a> {
 impl<'a> Viewer<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
         let (blocked_by, has_restricted, follows, marks) = Default::default();
-        Self { view, user, scope, is_moderating: false, blocked_by, has_restricted, follows, marks }
+        Self {
+            view,
+            user,
+            scope,
+            preferences: Preferences::new(view, user),
+            is_moderating: false,
+            blocked_by,
+            has_restricted,
+            follows,
+            marks,
+        }
     }
 
     /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
@@ -135,6 +149,31 @@ impl<'a> Viewer<'a> {
         post.mentions().any(|name| names::resolve_name(self.view.rows, name) == Some(self.user))
     }
 
+    /// A post and its ancestors, up to the first one outside the viewer's audience.
+    pub(crate) fn with_ancestors(&self, post: &PostId) -> impl Iterator<Item = PostId> {
+        let parent = move |id: &PostId| {
+            let rows = self.view.rows;
+            let Some((_, row)) = posts::find(rows, id) else {
+                // A parent that retention has forgotten may have been restricted.
+                let is_known = |parent: &PostId| posts::request(rows, parent).is_some() && self.may_know_post(parent);
+                return posts::parent_of_deleted(rows, id).filter(is_known);
+            };
+            let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
+            reply_to.filter(|parent| self.may_know_parent(parent, &extension))
+        };
+        std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX / 2)
+    }
+
+    /// Adds the viewer's matching filters to a post, and whether its thread is muted.
+    pub(crate) fn annotated(&self, mut post: PostView) -> PostView {
+        if self.preferences.is_used() {
+            let muted = self.preferences.is_thread_muted(self.with_ancestors(&post.post_id()));
+            let annotations = Annotations { muted, filters: self.preferences.matches(&post) };
+            post.details.annotations = (annotations != Annotations::default()).then(|| Box::new(annotations));
+        }
+        post
+    }
+
     /// Adds the viewer's likes, boosts, bookmarks and pins to a post.
     pub(crate) fn with_marks(&self, mut post: PostView) -> PostView {
         let is_used = |(collection, _): &(Collection, MayHave)| self.view.has_written(self.user, *collection);
@@ -142,6 +181,6 @@ impl<'a> Viewer<'a> {
         let possible = used.iter().filter(|(_, may_have)| may_have(&post.details, self.user));
         let is_on = |collection: &Collection| self.view.is_on(self.user, *collection, &RecordKey::Post(post.post_id()));
         post.details.marks = possible.map(|(collection, _)| *collection).filter(is_on).collect();
-        post
+        self.annotated(post)
     }
 }

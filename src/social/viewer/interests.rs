@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::follows::Follows;
+use super::mutes;
 use super::render::Rendered;
 use crate::id::UserId;
 use crate::limits;
@@ -33,7 +34,10 @@ pub(crate) struct Interests<'a> {
 impl<'a> Interests<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
         let hidden = Collection::HIDING.into_iter().flat_map(|collection| view.accounts_on(user, collection));
-        let hidden = hidden.map(|(account, _)| account).collect();
+        let mut hidden: BTreeSet<UserId> = hidden.map(|(account, _)| account).collect();
+        if !hidden.is_empty() && view.has_written(user, Collection::MuteOptions) {
+            hidden.retain(|account| mutes::hides_posts(view, user, *account));
+        }
         Self { view, user, hidden, followees: OnceCell::new(), has_history: false }
     }
 
@@ -45,6 +49,11 @@ impl<'a> Interests<'a> {
     /// Whether the user has muted or blocked an account.
     pub(crate) fn hides(&self, account: UserId) -> bool {
         self.hidden.contains(&account)
+    }
+
+    /// Whether the user gets no notifications from an account.
+    pub(crate) fn silences(&self, account: UserId) -> bool {
+        self.hides(account) && !mutes::keeps_notifications(self.view, self.user, account)
     }
 
     /// Whether [`Self::wants`] holds for every follower who does not hide the author. Streams then skip the call.

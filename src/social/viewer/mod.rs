@@ -10,6 +10,8 @@
 mod access;
 mod follows;
 mod interests;
+pub(crate) mod mutes;
+mod preferences;
 mod reader;
 mod render;
 

@@ -28,6 +28,8 @@ pub(crate) enum Filter {
     Home,
     /// The same, where the home timeline includes what was posted before a follow.
     HomeWithHistory,
+    /// What the list with this id does not show.
+    List(u64),
 }
 
 impl Filter {
@@ -98,7 +100,11 @@ impl<'a> Reader<'a> {
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
                 Filter::Muted | Filter::Search => !self.interests.hides(details.user),
                 Filter::Public => details.visibility() == Visibility::Public && !self.interests.hides(details.user),
-                Filter::Home | Filter::HomeWithHistory => self.interests.wants_details(item.user, details),
+                Filter::Home | Filter::HomeWithHistory => {
+                    self.interests.wants_details(item.user, details)
+                        && self.viewer.preferences.home_admits(item.user, details)
+                }
+                Filter::List(id) => self.viewer.preferences.list_admits(id, item.user, details),
             }
     }
 

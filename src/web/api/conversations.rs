@@ -22,6 +22,7 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/conversations", get(list))
         .route("/api/v1/conversations/{id}", delete(remove))
         .route("/api/v1/conversations/{id}/read", post(mark_read))
+        .route("/api/v1/conversations/{id}/unread", post(mark_unread))
 }
 
 /// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages.
@@ -67,8 +68,20 @@ async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {
         toggle(&caller.client, Operation::read_conversation(found.id, position(&found))).await?;
         found.unread = false;
     }
+    respond(&caller, &found).await
+}
+
+async fn mark_unread(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &id).await?;
+    caller.check_read_scope(&found.last)?;
+    toggle(&caller.client, Operation::read_conversation(found.id, Hlc::ZERO)).await?;
+    found.unread = true;
+    respond(&caller, &found).await
+}
+
+async fn respond(caller: &Caller, found: &Conversation) -> ApiResult {
     let accounts = caller.accounts(names([&found.last])).await?;
-    json(&conversation(&found, caller.me()?.user, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
+    json(&conversation(found, caller.me()?.user, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
 }
 
 /// Removes a conversation from the caller's list until its next message. No message is deleted.

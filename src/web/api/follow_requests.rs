@@ -6,12 +6,10 @@ use axum::routing::{get, post};
 
 use crate::client::v2::{FollowState, Operation, Related};
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::users::{related_response, relationship_with, user_ref};
+use crate::web::api::common::users::{related_response, relationship_response, relationship_with, user_ref};
 use crate::web::api::common::writes::toggle;
-use crate::web::entities::relationship::relationship;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
-use crate::web::response::json;
 use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
 
@@ -35,5 +33,5 @@ async fn decide(User(caller): User, Path(id): Path<String>, decision: fn(String)
     }
     toggle(&caller.client, decision(name.clone())).await?;
     caller.gateway.forget(&caller.me()?.name);
-    json(&relationship(&relationship_with(&caller, &name).await?))
+    relationship_response(&caller, &name).await
 }

@@ -54,7 +54,7 @@ async fn configuration(visitor: &Visitor) -> Value {
             "max_note_length": limits::ABOUT_CHARS_MAX,
             "max_avatar_description_length": 0,
             "max_header_description_length": 0,
-            "max_featured_tags": 0,
+            "max_featured_tags": crate::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
             "profile_field_name_limit": FIELD_CHARS_MAX,

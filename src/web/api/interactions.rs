@@ -6,7 +6,9 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::client::ErrorCode;
-use crate::client::v2::{Collection, Operation, PostView, Related, Timeline, Value, Visibility};
+use crate::client::v2::{
+    Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
+};
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Page, PageParams};
 use crate::web::api::common::posts::{at, find, scan, status_response};
@@ -28,6 +30,8 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/statuses/{id}/unreblog", set(Collection::Boost, Value::Off))
         .route("/api/v1/statuses/{id}/bookmark", set(Collection::Bookmark, Value::On))
         .route("/api/v1/statuses/{id}/unbookmark", set(Collection::Bookmark, Value::Off))
+        .route("/api/v1/statuses/{id}/mute", post(|user, id| mute_thread(user, id, Value::On)))
+        .route("/api/v1/statuses/{id}/unmute", post(|user, id| mute_thread(user, id, Value::Off)))
         .route("/api/v1/statuses/{id}/pin", set(Collection::Pin, Value::On))
         .route("/api/v1/statuses/{id}/unpin", set(Collection::Pin, Value::Off))
         .route("/api/v1/statuses/{id}/favourited_by", users(Collection::Like))
@@ -39,6 +43,28 @@ async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection
     let post = find(&caller.client, &id).await?;
     caller.check_read_scope(&post)?;
     toggle(&caller.client, Operation::set_post(collection, post.post_id(), value)).await?;
+    updated(&caller, &post).await
+}
+
+/// Mutes the topmost existing ancestor of a post, or unmutes all of its ancestors.
+async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
+    let mut chain: Vec<PostId> = caller.client.personal(PersonalQuery::Ancestors(post.post_id())).await?;
+    if value == Value::Off {
+        let muted = caller.client.own_records(Collection::MutedThread).await?;
+        chain.retain(|id| muted.iter().any(|(key, ..)| matches!(key, RecordKey::Post(known) if known == id)));
+    } else if chain.is_empty() {
+        // The cluster is too old, and rejects the write.
+        chain.push(post.post_id());
+    }
+    while let Some(id) = chain.pop() {
+        match toggle(&caller.client, Operation::set_post(Collection::MutedThread, id, value.clone())).await {
+            Ok(_) if value == Value::On => break,
+            Err(error) if chain.is_empty() || !error.is_client_error() => return Err(error),
+            Ok(_) | Err(_) => {}
+        }
+    }
     updated(&caller, &post).await
 }
 

@@ -13,12 +13,16 @@ mod common;
 mod conversations;
 mod credentials;
 mod discovery;
+mod featured;
+mod filters;
 mod follow_requests;
 mod instance;
 mod interactions;
+mod lists;
 mod markers;
 mod media;
 mod notification_groups;
+mod notification_policy;
 mod notifications;
 mod preferences;
 mod push;
@@ -50,12 +54,16 @@ fn resources() -> Routes {
         .merge(conversations::routes())
         .merge(credentials::routes())
         .merge(discovery::routes())
+        .merge(featured::routes())
+        .merge(filters::routes())
         .merge(follow_requests::routes())
         .merge(instance::routes())
         .merge(interactions::routes())
+        .merge(lists::routes())
         .merge(markers::routes())
         .merge(media::routes())
         .merge(notification_groups::routes())
+        .merge(notification_policy::routes())
         .merge(notifications::routes())
         .merge(preferences::routes())
         .merge(push::routes())

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::get;
+use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ use crate::web::entities::status::original;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::params::Params;
-use crate::web::response::json;
+use crate::web::response::{empty_object, json};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
@@ -34,6 +34,7 @@ pub(super) fn routes() -> Routes {
         .route("/api/v2/notifications/unread_count", get(unread_count))
         .route("/api/v2/notifications/{group}", get(read))
         .route("/api/v2/notifications/{group}/accounts", get(accounts))
+        .route("/api/v2/notifications/{group}/dismiss", post(dismiss))
 }
 
 #[derive(Deserialize)]
@@ -100,6 +101,10 @@ async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
 async fn read(User(caller): User, Path(key): Path<String>) -> ApiResult {
     let found = find(&caller, &key).await?;
     json(&results(&caller, &found, |_| key.clone()).await?)
+}
+
+async fn dismiss(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    inbox::dismiss(&caller, &find(&caller, &key).await?).await.map(|()| empty_object())
 }
 
 async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {

@@ -19,14 +19,12 @@ use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
-    let unsupported = ApiError::unsupported("notification policies");
     Routes::new()
         .route("/api/v1/notifications", get(list))
         .route("/api/v1/notifications/clear", post(clear))
         .route("/api/v1/notifications/unread_count", get(unread_count))
         .route("/api/v1/notifications/{id}", get(read))
-        .route("/api/v1/notifications/policy", get(policy).put(unsupported.clone()))
-        .route("/api/v2/notifications/policy", get(policy).patch(unsupported))
+        .route("/api/v1/notifications/{id}/dismiss", post(dismiss))
 }
 
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
@@ -47,15 +45,10 @@ async fn unread_count(User(caller): User, Params((page, filter)): Params<(PagePa
     json(&json!({"count": inbox::unread_count(&caller, &page, &filter, ungrouped_key).await?}))
 }
 
-/// The fixed policy: no notification is filtered.
-async fn policy(_: User) -> ApiResult {
-    let mut policy = json!({"summary": {"pending_requests_count": 0, "pending_notifications_count": 0}});
-    for whose in ["not_following", "not_followers", "new_accounts", "private_mentions", "limited_accounts"] {
-        policy[format!("for_{whose}")] = "accept".into();
-        // The name in version 1 of the API.
-        policy[format!("filter_{whose}")] = false.into();
-    }
-    json(&policy)
+async fn dismiss(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    inbox::dismiss(&caller, &[one]).await.map(|()| empty_object())
 }
 
 /// Hides all current notifications.

@@ -6,34 +6,42 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::{Collection, Operation, Related, Value};
+use crate::client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
+use crate::client::v2::{Collection, FollowState, Operation, RecordKey, Related, Value};
+use crate::id::Language;
+use crate::web::api::common::expiry::after_seconds;
 use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::users::{related_response, relationship_with, user_ref, user_refs};
+use crate::web::api::common::users::{
+    account_options, related_response, relationship_response, relationship_with, user_ref, user_refs,
+};
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::relationship::relationship;
-use crate::web::error::ApiResult;
-use crate::web::params::Params;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::{Params, Verbatim};
 use crate::web::response::json;
 use crate::web::server::caller::User;
 use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| {
-        post(move |user, id, options| {
-            change(user, id, options, move |name| [Operation::set_account(collection, name, value)])
-        })
+        post(move |user, id| change(user, id, move |name| [Operation::set_account(collection, name, value)]))
     };
     Routes::new()
         .route("/api/v1/accounts/relationships", get(read))
-        .route("/api/v1/accounts/{id}/follow", set(Collection::Follow, Value::On))
+        .route("/api/v1/accounts/{id}/follow", post(follow))
         .route("/api/v1/accounts/{id}/unfollow", set(Collection::Follow, Value::Off))
-        .route("/api/v1/accounts/{id}/mute", set(Collection::Mute, Value::On))
+        .route("/api/v1/accounts/{id}/mute", post(mute))
+        .route("/api/v1/accounts/{id}/endorse", set(Collection::FeaturedAccount, Value::On))
+        .route("/api/v1/accounts/{id}/pin", set(Collection::FeaturedAccount, Value::On))
+        .route("/api/v1/accounts/{id}/unendorse", set(Collection::FeaturedAccount, Value::Off))
+        .route("/api/v1/accounts/{id}/unpin", set(Collection::FeaturedAccount, Value::Off))
+        .route("/api/v1/accounts/{id}/note", post(note))
         .route("/api/v1/accounts/{id}/unmute", set(Collection::Mute, Value::Off))
-        .route("/api/v1/accounts/{id}/block", post(|user, id, options| change(user, id, options, Operation::block)))
+        .route("/api/v1/accounts/{id}/block", post(|user, id| change(user, id, Operation::block)))
         .route("/api/v1/accounts/{id}/unblock", set(Collection::Block, Value::Off))
         .route(
             "/api/v1/accounts/{id}/remove_from_followers",
-            post(|user, id, options| change(user, id, options, |name| [Operation::RemoveFollower(name)])),
+            post(|user, id| change(user, id, |name| [Operation::RemoveFollower(name)])),
         )
         .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Collection::Mute)))
         .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Collection::Block)))
@@ -49,10 +57,12 @@ struct Ids {
 async fn read(User(caller): User, Params(Ids { id, with_suspended }): Params<Ids>) -> ApiResult {
     let mut found = Vec::new();
     for names in user_refs(&caller, &id)? {
-        found.extend(caller.client.relationships(names).await?);
+        let mut batch = caller.client.relationships(names).await?;
+        batch.retain(|one| with_suspended == Some(true) || one.suspended != Some(true));
+        let options = account_options(&caller, &batch).await?;
+        found.extend(batch.iter().zip(&options).map(|(one, options)| relationship(one, options)));
     }
-    found.retain(|one| with_suspended == Some(true) || one.suspended != Some(true));
-    json(&found.iter().map(relationship).collect::<Vec<_>>())
+    json(&found)
 }
 
 /// The accounts that the user has muted or blocked.
@@ -60,15 +70,74 @@ async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>, co
     related_response(&caller, &uri, &page, Related::Of(None, collection)).await
 }
 
-/// The options of a follow or a mute have only their defaults. Reading them applies the rules of the route table.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FollowParams {
+    reblogs: Option<bool>,
+    notify: Option<bool>,
+    languages: Vec<String>,
+}
+
+/// Follows an account, or changes the options of a follow. A new follow starts from the defaults.
+async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Params<FollowParams>) -> ApiResult {
+    let name = user_ref(&id)?;
+    let before = relationship_with(&caller, &name).await?;
+    let stored = account_options(&caller, &[before]).await?.pop().unwrap_or_default();
+    let kept = if before.outgoing == FollowState::None { AccountOptions::default() } else { stored.clone() };
+    let languages: Vec<String> = params.languages.iter().filter(|code| !code.is_empty()).cloned().collect();
+    languages.iter().try_for_each(|code| code.parse::<Language>().map(drop)).map_err(ApiError::invalid)?;
+    let options = FollowOptions {
+        hides_boosts: params.reblogs.map_or(kept.follow.hides_boosts, |shows| !shows),
+        languages: if params.languages.is_empty() { kept.follow.languages } else { languages },
+    };
+    let (account, notifies) = (|| RecordKey::Account(name.clone()), params.notify.unwrap_or(kept.notifies));
+    toggle(&caller.client, Operation::follow(name.clone())).await?;
+    caller.gateway.forget(&caller.me()?.name);
+    if options != stored.follow {
+        caller.client.put(Collection::FollowOptions, account(), Value::of(&options)).await?;
+    }
+    if notifies != stored.notifies {
+        caller.client.put(Collection::NotifyOfPosts, account(), if notifies { Value::On } else { Value::Off }).await?;
+    }
+    if kept.featured != stored.featured {
+        caller.client.put(Collection::FeaturedAccount, account(), Value::Off).await?;
+    }
+    relationship_response(&caller, &name).await
+}
+
 #[derive(Deserialize)]
-struct Options {}
+struct MuteParams {
+    notifications: Option<bool>,
+    duration: Option<String>,
+}
+
+async fn mute(User(caller): User, Path(id): Path<String>, Params(params): Params<MuteParams>) -> ApiResult {
+    let (name, expires) = (user_ref(&id)?, after_seconds("duration", &params.duration.unwrap_or_default())?);
+    caller
+        .client
+        .mute(&name, MuteOptions { keeps_notifications: params.notifications == Some(false), expires })
+        .await?;
+    relationship_response(&caller, &name).await
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct NoteParams {
+    comment: Verbatim,
+}
+
+/// Sets the private note on an account. A blank one clears it.
+async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params<NoteParams>) -> ApiResult {
+    let (name, text) = (user_ref(&id)?, params.comment.0.unwrap_or_default());
+    let value = if text.trim().is_empty() { Value::Off } else { Value::of(&Note { text }) };
+    caller.client.put(Collection::AccountNote, RecordKey::Account(name.clone()), value).await?;
+    relationship_response(&caller, &name).await
+}
 
 /// Applies the writes for an account in order, and responds with the new relationship.
 async fn change<const N: usize>(
     User(caller): User,
     Path(id): Path<String>,
-    _: Params<Options>,
     writes: impl FnOnce(String) -> [Operation; N],
 ) -> ApiResult {
     let name = user_ref(&id)?;
@@ -76,5 +145,5 @@ async fn change<const N: usize>(
         toggle(&caller.client, write).await?;
     }
     caller.gateway.forget(&caller.me()?.name);
-    json(&relationship(&relationship_with(&caller, &name).await?))
+    relationship_response(&caller, &name).await
 }

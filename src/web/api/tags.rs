@@ -8,6 +8,7 @@ use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, 
 use crate::id::Hashtag;
 use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::web::api::common::writes::toggle;
+use crate::web::api::featured;
 use crate::web::entities::tag::{is_same, tag};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
@@ -20,6 +21,8 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/followed_tags", get(followed))
         .route("/api/v1/tags/{name}", get(read))
+        .route("/api/v1/tags/{name}/feature", post(|user, name| feature(user, name, Value::On)))
+        .route("/api/v1/tags/{name}/unfeature", post(|user, name| feature(user, name, Value::Off)))
         .route("/api/v1/tags/{name}/follow", post(|user, name| follow(user, name, Value::On)))
         .route("/api/v1/tags/{name}/unfollow", post(|user, name| follow(user, name, Value::Off)))
 }
@@ -39,7 +42,17 @@ async fn followed(User(caller): User, uri: Uri, Params(params): Params<PageParam
 
 async fn read(caller: Caller, Path(name): Path<String>) -> ApiResult {
     let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
-    json(&tag(&Hashtag::fold(&name), &caller.base, &followed))
+    let mut entity = tag(&Hashtag::fold(&name), &caller.base, &followed);
+    if let Ok(me) = caller.me() {
+        entity["featuring"] =
+            featured::tag_names(&caller, &me.name).await?.iter().any(|tag| is_same(tag, &name)).into();
+    }
+    json(&entity)
+}
+
+async fn feature(User(caller): User, Path(name): Path<String>, value: Value) -> ApiResult {
+    let name = featured::set_tag(&caller, &name, value).await?;
+    read(caller, Path(name)).await
 }
 
 async fn follow(User(caller): User, Path(name): Path<String>, value: Value) -> ApiResult {

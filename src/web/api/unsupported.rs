@@ -10,8 +10,6 @@ use crate::web::response::{empty_list, empty_object};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
-const DISMISSING: &str = "dismissing single notifications. Clear all notifications instead";
-
 /// Lists that anyone may read. All paths here are relative to `/api/`.
 const PUBLIC_LISTS: &[&str] = &[
     "v1/announcements",
@@ -29,42 +27,21 @@ const PUBLIC_LISTS: &[&str] = &[
 /// Lists that need a user, each with the feature to name if an app tries to add to it.
 const USER_LISTS: &[(&str, Option<&str>)] = &[
     ("v1/domain_blocks", Some("domain blocks")),
-    ("v1/endorsements", None),
-    ("v1/featured_tags", Some("featured hashtags")),
-    ("v1/featured_tags/suggestions", None),
-    ("v1/filters", Some("filters")),
-    ("v1/lists", Some("lists")),
-    ("v1/notifications/requests", Some("notification requests")),
     ("v1/suggestions", None),
-    ("v2/filters", Some("filters")),
     ("v2/suggestions", None),
 ];
 
 /// Lists that belong to an account.
-const ACCOUNT_LISTS: &[&str] = &["endorsements", "featured_tags", "identity_proofs", "lists"];
+const ACCOUNT_LISTS: &[&str] = &["identity_proofs"];
 
 /// Resources that never exist (404) and cannot be created (422).
 const RESOURCES: &[(&str, &str)] = &[
-    ("v1/notifications/{id}/dismiss", DISMISSING),
     ("v1/reports", "reports. Contact an administrator instead"),
     ("v1/statuses/{id}/interaction_policy", "quotes"),
-    ("v2/notifications/{group}/dismiss", DISMISSING),
 ];
 
 /// Actions that a user can POST.
-const ACTIONS: &[(&str, &str)] = &[
-    ("v1/accounts/{id}/endorse", "featured accounts"),
-    ("v1/accounts/{id}/note", "notes on accounts"),
-    ("v1/accounts/{id}/pin", "featured accounts"),
-    ("v1/accounts/{id}/unendorse", "featured accounts"),
-    ("v1/accounts/{id}/unpin", "featured accounts"),
-    ("v1/conversations/{id}/unread", "marking a conversation as unread"),
-    ("v1/statuses/{id}/mute", "muting conversations. Mute the account instead"),
-    ("v1/statuses/{id}/translate", "translations"),
-    ("v1/statuses/{id}/unmute", "muting conversations. Unmute the account instead"),
-    ("v1/tags/{name}/feature", "featured hashtags"),
-    ("v1/tags/{name}/unfeature", "featured hashtags"),
-];
+const ACTIONS: &[(&str, &str)] = &[("v1/statuses/{id}/translate", "translations")];
 
 pub(super) fn routes() -> Routes {
     let mut routes = Routes::new()

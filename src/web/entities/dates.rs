@@ -2,7 +2,7 @@
 
 use jiff::fmt::temporal::DateTimePrinter;
 
-use crate::time::Hlc;
+use crate::time::{Hlc, Wall};
 
 const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
@@ -12,8 +12,23 @@ pub(crate) fn time(hlc: Hlc) -> String {
     PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
 
+/// The time of this gateway.
+pub(crate) fn now() -> Wall {
+    Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default())
+}
+
+/// The time at which something expires, if it does.
+pub(crate) fn expiry(end: Option<Wall>) -> Option<String> {
+    end.map(|end| time(Hlc::at(end)))
+}
+
+/// Whether something has expired.
+pub(crate) fn has_passed(end: Option<Wall>) -> bool {
+    end.is_some_and(|end| end <= now())
+}
+
 /// The date of a timestamp, in UTC.
-pub(super) fn day(hlc: Hlc) -> String {
+pub(crate) fn day(hlc: Hlc) -> String {
     time(hlc)[..10].to_owned()
 }
 

@@ -10,6 +10,7 @@ mod content;
 pub(crate) mod conversation;
 pub(crate) mod dates;
 pub(crate) mod emoji;
+pub(crate) mod filter;
 pub(crate) mod notification;
 pub(crate) mod relationship;
 pub(crate) mod status;

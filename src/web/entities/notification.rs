@@ -15,7 +15,7 @@ use crate::web::entities::status::{self, original};
 use crate::web::ids;
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub(crate) const KINDS: [&str; 5] = ["mention", "follow", "follow_request", "favourite", "reblog"];
+pub(crate) const KINDS: [&str; 6] = ["status", "mention", "follow", "follow_request", "favourite", "reblog"];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
@@ -28,6 +28,7 @@ pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Follow => "follow",
         NotificationKind::FollowRequest => "follow_request",
         NotificationKind::Like => "favourite",
+        NotificationKind::Status => "status",
         NotificationKind::Boost => "reblog",
     }
 }

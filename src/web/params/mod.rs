@@ -26,6 +26,7 @@ use axum::extract::{FromRequest, Request};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 
+pub(crate) use self::de::is_true;
 use crate::web::error::{ApiError, ApiResult};
 
 /// Extracts `T` from the query string and the body.

@@ -10,8 +10,6 @@ pub(crate) enum Only {
     Empty,
     True,
     False,
-    /// Any number up to zero.
-    Zero,
     Word(&'static str),
     /// This word, or anything for a post that is followers-only or direct, where Mastodon ignores the parameter too.
     WordIfPublic(&'static str),
@@ -44,7 +42,6 @@ impl Rule {
             }
             Only::True => value.is_none_or(is_true),
             Only::False => !value.is_some_and(is_true),
-            Only::Zero => !value.is_some_and(|value| value.parse::<f64>().is_ok_and(|number| number > 0.0)),
             Only::WordIfPublic(_) if matches!(last("visibility"), Some("private" | "direct")) => true,
             Only::Word(word) | Only::WordIfPublic(word) => value.is_none_or(|value| value == word),
         }

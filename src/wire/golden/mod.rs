@@ -7,6 +7,7 @@ mod tagged;
 mod v5;
 mod v6;
 mod v6_jobs;
+mod v6_personal;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -118,6 +118,7 @@ fn queries() -> Vec<Query> {
 
 pub(super) fn post_view() -> PostView {
     let details = PostDetails {
+        annotations: None,
         user: user(),
         created: Hlc(400),
         edited: Some(Hlc(500)),

@@ -23,6 +23,7 @@ fn every_version_6_message_is_read_from_its_bytes() {
         // One list for each feature.
         records(),
         super::v6_jobs::samples(),
+        super::v6_personal::samples(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);

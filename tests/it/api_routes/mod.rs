@@ -6,6 +6,7 @@ mod documented;
 mod jobs;
 mod oauth;
 mod paging;
+mod personal;
 
 use std::net::Ipv4Addr;
 use std::thread;

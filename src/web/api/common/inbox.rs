@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 
 use crate::client::ReadOnes;
-use crate::client::v2::{Client, Collection, Notification, first_of};
+use crate::client::v2::personal::key;
+use crate::client::v2::{Client, Collection, Notification, PersonalQuery, Query, QueryResponse, Value, first_of};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
@@ -15,6 +16,7 @@ use crate::web::entities::notification::{KINDS, has_numeric_id, type_name};
 use crate::web::error::ApiResult;
 use crate::web::ids;
 use crate::web::server::caller::Caller;
+use crate::web::server::versions::if_upgraded;
 
 /// After this many queries, a filtered page is returned incomplete, unless it is still empty.
 const QUERIES_MAX: usize = 10;
@@ -27,6 +29,7 @@ pub(crate) struct Filter {
     exclude_types: Vec<String>,
     /// Only notifications caused by this account.
     account_id: Option<String>,
+    include_filtered: Option<bool>,
 }
 
 impl Filter {
@@ -63,6 +66,17 @@ pub(crate) async fn page(
     let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
     if let Some(page) = page.wait_for_late_items(found.first().map(at)).await {
         (found, stopped_at) = collect(caller, &page, is_wanted, group).await?;
+    }
+    if filter.include_filtered == Some(true) {
+        let is_in = |one: &Notification| page.contains(at(one)) && Some(at(one)) > stopped_at && is_wanted(one);
+        found.extend(filtered(caller).await?.into_iter().filter(is_in));
+        found.sort_by_key(|one| std::cmp::Reverse(at(one)));
+        let (count, limit) = (found.len(), to_usize(page.limit));
+        if page.is_upwards() {
+            found.drain(..count - fitting(found.iter().rev().map(group), limit));
+        }
+        found.truncate(fitting(found.iter().map(group), limit));
+        stopped_at = stopped_at.filter(|_| found.len() == count);
     }
     let links = Links::of_timestamps(found.first().map(at), stopped_at.or(found.last().map(at)));
     Ok((found, links))
@@ -105,6 +119,21 @@ pub(crate) async fn collect(
         }
     }
     Ok((found, None))
+}
+
+/// The newest notifications that the user's policy has filtered.
+pub(crate) async fn filtered(caller: &Caller) -> ApiResult<Vec<Notification>> {
+    let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
+    let found = caller.client.query(Query::Personal(PersonalQuery::FilteredNotifications), take).await;
+    Ok(if_upgraded(found)?.unwrap_or_default())
+}
+
+/// Hides these notifications permanently.
+pub(crate) async fn dismiss(caller: &Caller, found: &[Notification]) -> ApiResult<()> {
+    for one in found {
+        caller.client.put(Collection::DismissedNotification, key(one.timestamp.hlc.0, 0), Value::On).await?;
+    }
+    Ok(())
 }
 
 /// How many of the notifications with these group keys fit on a page of `limit` groups.

@@ -1,6 +1,7 @@
 //! Queries, writes and pagination that several resources share.
 
 pub(super) mod attachments;
+pub(super) mod expiry;
 pub(super) mod inbox;
 pub(super) mod paging;
 pub(super) mod posts;

@@ -2,12 +2,14 @@
 
 use axum::http::Uri;
 
+use crate::client::v2::personal::{AccountOptions, PersonalQuery};
 use crate::client::v2::{Profile, Query, QueryResponse, Related, Relationship};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::web::entities::account::account;
+use crate::web::entities::relationship::relationship;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::response::{empty_list, json};
@@ -44,6 +46,20 @@ pub(crate) fn local_name(caller: &Caller, acct: &str) -> Option<String> {
 /// The caller's relationship with a user.
 pub(crate) async fn relationship_with(caller: &Caller, user: &str) -> ApiResult<Relationship> {
     caller.client.relationships(vec![user.to_owned()]).await?.pop().ok_or_else(ApiError::not_found)
+}
+
+/// The caller's settings for each of these accounts.
+pub(crate) async fn account_options(caller: &Caller, found: &[Relationship]) -> ApiResult<Vec<AccountOptions>> {
+    let query = PersonalQuery::AccountOptions(found.iter().map(|one| one.user).collect());
+    let mut options: Vec<AccountOptions> = caller.client.personal(query).await?;
+    options.resize(found.len(), AccountOptions::default());
+    Ok(options)
+}
+
+/// Responds with the caller's relationship with a user.
+pub(crate) async fn relationship_response(caller: &Caller, user: &str) -> ApiResult {
+    let found = relationship_with(caller, user).await?;
+    json(&relationship(&found, &account_options(caller, &[found]).await?[0]))
 }
 
 /// Responds with a list of accounts.

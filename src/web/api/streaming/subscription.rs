@@ -23,6 +23,7 @@ pub(super) const PING: Duration = Duration::from_secs(15);
 pub(super) struct Subscription {
     pub(super) stream: String,
     tag: Option<String>,
+    list: Option<String>,
     only_media: Option<String>,
     /// The cursor to resume from. On a WebSocket, an empty string requests an `open` event with the starting cursor; a
     /// client that loads the timeline after that event misses nothing.
@@ -48,6 +49,10 @@ impl Subscription {
             "public" | "public:local" | "public:media" | "public:local:media" | "public:replies" => StreamKind::Public,
             "hashtag" | "hashtag:local" => StreamKind::Hashtag(Hashtag::fold(&tag()?)),
             "direct" => StreamKind::Direct,
+            "list" => {
+                let id = self.list.as_ref().and_then(|id| id.parse().ok());
+                StreamKind::List(id.ok_or_else(|| ApiError::unprocessable("list must be the id of a list"))?)
+            }
             other => return Err(ApiError::unsupported(&format!("the stream {other:?}"))),
         })
     }
@@ -59,7 +64,7 @@ impl Subscription {
             return true;
         }
         match self.stream.trim_end_matches(":media") {
-            "user" | "user:notification" | "direct" => false,
+            "user" | "user:notification" | "direct" | "list" => false,
             "public" | "public:local" => is_unlisted(post) || is_reply(post),
             _ => is_unlisted(post),
         }
@@ -67,7 +72,7 @@ impl Subscription {
 
     /// The `stream` field of this stream's events.
     pub(super) fn names(&self) -> Vec<String> {
-        std::iter::once(self.stream.clone()).chain(self.tag.clone()).collect()
+        std::iter::once(self.stream.clone()).chain(self.tag.clone()).chain(self.list.clone()).collect()
     }
 
     /// Opens the feed, at the requested cursor or at the present.
@@ -75,6 +80,10 @@ impl Subscription {
         let list = self.list(caller)?;
         if matches!(list, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct) {
             caller.me()?;
+        }
+        if let StreamKind::List(id) = list {
+            caller.me()?;
+            crate::web::api::lists::find(caller, &id.to_string()).await?;
         }
         let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
             Some(since) => {

@@ -44,7 +44,7 @@ impl PostsQuery {
                 limit = 1;
                 PostList::Versions(post)
             }
-            Timeline::Direct | Timeline::Conversation(_) => return None,
+            Timeline::Direct | Timeline::Conversation(_) | Timeline::List(_) => return None,
         };
         Some(Question::Timeline { of, limit, since, before, after })
     }
@@ -72,7 +72,7 @@ impl StreamKind {
             Self::By(name) => LiveList::By(name),
             Self::Hashtag(tag) => LiveList::Hashtag(tag),
             Self::Marked(collection) => LiveList::Marked(Setting::of(collection)?),
-            Self::Direct => return None,
+            Self::Direct | Self::List(_) => return None,
         })
     }
 }
@@ -150,7 +150,7 @@ impl Query {
                 return None;
             }
             Self::Export(cursor, _) => Question::Export(cursor),
-            Self::Records(..) => return None,
+            Self::Records(..) | Self::Personal(_) => return None,
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;
             }

@@ -113,7 +113,7 @@ impl Notification {
             NotificationKind::Follow => v1::NotificationKind::Join,
             NotificationKind::Like => v1::NotificationKind::Like,
             NotificationKind::Boost => v1::NotificationKind::Boost,
-            NotificationKind::FollowRequest => return None,
+            NotificationKind::FollowRequest | NotificationKind::Status => return None,
         };
         let post = match self.post {
             Some(post) => Some(post.into_v1()?),

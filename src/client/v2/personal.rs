@@ -1,0 +1,105 @@
+//! The caller's lists, mutes and other personal settings.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use minicbor::Decode;
+
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::error::ErrorCode;
+use crate::id::UserId;
+use crate::social::model::account::Profile;
+use crate::social::model::collection::Collection;
+use crate::social::model::operation::Operation;
+pub(crate) use crate::social::model::personal::*;
+use crate::social::model::query::Query;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::QueryResponse;
+
+/// A new id for a list, a filter or a rule: the time in milliseconds and 20 random bits. Those of one process increase.
+pub(crate) fn new_id() -> u64 {
+    static LAST: AtomicU64 = AtomicU64::new(0);
+    let (high, low) = uuid::Uuid::now_v7().as_u64_pair();
+    LAST.fetch_max(((high >> 16) << 20) | (low & 0xf_ffff), Ordering::Relaxed);
+    LAST.fetch_add(1, Ordering::Relaxed)
+}
+
+impl Client {
+    /// The value that a query returns. A server from before these settings has the default.
+    pub(crate) async fn personal<T>(&self, query: PersonalQuery) -> Result<T, ClientError>
+    where
+        T: Default + for<'a> Decode<'a, ()>,
+    {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
+        match self.query(Query::Personal(query), take).await {
+            Err(ClientError::Refused(error))
+                if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) =>
+            {
+                Ok(T::default())
+            }
+            value => Ok(value?.get().unwrap_or_default()),
+        }
+    }
+
+    /// The caller's records in a collection with numeric keys: the parent's id, the child's id and the value.
+    pub(crate) async fn numbered<T>(&self, collection: Collection) -> Result<Vec<(u64, u64, T)>, ClientError>
+    where
+        T: for<'a> Decode<'a, ()>,
+    {
+        let records = self.own_records(collection).await?.into_iter();
+        Ok(records.filter_map(|(key, _, value)| Some((ids_in(&key)?.0, ids_in(&key)?.1, value.get()?))).collect())
+    }
+
+    /// Gives a record a value, unless it has that value already.
+    pub(crate) async fn put(&self, of: Collection, key: RecordKey<String>, value: Value) -> Result<(), ClientError> {
+        let done = if value == Value::Off { ErrorCode::NotJoined } else { ErrorCode::AlreadyJoined };
+        self.write_unless(done, Operation::set(of, key, value)).await
+    }
+
+    /// The caller's lists, the oldest first.
+    pub(crate) async fn lists(&self) -> Result<Vec<(u64, ListSettings)>, ClientError> {
+        Ok(self.numbered(Collection::List).await?.into_iter().map(|(id, _, list)| (id, list)).collect())
+    }
+
+    /// Creates a list, and returns its id.
+    pub(crate) async fn create_list(&self, list: &ListSettings) -> Result<u64, ClientError> {
+        let id = new_id();
+        self.put(Collection::List, key(id, 0), Value::of(list)).await.map(|()| id)
+    }
+
+    /// Deletes a list. Its memberships mean nothing without it.
+    pub(crate) async fn delete_list(&self, id: u64) -> Result<(), ClientError> {
+        self.put(Collection::List, key(id, 0), Value::Off).await
+    }
+
+    /// Adds a followed account to a list.
+    pub(crate) async fn add_to_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
+        self.put(Collection::ListMember, member_key(list, account), Value::of(&ListMember { account })).await
+    }
+
+    pub(crate) async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
+        self.put(Collection::ListMember, member_key(list, account), Value::Off).await
+    }
+
+    /// The profiles of a list's members.
+    pub(crate) async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
+        let names: Vec<String> = self.personal(PersonalQuery::ListMembers(list)).await?;
+        let mut members = Vec::new();
+        for names in names.chunks(crate::limits::ANSWER_PEOPLE_MAX) {
+            members.extend(self.profiles(Query::Profiles(names.to_vec())).await?);
+        }
+        Ok(members)
+    }
+
+    /// Mutes an account, and replaces the options of an earlier mute.
+    pub(crate) async fn mute(&self, name: &str, options: MuteOptions) -> Result<(), ClientError> {
+        let account = || RecordKey::Account(name.to_owned());
+        let is_plain = options == MuteOptions::default();
+        if !is_plain {
+            // A cluster that cannot store the options must not be left with a permanent mute.
+            self.put(Collection::MuteOptions, account(), Value::Off).await?;
+        }
+        self.put(Collection::Mute, account(), Value::On).await?;
+        if is_plain { Ok(()) } else { self.put(Collection::MuteOptions, account(), Value::of(&options)).await }
+    }
+}
