@@ -20,6 +20,7 @@ mod drafts;
 mod late;
 mod length;
 mod mistakes;
+mod personal;
 mod phone;
 mod pictures;
 mod privacy;

@@ -10,6 +10,7 @@ use crate::error::ErrorCode;
 use crate::id::UserId;
 use crate::social::model::account::Profile;
 use crate::social::model::collection::Collection;
+pub(crate) use crate::social::model::numbered::{ids_in, key, member_key};
 use crate::social::model::operation::Operation;
 pub(crate) use crate::social::model::personal::*;
 use crate::social::model::query::Query;

@@ -11,6 +11,7 @@ pub(crate) mod export;
 pub(crate) mod files;
 pub(crate) mod host;
 pub(crate) mod job;
+pub(crate) mod numbered;
 pub(crate) mod operation;
 pub(crate) mod payload;
 pub(crate) mod personal;

@@ -8,6 +8,8 @@ import { go } from "./router.js";
 const ITEMS = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],
   ["like", "Likes", () => go("/favourites")],
+  ["list", "Lists", () => go("/lists")],
+  ["mute", "Filters", () => go("/filters")],
   ["user", "Follow requests", () => go("/follow_requests")],
   ["mesh", "Cluster status", () => go("/mesh")],
   ["settings", "Settings", () => go("/settings")],

@@ -118,6 +118,13 @@ export const markRead = (conversation) =>
   );
 
 /** @param {Conversation} conversation */
+export const markUnread = (conversation) =>
+  applyOptimistically(
+    (items) => items.map((one) => (isSame(one, conversation) ? { ...one, unread: true } : one)),
+    post(`${PATH}/${conversation.id}/unread`),
+  );
+
+/** @param {Conversation} conversation */
 export const removeConversation = (conversation) =>
   applyOptimistically((items) => items.filter((one) => !isSame(one, conversation)), remove(`${PATH}/${conversation.id}`));
 

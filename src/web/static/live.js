@@ -54,7 +54,8 @@ export function hangUp() {
 function say(type, { name, cursor }) {
   if (socket?.readyState !== WebSocket.OPEN) return;
   const [stream, tag] = name.startsWith("hashtag:") ? ["hashtag", name.slice(8)] : [name];
-  socket.send(JSON.stringify({ type, stream, tag, since: type === "subscribe" ? cursor : undefined }));
+  const which = name.startsWith("list:") ? { stream: "list", list: name.slice(5) } : { stream, tag };
+  socket.send(JSON.stringify({ type, ...which, since: type === "subscribe" ? cursor : undefined }));
 }
 
 const subscribe = (stream) => say("subscribe", stream);

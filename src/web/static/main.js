@@ -19,6 +19,7 @@ import { Messages } from "./messages.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
+import { PERSONAL_VIEWS, PersonalView } from "./personal.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
@@ -97,6 +98,8 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return ["Search", html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
   if (!account) return ["Welcome", html`<${Login}><${Everybody} /><//>`];
+  const personal = PERSONAL_VIEWS[path];
+  if (personal) return [personal[0], html`<${PersonalView} key=${`${path}?${query}`} load=${personal[1]} query=${query} />`];
   const marked = MARKED[path];
   if (marked) return [marked.title, html`<${Timeline} key=${path} isMine=${never} ...${marked} />`];
   switch (path) {
@@ -146,6 +149,7 @@ function Navigation({ account, mayRead }) {
       html`
         <${NavLink} to="/notifications" sign="bell" text="Notifications" badge=${count} />
         <${NavLink} to="/conversations" sign="mail" text="Messages" badge=${messages} />
+        <span class="wide"><${NavLink} to="/lists" sign="list" text="Lists" /></span>
         <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text="Bookmarks" /></span>
         <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Cluster status" /></span>
         <span class="wide"><${NavLink} to="/settings" sign="settings" text="Settings" /></span>

@@ -5,7 +5,7 @@ import { Compose } from "./compose.js";
 import { plain } from "./content.js";
 import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
-import { loadMoreConversations, markRead, reloadConversations, removeConversation, useInbox } from "./conversations.js";
+import { loadMoreConversations, markRead, markUnread, reloadConversations, removeConversation, useInbox } from "./conversations.js";
 import { Menu, closeDialog, confirm, openDialog } from "./dialog.js";
 import { me } from "./me.js";
 import { Avatar, bothNamesOf, nameOf } from "./people.js";
@@ -38,7 +38,7 @@ function menuOf(conversation) {
   };
   const question = "Remove this conversation from your list? Its messages are not deleted.";
   return [
-    ...(conversation.unread ? [["check", "Mark as read", () => markRead(conversation)]] : []),
+    conversation.unread ? ["check", "Mark as read", () => markRead(conversation)] : ["mail", "Mark as unread", () => markUnread(conversation)],
     ["trash", "Remove conversation", () => confirm(question, "Remove", remove)],
   ];
 }

@@ -1,16 +1,17 @@
 // What concerns oneself: mentions, replies, likes, boosts and new followers.
 
-import { html, useEffect } from "./vendor/preact-htm.js";
+import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
 import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
-import { openDialog } from "./dialog.js";
+import { Menu, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
+import { filtersOf } from "./personal.js";
 import { Post, addressOf } from "./post.js";
-import { keepPerson, keepPost, recount, shunned, signalOf } from "./posts.js";
+import { keepPerson, keepPost, notice, recount, shunned, signalOf } from "./posts.js";
 import { RequestState, RequestsLink } from "./requests.js";
 import { Signal, useSignal } from "./signal.js";
 import { Ago } from "./time.js";
@@ -105,11 +106,22 @@ function Others({ people, what }) {
   return html`and <button class="link" data-action="others" onClick=${show}>${text}</button> ${what}`;
 }
 
+/** The ids of the notifications that were dismissed since the page was loaded. */
+const dismissed = new Set();
+
 function Notification({ ids }) {
   const { type, account, status, created_at: at } = notifications.get(ids[0]);
   const isThere = useSignal(signalOf(status?.id));
-  if (status && !isThere) return null;
-  if (type === "mention") return html`<${Post} id=${status.id} />`;
+  const [isDismissed, setDismissed] = useState(dismissed.has(ids[0]));
+  if ((status && !isThere) || isDismissed) return null;
+  const dismiss = () =>
+    Promise.all(ids.map((id) => post(`/api/v1/notifications/${id}/dismiss`))).then(
+      () => (document.querySelector("main h1")?.focus({ preventScroll: true }), ids.forEach((id) => dismissed.add(id)), setDismissed(true)),
+      (error) => notice.set(error.message),
+    );
+  const more = [["close", "Dismiss notification", dismiss]];
+  if (type === "mention" || type === "status") return html`<${Post} id=${status.id} more=${more} />`;
+  if (status && filtersOf(isThere).some((filter) => filter.filter_action === "hide")) return null;
   const { sign, text: what } = KINDS[type] ?? { sign: "bell", text: type };
   const people = [...new Map(ids.map((id) => notifications.get(id).account).map((one) => [one.id, one])).values()];
   const text = people.length > 1 ? html`<${Others} people=${people} what=${what} />` : what;
@@ -124,6 +136,7 @@ function Notification({ ids }) {
       ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(status.content) || attachmentSummary(status), status.emojis)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
+    <${Menu} label="Notification options" items=${more} />
   </article>`;
 }
 
@@ -140,7 +153,7 @@ export function Notifications() {
     return () => document.removeEventListener("visibilitychange", look);
   }, [ids[0]]);
   return html`
-    <${Top} title="Notifications" />
+    <${Top} title="Notifications"><a class="quiet-button" href="/notifications/requests">Filtered</a><//>
     <${Choice} options=${{ All: false, Mentions: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />
     <${RequestsLink} />
     <${Feed}

@@ -34,7 +34,7 @@ export const confirmBlock = ({ acct }, block) =>
   confirm(`Block @${acct}? You will unfollow them. They cannot follow you, reply to you or see your posts while logged in.`, "Block", block);
 
 /** What there is between oneself and a person, as the last change has left it. */
-const changed = new Signal(null);
+export const changed = new Signal(null);
 
 /** Follows, mutes or blocks a person, or takes that back. Returns what there is between the two then; null if it was refused. */
 export async function relate({ id }, action) {

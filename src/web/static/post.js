@@ -12,6 +12,7 @@ import { Login } from "./login.js";
 import { me } from "./me.js";
 import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
 import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
+import { filtersOf, threadItem } from "./personal.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
@@ -59,18 +60,20 @@ function menuOf(status) {
     return [
       ...items,
       ["mute", `Mute @${account.acct}`, () => shun(account, "mute")],
+      threadItem(status),
       ["block", `Block @${account.acct}`, () => confirmBlock(account, () => shun(account, "block"))],
     ];
   }
   return [
     ...items,
     ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? "Unpin from profile" : "Pin to profile", () => flip(status, "pin")]]),
+    threadItem(status),
     ["edit", "Edit", () => edit(id)],
     ["trash", "Delete", () => confirm("Delete this post?", "Delete", () => (goOn(), deletePost(id)))],
   ];
 }
 
-function Actions({ status }) {
+function Actions({ status, more }) {
   const { id } = status;
   return html`<div class="actions" role="group" aria-label="Actions">
     <${Action} name="reply" label="Reply" number=${status.replies_count} act=${() => reply(id)} />
@@ -93,7 +96,7 @@ function Actions({ status }) {
       act=${() => flip(status, "like")}
     />
     <${Action} name="bookmark" label="Bookmark" isOn=${status.bookmarked} act=${() => flip(status, "bookmark")} />
-    <${Menu} label="More" items=${menuOf(status)} />
+    <${Menu} label="More" items=${[...menuOf(status), ...more]} />
   </div>`;
 }
 
@@ -149,7 +152,8 @@ const LINES_MAX = 20;
 
 /** The text; behind its warning, if it has one. */
 function Text({ status, id, mayFold = false }) {
-  const { spoiler_text: warning } = status;
+  const filters = mayFold ? filtersOf(status).map((filter) => filter.title) : [];
+  const warning = filters.length > 0 ? `Filtered: ${filters.join(", ")}` : status.spoiler_text;
   const [isOpen, setOpen] = useState(false);
   const [isWhole, setWhole] = useState(false);
   const isFolded = mayFold && !isWhole && status.content.split(/<br|<p/).length > LINES_MAX + 1;
@@ -178,6 +182,7 @@ function Text({ status, id, mayFold = false }) {
         ${isOpen ? "Show less" : "Show more"}
       </button>
     </p>
+    ${isOpen && filters.length > 0 && status.spoiler_text && html`<p class="warning" dir="auto">${status.spoiler_text}</p>`}
     ${isOpen && text}
   </div>`;
 }
@@ -193,17 +198,18 @@ const openThread = (status) => (event) => {
  * A post. `place` says how it stands: in a list (no value), as the one that a page is about (`main`), above that one (`above`)
  * or below it (`below`).
  */
-export function Post({ id, place = "", isPinned = false }) {
+export function Post({ id, place = "", isPinned = false, more = [] }) {
   const outer = useSignal(signalOf(id));
   const status = foresee(useSignal(signalOf(outer?.reblog?.id ?? id)), useOutbox());
   // A list is drawn anew with each post that arrives. The others must cost nothing.
   const seen = [outer, status, place, isPinned, me.value?.id];
-  return useMemo(() => outer && status && draw({ outer, status, place, isPinned }), seen);
+  return useMemo(() => outer && status && draw({ outer, status, place, isPinned, more }), seen);
 }
 
-function draw({ outer, status, place, isPinned }) {
+function draw({ outer, status, place, isPinned, more }) {
   const { account } = status;
   const isMain = place === "main";
+  if (!isMain && filtersOf(status).some((filter) => filter.filter_action === "hide")) return null;
   // In a thread, the place of an answer shows it to those who see it.
   const tellsParent = status.in_reply_to_account_id && (!place || place === "below");
   const [reason, audience, parent, text] = ["reason", "audience", "parent", "text"].map((part) => `${part}-${outer.id}`);
@@ -236,6 +242,6 @@ function draw({ outer, status, place, isPinned }) {
         <${VisibilityMark} id=${audience} value=${status.visibility} />
       </p>`
     }
-    <${Actions} status=${status} />
+    <${Actions} status=${status} more=${more} />
   </article>`;
 }

@@ -13,6 +13,7 @@ import { me, setMe } from "./me.js";
 import { writeMessage } from "./messages.js";
 import { pins } from "./outbox.js";
 import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
+import { Featured, accountItems } from "./personal.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
 import { ProfilePictures, isUploaded } from "./profile-pictures.js";
@@ -115,6 +116,7 @@ function menuOf(account, relation) {
   return [
     ["edit", `Mention @${account.acct}`, () => write(`@${account.acct} `)],
     ...(relation.followed_by ? [["user", "Remove follower", removeFollower]] : []),
+    ...accountItems(account, relation),
     relation.muting ? ["mute", "Unmute", () => change("unmute")] : ["mute", "Mute", () => change("mute")],
     relation.blocking ? ["block", "Unblock", () => change("unblock")] : ["block", "Block", block],
   ];
@@ -160,6 +162,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
       ${relation?.muting && html`<span class="tag">Muted</span>`}
     </p>
+    ${relation?.note && html`<p class="hint" dir="auto">Your note: ${relation.note}</p>`}
     <div class="text" dir="auto">${content(account.note, account.emojis)}</div>
     ${
       account.fields.length > 0 &&
@@ -180,6 +183,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       >
       <span>Joined ${monthOf(account.created_at)}</span>
     </p>
+    <${Featured} id=${account.id} />
   </section>`;
 }
 

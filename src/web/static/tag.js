@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
+import { Menu } from "./dialog.js";
 import { Feed, useList } from "./lists.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
@@ -14,6 +15,7 @@ export function Tag({ name }) {
   useEffect(() => void get(address).then(setTag, () => {}), [address]);
   const list = useList(`/api/v1/timelines/tag/${encodeURIComponent(name)}`, { stream: `hashtag:${name.toLowerCase()}` });
   const change = () => act(`${address}/${tag.following ? "unfollow" : "follow"}`).then((changed) => changed && setTag(changed));
+  const feature = () => act(`${address}/${tag.featuring ? "unfeature" : "feature"}`).then((changed) => changed && setTag(changed));
   return html`
     <${Top} title=${`#${name}`} hasBack>
       ${
@@ -26,7 +28,8 @@ export function Tag({ name }) {
           onClick=${change}
         >
           ${tag.following ? "Following" : "Follow"}
-        </button>`
+        </button>
+        <${Menu} label="Hashtag options" items=${[["pin", tag.featuring ? "Remove from profile" : "Feature on profile", feature]]} />`
       }
     <//>
     <${Feed}

@@ -35,9 +35,12 @@ const UI_PATHS: &[&str] = &[
     "/conversations",
     "/everybody",
     "/favourites",
+    "/filters",
     "/follow_requests",
+    "/lists",
     "/mesh",
     "/notifications",
+    "/notifications/requests",
     "/search",
     "/settings",
     "/signup",
@@ -66,6 +69,8 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 static PAGE: LazyLock<String> = LazyLock::new(|| {
     let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
     let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
+    // The modules in folders of their own are loaded on demand.
+    let modules = modules.filter(|(name, _)| !name.contains('/') || name.starts_with("vendor/"));
     let links = html! {
         @for (name, _) in modules { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
     };
@@ -267,7 +272,8 @@ mod tests {
         for (file, bytes) in FILES.iter().filter(|(name, _)| !name.starts_with("vendor/")) {
             let text = String::from_utf8_lossy(bytes);
             for name in text.split("from \"./").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
-                assert!(find(name).is_some(), "{file} imports {name}");
+                let folder = file.rfind('/').map_or("", |end| &file[..=end]);
+                assert!(find(&format!("{folder}{name}")).is_some(), "{file} imports {name}");
             }
             for name in text.split("{version}/").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
                 assert!(find(name).is_some(), "{file} names {name}");

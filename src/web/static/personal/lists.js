@@ -1,0 +1,98 @@
+// The user's lists, and the timeline of one.
+
+import { html } from "../vendor/preact-htm.js";
+import { getAll, post, put, remove } from "../api.js";
+import { Menu, confirm, openAnswer, openDialog } from "../dialog.js";
+import { Feed, invalidateListsOf, useList } from "../lists.js";
+import { me } from "../me.js";
+import { bothNamesOf } from "../people.js";
+import { Post } from "../post.js";
+import { go } from "../router.js";
+import { Top } from "../top.js";
+import { Check, Form, Select, report, useItems } from "./forms.js";
+
+/** @typedef {{ id?: string, title?: string, replies_policy?: string, exclusive?: boolean }} List */
+
+const PATH = "/api/v1/lists";
+const REPLIES = [
+  ["list", "Members of the list"],
+  ["followed", "Anyone you follow"],
+  ["none", "No one"],
+];
+/** The most accounts in one request. */
+const BATCH = 100;
+
+/** @type {(list: List, onSaved: () => unknown) => void} */
+function edit(list, onSaved) {
+  /** @param {FormData} data */
+  const save = async (data) => {
+    const body = { title: data.get("title"), replies_policy: data.get("replies_policy"), exclusive: data.has("exclusive") };
+    await (list.id ? put(`${PATH}/${list.id}`, body) : post(PATH, body));
+    invalidateListsOf(me.value.id);
+    await onSaved();
+  };
+  openDialog(
+    list.id ? "Edit list" : "New list",
+    () => html`<${Form} save=${save}>
+      <label>Title <input name="title" dir="auto" required maxlength="100" defaultValue=${list.title} /></label>
+      <${Select} name="replies_policy" label="Show replies to" options=${REPLIES} value=${list.replies_policy} />
+      <${Check} name="exclusive" label="Hide members from Home" checked=${list.exclusive} />
+    <//>`,
+  );
+}
+
+/** @type {(list: List, onSaved: () => unknown) => void} */
+function editMembers(list, onSaved) {
+  const path = `${PATH}/${list.id}/accounts`;
+  const loading = Promise.all([getAll(`${path}?limit=0`), getAll(`/api/v1/accounts/${me.value.id}/following?limit=80`)]);
+  openAnswer(`Members of ${list.title}`, loading, ([members, followed]) => {
+    const before = members.map(({ id }) => id);
+    /** @param {FormData} data */
+    const save = async (data) => {
+      const after = data.getAll("member");
+      const [added, removed] = [after.filter((id) => !before.includes(id)), before.filter((id) => !after.includes(id))];
+      while (added.length > 0) await post(path, { account_ids: added.splice(0, BATCH) });
+      while (removed.length > 0) await remove(path, undefined, { account_ids: removed.splice(0, BATCH) });
+      invalidateListsOf(me.value.id);
+      await onSaved();
+    };
+    const accounts = [...members, ...followed.filter(({ id }) => !before.includes(id))];
+    return html`<${Form} save=${save}>
+      ${accounts.length === 0 && html`<p class="hint">Follow people to add them to a list.</p>`}
+      ${accounts.map((one) => html`<${Check} name="member" value=${one.id} label=${bothNamesOf(one)} checked=${before.includes(one.id)} />`)}
+    <//>`;
+  });
+}
+
+/** @param {{ list: List, reload: () => Promise<void> }} props */
+function Timeline({ list, reload }) {
+  const posts = useList(`/api/v1/timelines/list/${list.id}`, { stream: `list:${list.id}`, isKept: false });
+  const onSaved = () => {
+    posts.reset();
+    posts.more();
+    return reload();
+  };
+  const drop = () => remove(`${PATH}/${list.id}`).then(() => (invalidateListsOf(me.value.id), go("/lists")), report);
+  const items = [
+    ["edit", "Edit list", () => edit(list, onSaved)],
+    ["trash", "Delete list", () => confirm(`Delete the list ${list.title}?`, "Delete", drop)],
+  ];
+  return html`<${Top} title=${list.title} hasBack>
+      <button class="quiet-button" data-action="members" onClick=${() => editMembers(list, onSaved)}>Members</button>
+      <${Menu} label="List options" items=${items} />
+    <//>
+    <${Feed} list=${posts} label=${list.title} empty="Posts by the members of this list appear here." render=${(id) => html`<${Post} id=${id} />`} />`;
+}
+
+/** @param {{ query: URLSearchParams }} props */
+export function View({ query }) {
+  const [lists, reload] = useItems(PATH);
+  const open = lists?.find(({ id }) => id === query.get("id"));
+  if (open) return html`<${Timeline} list=${open} reload=${reload} />`;
+  if (!lists && query.has("id")) return null;
+  return html`<${Top} title="Lists" hasBack>
+      <button class="button" data-action="new-list" onClick=${() => edit({}, reload)}>New list</button>
+    <//>
+    ${lists?.length === 0 && html`<p class="empty">No lists yet. A list is a timeline of some of the people you follow.</p>`}
+    ${lists?.map(({ id, title }) => html`<a class="entry" key=${id} dir="auto" href="/lists?id=${id}"><b>${title}</b></a>`)}`;
+}
