@@ -5,8 +5,10 @@ use crate::id::{Language, UserId};
 use crate::limits;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
-use crate::social::model::numbered::{ids_in,key,member_key};
-use crate::social::model::personal::{AccountOptions,FilterRule,FilterSettings,FollowOptions,ListMember,ListSettings,Note,PersonalQuery};
+use crate::social::model::numbered::{ids_in, key, member_key};
+use crate::social::model::personal::{
+    AccountOptions, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, Note, PersonalQuery,
+};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::names;

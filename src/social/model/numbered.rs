@@ -19,4 +19,3 @@ pub(crate) fn ids_in(key: &RecordKey) -> Option<(u64, u64)> {
 pub(crate) fn member_key<A>(list: u64, account: UserId) -> RecordKey<A> {
     key(list, account.0.first_chunk().copied().map_or(0, u64::from_be_bytes))
 }
-

@@ -11,8 +11,10 @@ use super::mutes;
 use crate::id::UserId;
 use crate::limits;
 use crate::social::model::collection::Collection;
-use crate::social::model::numbered::{ids_in,key,member_key};
-use crate::social::model::personal::{FilterMatch,FilterRule,FilterSettings,FollowOptions,ListMember,ListSettings,RepliesPolicy};
+use crate::social::model::numbered::{ids_in, key, member_key};
+use crate::social::model::personal::{
+    FilterMatch, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, RepliesPolicy,
+};
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{PostDetails, PostView};
