@@ -20,7 +20,6 @@ mod drafts;
 mod late;
 mod length;
 mod mistakes;
-mod personal;
 mod phone;
 mod pictures;
 mod privacy;

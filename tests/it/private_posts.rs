@@ -255,6 +255,17 @@ async fn a_locked_account_chooses_its_followers() {
     assert!(site.json("eve", &of_ann).await.is_empty());
     assert_eq!(site.column("ann", &["profile", "--unlocked"], "locked").await, [false]);
     assert_eq!(site.column("eve", &["join", "ann"], "requested").await, [false]);
+
+    // A list shows followers-only posts only while the follow lasts.
+    site.json("bob", &["lists", "create", "Friends"]).await;
+    assert_eq!(site.run("bob", &["lists", "add", "friends", "eve"]).await.status, Some(4), "eve is not followed");
+    site.json("bob", &["lists", "add", "friends", "ann"]).await;
+    assert_eq!(site.column("bob", &["lists", "members", "Friends"], "name").await, ["ann"]);
+    assert_eq!(site.column("bob", &["timeline", "--list", "Friends"], "text").await, ["for friends"]);
+    site.json("ann", &["followers", "remove", "bob"]).await;
+    assert!(site.json("bob", &["timeline", "--list", "Friends"]).await.is_empty());
+    site.json("bob", &["lists", "delete", "Friends"]).await;
+    assert!(site.json("bob", &["lists"]).await.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -187,15 +187,15 @@ function Head({ account, setAccount, relation, setRelation }) {
   </section>`;
 }
 
-function Posts({ account, withReplies, onlyMedia }) {
+function Posts({ account, withReplies, onlyMedia, tagged }) {
   const path = `/api/v1/accounts/${account.id}/statuses`;
-  const list = useList(`${path}?${query({ exclude_replies: withReplies ? undefined : true, only_media: onlyMedia || undefined, limit: 20 })}`, { isKept: true });
+  const list = useList(`${path}?${query({ exclude_replies: withReplies ? undefined : true, only_media: onlyMedia || undefined, tagged, limit: 20 })}`, { isKept: true });
   const isWanted = (status) => (onlyMedia ? status.media_attachments.length > 0 : withReplies || !isAnswer(status));
-  useOwnPosts(list, (status) => account.id === me.value?.id && isWanted(status));
+  useOwnPosts(list, (status) => !tagged && account.id === me.value?.id && isWanted(status));
   const [pinned, setPinned] = useAnswer("pinned", []);
   const changes = useSignal(pins);
   useEffect(() => {
-    get(`${path}?${query({ pinned: true, only_media: onlyMedia || undefined })}`).then(
+    get(`${path}?${query({ pinned: true, tagged, only_media: onlyMedia || undefined })}`).then(
       (found) => setPinned(found.map(keepPost)),
       () => {},
     );
@@ -257,7 +257,7 @@ export function Profile({ name, part }) {
         ? html`<${Related} key=${account.id + part} account=${account} kind=${part} />`
         : relation?.blocking || relation?.muting
           ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so their posts are hidden.</p>`
-          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} />`
+          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} tagged=${/^tagged\/(.+)/.exec(part)?.[1]} />`
     }
   `;
 }

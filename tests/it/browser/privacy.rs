@@ -1,5 +1,7 @@
 //! Post visibility, direct messages and locked accounts.
 
+mod personal;
+
 use serde_json::{Value, json};
 
 use super::{Network, Page, in_browser};

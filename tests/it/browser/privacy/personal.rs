@@ -1,6 +1,6 @@
 //! Lists, filters and the notification policy.
 
-use super::{PASSWORD, Page, in_browser};
+use crate::browser::{PASSWORD, Page, in_browser};
 
 fn shows(page: &Page, text: &str) {
     page.wait_until(&format!(
