@@ -258,7 +258,7 @@ async fn a_locked_account_chooses_its_followers() {
 
     // A list shows followers-only posts only while the follow lasts.
     site.json("bob", &["lists", "create", "Friends"]).await;
-    assert_eq!(site.run("bob", &["lists", "add", "friends", "eve"]).await.status, Some(4), "eve is not followed");
+    assert_eq!(site.run("bob", &["lists", "add", "friends", "eve"]).await.status, Some(2), "eve is not followed");
     site.json("bob", &["lists", "add", "friends", "ann"]).await;
     assert_eq!(site.column("bob", &["lists", "members", "Friends"], "name").await, ["ann"]);
     assert_eq!(site.column("bob", &["timeline", "--list", "Friends"], "text").await, ["for friends"]);
