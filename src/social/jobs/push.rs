@@ -33,8 +33,10 @@ fn notified(view: View<'_>, entry: &Entry) -> BTreeSet<UserId> {
     for topic in entry.payload.topics(entry.user) {
         if let Topic::Inbox(user) = topic {
             users.insert(user);
-        } else if let Topic::Mention(name) = topic {
-            users.extend(names::resolve_name(view.rows, &name));
+        } else if let Topic::Mention(name) = &topic {
+            users.extend(names::resolve_name(view.rows, name));
+        } else if let (Topic::By(author), Payload::Post(_)) = (topic, &entry.payload) {
+            users.extend(tables::records::owners(view.rows, &[Collection::NotifyOfPosts], &RecordKey::Account(author)));
         }
     }
     if let Payload::Revision(revision) = &entry.payload {

@@ -25,20 +25,15 @@ const PUBLIC_LISTS: &[&str] = &[
 ];
 
 /// Lists that need a user, each with the feature to name if an app tries to add to it.
-const USER_LISTS: &[(&str, Option<&str>)] = &[
-    ("v1/domain_blocks", Some("domain blocks")),
-    ("v1/suggestions", None),
-    ("v2/suggestions", None),
-];
+const USER_LISTS: &[(&str, Option<&str>)] =
+    &[("v1/domain_blocks", Some("domain blocks")), ("v1/suggestions", None), ("v2/suggestions", None)];
 
 /// Lists that belong to an account.
 const ACCOUNT_LISTS: &[&str] = &["identity_proofs"];
 
 /// Resources that never exist (404) and cannot be created (422).
-const RESOURCES: &[(&str, &str)] = &[
-    ("v1/reports", "reports. Contact an administrator instead"),
-    ("v1/statuses/{id}/interaction_policy", "quotes"),
-];
+const RESOURCES: &[(&str, &str)] =
+    &[("v1/reports", "reports. Contact an administrator instead"), ("v1/statuses/{id}/interaction_policy", "quotes")];
 
 /// Actions that a user can POST.
 const ACTIONS: &[(&str, &str)] = &[("v1/statuses/{id}/translate", "translations")];
