@@ -3,8 +3,6 @@
 //! The browser is driven by chromedriver (Debian's `chromium-driver`), which speaks WebDriver: JSON over HTTP.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
 use std::thread;
 
 use rustix::process::Signal;
@@ -12,11 +10,13 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use ureq::Agent;
 
+use self::driver::Driver;
 use crate::harness::cluster::signal;
 use crate::harness::status::Host;
-use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups, skip};
+use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups};
 
 mod drafts;
+mod driver;
 mod late;
 mod length;
 mod mistakes;
@@ -28,40 +28,6 @@ mod second_thoughts;
 mod silence;
 
 const PASSWORD: &str = "correct horse";
-
-/// A running chromedriver. Dropping it ends it; each browser ends with its `Page`.
-struct Driver {
-    child: Child,
-    address: String,
-    /// For the files that browsers leave behind.
-    _folder: tempfile::TempDir,
-}
-
-impl Driver {
-    /// None if it is not installed: then the test is skipped.
-    fn start() -> Option<Self> {
-        let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
-        command.env("TMPDIR", folder.path());
-        let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
-            skip("chromedriver is not installed");
-            return None;
-        };
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let port = lines.filter_map(|line| {
-            let (_, port) = line.split_once("started successfully on port ")?;
-            port.trim_end_matches('.').parse::<u16>().ok()
-        });
-        let port = port.take(1).next().expect("a chromedriver that starts");
-        Some(Self { child, address: format!("http://127.0.0.1:{port}/session"), _folder: folder })
-    }
-}
-
-impl Drop for Driver {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
 
 /// The way from a browser to the doors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
