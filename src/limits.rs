@@ -468,6 +468,20 @@ pub(crate) const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
 pub(crate) const SCHEDULED_POSTS_MAX: usize = 300;
 /// The subscriptions of an account that get its pushes. Older ones get none.
 pub(crate) const PUSH_SUBSCRIPTIONS_MAX: usize = 20;
+/// Bytes of a setting of the site, such as its rules, and of an announcement. More is rejected.
+pub(crate) const SITE_TEXT_BYTES_MAX: usize = 4_000;
+/// The announcements of a site. More are rejected.
+pub(crate) const ANNOUNCEMENTS_MAX: usize = 20;
+/// The different reactions to one announcement. More are rejected.
+pub(crate) const ANNOUNCEMENT_REACTIONS_MAX: usize = 8;
+/// The reports that one account can file. More are rejected.
+pub(crate) const REPORTS_MAX: usize = 1_000;
+/// The posts of one report. More are rejected.
+pub(crate) const REPORT_POSTS_MAX: usize = 20;
+/// Characters of a report's comment. More is rejected.
+pub(crate) const REPORT_COMMENT_CHARS_MAX: usize = 1_000;
+/// Code points of the detail in an entry of the audit log. The rest is cut off.
+pub(crate) const AUDIT_DETAIL_CHARS_MAX: usize = 500;
 /// How long after its last write an upload can be attached.
 pub(crate) const UPLOAD_LIFETIME: Duration = DAY;
 /// Writes of one upload's record. Each is a reference that every pass over the files must check.

@@ -11,6 +11,7 @@
 //! The tests are in `service/tests`.
 
 pub(crate) mod accounts;
+mod admin;
 pub(crate) mod admission;
 pub(crate) mod auth;
 pub(crate) mod cache;
@@ -27,6 +28,8 @@ mod personal;
 mod posts;
 pub(crate) mod query;
 pub(crate) mod records;
+mod reports;
+mod roles;
 mod scheduled;
 pub(crate) mod search;
 mod site;

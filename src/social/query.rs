@@ -20,7 +20,7 @@ use crate::social::search::{self, hashtags};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{PostCache, Viewer};
-use crate::social::{conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
+use crate::social::{admin, conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
 use crate::topology::Readers;
 
 /// A query, and who sends it.
@@ -114,6 +114,7 @@ impl QueryRequest {
             Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
             Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&jobs::read(view, user, scanned, *now)?)),
             Query::AccountRecord(owner, collection, key) => jobs::record(view, user, (*owner, *collection, key))?,
+            Query::Admin(query) => admin::read(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Every scope that can be granted. Tokens store positions in this list, so new names go to its end.
-pub(crate) const NAMES: [&str; 31] = [
+pub(crate) const NAMES: [&str; 37] = [
     "read",
     "write",
     "follow",
@@ -35,6 +35,12 @@ pub(crate) const NAMES: [&str; 31] = [
     "write:notifications",
     "write:reports",
     "write:statuses",
+    "admin:read",
+    "admin:write",
+    "admin:read:accounts",
+    "admin:read:reports",
+    "admin:write:accounts",
+    "admin:write:reports",
 ];
 
 /// What the `follow` scope may read and write.
@@ -56,7 +62,8 @@ impl Scopes {
 
     /// The first word of a list that is not a scope of Mastodon. Some of its scopes may be requested but are never granted.
     pub(crate) fn first_unknown(names: &str) -> Option<&str> {
-        let is_ignored = |word: &str| word == "read:reports" || matches!(parent(word), "admin" | "crypto");
+        let is_ignored =
+            |word: &str| word == "read:reports" || matches!(word.split(':').next(), Some("admin" | "crypto"));
         names.split_whitespace().find(|word| !NAMES.contains(word) && !is_ignored(word))
     }
 
@@ -112,16 +119,20 @@ impl Scopes {
         };
         let read = describe("read", "read everything that your account can read", "read");
         let write = describe("write", "post and make changes on your behalf", "create and change your");
-        match (read, write) {
-            (Some(read), Some(write)) => format!("{read}, and {write}"),
-            (read, write) => read.or(write).unwrap_or_else(|| "see your profile".to_owned()),
-        }
+        let has = |start: &str| self.names().any(|name| name.starts_with(start));
+        let admin = match (has("admin:write"), has("admin:read")) {
+            (true, _) => Some("act as a moderator or admin of this site, if you are one".to_owned()),
+            (false, true) => Some("read what moderators of this site can read, if you are one".to_owned()),
+            (false, false) => None,
+        };
+        let parts: Vec<String> = [read, write, admin].into_iter().flatten().collect();
+        if parts.is_empty() { "see your profile".to_owned() } else { parts.join(", and ") }
     }
 }
 
 /// The top-level scope that a name belongs to.
 fn parent(name: &str) -> &str {
-    name.split_once(':').map_or(name, |(parent, _)| parent)
+    name.rsplit_once(':').map(|(parent, _)| parent).filter(|parent| *parent != "admin").unwrap_or(name)
 }
 
 /// The names, separated by spaces.
@@ -142,7 +153,8 @@ mod tests {
             allowed("follow"),
             "follow read:blocks read:follows read:mutes write:blocks write:follows write:mutes"
         );
-        assert_eq!(allowed("write:media profile admin:read"), "profile write:media");
+        assert_eq!(allowed("write:media profile crypto"), "profile write:media");
+        assert_eq!(allowed("admin:read"), "admin:read admin:read:accounts admin:read:reports");
         assert!(allowed("read").split(' ').all(|name| name.starts_with("read")) && allowed("read").contains("search"));
         assert_eq!(Scopes::first_unknown("read admin:write:accounts read:reports crypto"), None);
         assert_eq!(Scopes::first_unknown("read read:minds"), Some("read:minds"));
@@ -159,6 +171,7 @@ mod tests {
             ("profile", "see your profile"),
             ("read:search write:statuses", "read search, and create and change your posts"),
             ("follow", "read blocks, follows, mutes, and create and change your blocks, follows, mutes"),
+            ("admin:read:reports", "read what moderators of this site can read, if you are one"),
             ("write follow", "read blocks, follows, mutes, and post and make changes on your behalf"),
         ] {
             assert_eq!(Scopes::of(names).description(), description);

@@ -50,7 +50,7 @@ impl Token {
     }
 
     fn of_session(text: String) -> Self {
-        Self { text, scopes: Scopes::of("read write push profile") }
+        Self { text, scopes: Scopes::of("read write push profile admin:read admin:write") }
     }
 
     /// Derives the token of a browser sign-up, so that a retry gets the same one.

@@ -15,6 +15,8 @@ use crate::harness::cluster::signal;
 use crate::harness::status::Host;
 use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups};
 
+mod admin;
+mod axe;
 mod drafts;
 mod driver;
 mod late;
@@ -44,8 +46,16 @@ struct Page {
 }
 
 impl Page {
-    /// Opens the page at a door and registers the name.
+    /// Registers the name as an ordinary user, even if it is the first.
     fn register(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
+        let page = Self::sign_up(driver, door, name, password);
+        page.ask("document.querySelector('[data-action=decline-offer]')?.click()");
+        page.wait_until("!document.querySelector('[data-action=decline-offer]')");
+        page
+    }
+
+    /// Opens the page at a door and registers the name.
+    fn sign_up(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
         let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
         let mut page = Self { agent, session: driver.address.clone(), name };
         // What moves would slip away from under a click.

@@ -5,6 +5,7 @@
 //! short one to begin with. [`switches`] has several that differ only in what they switch. One that writes takes
 //! [`RequestOptions`](crate::cli::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
 
+mod admin;
 mod backup;
 mod bench;
 mod chat;
@@ -155,6 +156,7 @@ const GROUPS: &[Group] = &[
             Row {
                 summary: "Manage users and posts (operators only)",
                 entries: &[
+                    entry::<admin::Admin>("admin"),
                     entry::<invite::Invite>("invite"),
                     entry::<switches::Suspend>("suspend"),
                     entry::<switches::Remove>("remove"),

@@ -28,6 +28,7 @@
 //! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
 //! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
 
+mod admin;
 mod cluster;
 mod handle;
 mod jobs;
@@ -70,5 +71,13 @@ pub use crate::wire::client::Written;
 
 // For the gateway.
 pub(crate) use crate::social::model::acme;
+pub(crate) use crate::social::model::admin::Role;
 pub(crate) use crate::social::model::record::{key_of, operator_id};
 pub(crate) use crate::social::model::site::{SitePictures, shortcode};
+
+/// The types of administration, for the gateway and the command line.
+pub(crate) mod admin_model {
+    pub(crate) use crate::social::model::admin::*;
+    pub(crate) use crate::social::model::admin_views::*;
+    pub(crate) use crate::social::model::query::AdminQuery;
+}

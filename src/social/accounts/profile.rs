@@ -19,6 +19,7 @@ use crate::social::model::post::{Post, Visibility};
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::{self, Syntax};
 use crate::social::moderation::{self, Hidden};
+use crate::social::roles;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names::{self, UserRow};
@@ -40,8 +41,13 @@ pub(crate) fn default_visibility(view: View<'_>, user: UserId) -> Option<Visibil
 
 /// The profile of an account, as the viewer sees it.
 pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
+    if moderation::is_suspended(viewer.view.rows, user) { None } else { read_unmoderated(viewer, user) }
+}
+
+/// [`read`], even if the account is suspended.
+pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     let (view, is_own) = (viewer.view, user == viewer.user);
-    let (since, _) = registration(view, user)?;
+    let (since, _) = view.registration(user)?;
     let (hidden, follows, key) = (Hidden::new(view.rows), Follows::new(view), RecordKey::Account(user));
     let locked = view.is_on(user, Collection::Locked, &RecordKey::Own);
 
@@ -76,6 +82,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         follow_requests: if is_own && locked { count_follows(true) } else { 0 },
         avatar: picture(Collection::Avatar),
         header: picture(Collection::Header),
+        role: roles::of(view, user),
+        admin_offer: (is_own && roles::is_offered(view, user)).then_some(true),
     })
 }
 

@@ -116,6 +116,11 @@ impl Page<'_> {
         {
             return;
         }
+        if self.viewer.scope == Scope::Unrestricted
+            && matches!(&payload, Payload::Record(record) if record.collection.is_confidential())
+        {
+            return;
+        }
         let audience = audience(view.rows, &payload);
         if !self.viewer.may_know(user, audience.as_ref()) {
             return;

@@ -3,6 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::admin::Role;
 use super::files::MediaFiles;
 use super::post::Visibility;
 use super::tagged::positional;
@@ -90,6 +91,12 @@ pub struct Profile {
     /// The uploaded header picture.
     #[n(14)]
     pub header: Option<Box<MediaFiles>>,
+    /// Its role, if it is an admin or a moderator.
+    #[n(60)]
+    pub(crate) role: Option<Role>,
+    /// `Some(true)` if it may make itself the admin of a new site. Only in the viewer's own profile.
+    #[n(61)]
+    pub(crate) admin_offer: Option<bool>,
     /// The lowercase names of the accounts that the bio and the profile's fields mention. Never an empty list.
     #[n(20)]
     pub mentions: Option<Vec<String>>,

@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::acme;
+use super::admin;
 use super::host;
 use super::job;
 use super::personal;
@@ -274,6 +275,26 @@ collections! {
     FeaturedTag: Tag, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
     /// An account on the owner's profile.
     FeaturedAccount: Account, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
+    /// The role of an account.
+    Role: Account, typed::<admin::Role>(), Operators, Private, ("appoint", "appointed"), limits::VERSION_6;
+    /// Lets the first account of a new site make itself the admin.
+    AdminOffer: Account, Toggle, Operators, Local, ("make an offer to", "made an offer to"), limits::VERSION_6;
+    /// An entry of the audit log.
+    AuditLog: Id, typed::<admin::Event>(), Operators, Private, ("log", "logged"), limits::VERSION_6;
+    /// A report that the owner has filed.
+    Report: Id, typed::<admin::Report>(), Owner(limits::REPORTS_MAX), Private, ("report", "reported"), limits::VERSION_6;
+    /// What moderators have decided about a report.
+    ReportTriage: Id, typed::<admin::Triage>(), Operators, Private, ("decide", "decided"), limits::VERSION_6;
+    /// A text of the site, such as its name or its rules, by the name of the setting.
+    SiteSetting: Tag, typed::<admin::Text>(), Operators, Private, ("set", "set"), limits::VERSION_6;
+    /// An announcement to all users.
+    Announcement: Id, typed::<admin::Text>(), Operators, Private, ("announce", "announced"), limits::VERSION_6;
+    /// The owner has read an announcement.
+    AnnouncementDismissal: Id, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_6;
+    /// The owner's reaction to an announcement.
+    AnnouncementReaction: Id, Toggle, Owner(FEW), Private, ("react to", "reacted to"), limits::VERSION_6;
+    /// The emoji that the key of a reaction stands for.
+    ReactionName: Id, typed::<admin::Text>(), Operators, Private, ("name", "named"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -361,6 +382,11 @@ impl Collection {
     /// Whether it holds the cluster's own state, such as its members and certificates.
     pub(crate) fn is_of_cluster(self) -> bool {
         self.schema().access == Access::Cluster
+    }
+
+    /// Whether only moderators may read it. It may refer to restricted posts.
+    pub(crate) fn is_confidential(self) -> bool {
+        matches!(self, Self::Report | Self::ReportTriage | Self::AuditLog)
     }
 
     /// Whether exports include it.

@@ -5,6 +5,8 @@
 
 pub(crate) mod account;
 pub(crate) mod acme;
+pub(crate) mod admin;
+pub(crate) mod admin_views;
 pub(crate) mod attachment;
 pub(crate) mod collection;
 pub(crate) mod export;

@@ -146,7 +146,9 @@ impl Operation {
         match self {
             Self::Revision(revision) => revision.change.is_delete(),
             Self::Record(record) => {
-                record.value == Value::Off || matches!(record.collection, Collection::Remove | Collection::Suspend)
+                // A moderator's removal or suspension is logged first.
+                record.value == Value::Off
+                    || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
             }
             Self::RemoveFollower(_) => true,
             Self::Register(_) | Self::Post(_) => false,

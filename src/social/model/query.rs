@@ -3,6 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::admin::{AccountFilter, ReportFilter};
 use super::collection::Collection;
 use super::export::ExportCursor;
 use super::files::MediaId;
@@ -266,6 +267,34 @@ pub enum ListPart {
 
 positional!(ReadOnes, ListPart);
 
+/// A read for administration. A gateway sends it after it has checked the user's role.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum AdminQuery {
+    /// The site's settings and announcements.
+    #[n(0)]
+    Site,
+    /// The account with this name, even if it is suspended.
+    #[n(1)]
+    Account(#[n(0)] String),
+    /// One page of accounts, by the time of their registration.
+    #[n(2)]
+    Accounts(#[n(0)] AccountFilter, #[n(1)] TimeRange),
+    /// One page of reports.
+    #[n(3)]
+    Reports(#[n(0)] ReportFilter, #[n(1)] TimeRange),
+    /// One page of the audit log.
+    #[n(4)]
+    Log(#[n(0)] TimeRange),
+    /// One page of the removed posts that this moderator may see.
+    #[n(5)]
+    Removed(#[n(0)] UserId, #[n(1)] TimeRange),
+    /// The post with this timestamp, removed or not, if this moderator may see it.
+    #[n(6)]
+    Post(#[n(0)] UserId, #[n(1)] Hlc),
+}
+
 /// A read request.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -416,6 +445,9 @@ pub enum Query {
     /// The site's icon and custom emoji, as a value. Only for gateways and operators.
     #[n(22)]
     SitePictures,
+    /// A read for administration, as a value. Only for gateways and operators.
+    #[n(60)]
+    Admin(#[n(0)] AdminQuery),
     /// One page of the caller's records in a collection, after a key.
     #[n(34)]
     Records(#[n(0)] Collection, #[n(1)] Option<RecordKey>),
@@ -461,6 +493,7 @@ impl Query {
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
+            Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
             Self::ClusterRecords(..) | Self::Records(..) => false,
             Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
@@ -470,6 +503,7 @@ impl Query {
     /// Whether only a process of the cluster or an operator may send it.
     pub(crate) fn is_for_operators(&self) -> bool {
         matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..) | Self::SitePictures)
+            || matches!(self, Self::Admin(_))
             || self.reads_secrets()
     }
 

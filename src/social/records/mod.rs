@@ -15,7 +15,7 @@ use crate::social::model::text;
 use crate::social::posts::publish;
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{graph, scheduled, site, uploads};
+use crate::social::{graph, reports, roles, scheduled, site, uploads};
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -69,6 +69,9 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {
             graph::check_approval(cx, *follower, value)
         }
+        (Collection::Report, _, _) => reports::check(cx, record),
+        (Collection::Role, RecordKey::Account(user), Value::Typed(_)) => roles::check_grant(cx, *user),
+        (Collection::AdminOffer, _, Value::On) => roles::check_offer(cx),
         (Collection::Emoji, RecordKey::Tag(name), Value::Typed(_)) => site::check_emoji(cx, name),
         (_, _, _) if record.deletes_account_of(cx.user) => publish::check_nothing_left(cx),
         (_, _, _) => super::personal::check(cx, record),
@@ -125,6 +128,8 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
         // lock on the other side of a partition.
         (true, _) | (false, Locked) => is_import,
+        // The other side of a partition may hold the grant.
+        (false, Collection::Role) => is_import || is_cut_off,
         // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.
         (false, _) => is_import || (is_cut_off && (cx.rules.source == Source::Door || record.key == RecordKey::Own)),
     }

@@ -14,7 +14,7 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::model::collection::{Collection, KeyType};
-use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use crate::time::{Wall, micros};
@@ -65,6 +65,9 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
         (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
         (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],
         (Collection::Locked, _, true) => [Some(Topic::Locks), None, None],
+        (Collection::Report | Collection::AuditLog, _, _) if *value != Value::Off => {
+            [Some(Topic::Marked(operator_id(), *collection)), None, None]
+        }
         (_, RecordKey::Post(_), true) => [marked, None, None],
         (_, _, _) => [None, None, None],
     };

@@ -38,7 +38,7 @@ async fn authorization_server(visitor: Visitor) -> ApiResult {
         "token_endpoint": format!("{base}/oauth/token"),
         "app_registration_endpoint": format!("{base}/api/v1/apps"),
         "revocation_endpoint": format!("{base}/oauth/revoke"),
-        "scopes_supported": scopes::NAMES,
+        "scopes_supported": scopes::NAMES.as_slice(),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
         "code_challenge_methods_supported": ["S256"],

@@ -1,17 +1,16 @@
 //! The server's description and capabilities, which apps use to hide unsupported features.
 
+use axum::extract::Path;
 use axum::routing::get;
-use maud::html;
 use serde_json::{Value, json};
 
+use crate::client::v2::admin_model::SiteInfo;
 use crate::client::v2::{Query, QueryResponse, operator_id};
-use crate::time::Hlc;
 use crate::topology::{Readers, Registration};
-use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX};
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
 use crate::web::entities::attachment::original_url;
-use crate::web::entities::dates::time;
-use crate::web::entities::emoji;
-use crate::web::error::ApiResult;
+use crate::web::entities::{emoji, site};
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::login::registration_notice;
 use crate::web::response::json;
 use crate::web::server::caller::Visitor;
@@ -25,21 +24,27 @@ const DESCRIPTION: &str = "A microblog that does not go down. It supports posts 
 const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
      to your followers and the accounts that they mention, and direct messages only to the accounts that they mention. Only \
      you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
-     everything, including direct messages.";
+     everything, including direct messages. Moderators can read a post that one of its readers reports.";
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/instance", get(version_1))
         .route("/api/v2/instance", get(version_2))
-        .route("/api/v1/instance/extended_description", get(async || document(DESCRIPTION)))
+        .route("/api/v1/instance/extended_description", get(extended_description))
         .route("/api/v1/instance/privacy_policy", get(privacy_policy))
+        .route("/api/v1/instance/rules", get(rules))
+        .route("/api/v1/instance/terms_of_service", get(terms))
+        .route("/api/v1/instance/terms_of_service/{date}", get(terms_of_date))
+        .route("/api/gaggle/site", get(summary))
         .route("/api/v1/custom_emojis", get(custom_emojis))
         .route("/nodeinfo/2.0", get(node_info))
         .route("/health", get(async || "OK"))
 }
 
-async fn configuration(visitor: &Visitor) -> Value {
+async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
     let base = &*visitor.base;
+    let about = format!("{base}/about");
+    let terms = info.get("terms_of_service").map(|_| &about);
     let local = match visitor.gateway.topology.readers {
         Readers::Everybody => "public",
         Readers::People => "authenticated",
@@ -47,7 +52,7 @@ async fn configuration(visitor: &Visitor) -> Value {
     let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
     json!({
-        "urls": {"streaming": stream_url(base), "status": null, "about": base, "privacy_policy": null, "terms_of_service": null},
+        "urls": {"streaming": stream_url(base), "status": null, "about": about, "privacy_policy": about, "terms_of_service": terms},
         "vapid": {"public_key": push_key},
         "accounts": {
             "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
@@ -95,8 +100,24 @@ fn host(base: &str) -> &str {
     base.split_once("://").map_or(base, |(_, host)| host)
 }
 
-fn contact(visitor: &Visitor) -> &str {
-    visitor.gateway.topology.web.contact.as_deref().unwrap_or_default()
+fn contact<'a>(visitor: &'a Visitor, info: &'a SiteInfo) -> &'a str {
+    info.get("contact_email").or(visitor.gateway.topology.web.contact.as_deref()).unwrap_or_default()
+}
+
+/// The account that admins have named as the contact.
+async fn contact_account(visitor: &Visitor, info: &SiteInfo) -> ApiResult<Option<Value>> {
+    let Some(name) = info.get("contact_account") else { return Ok(None) };
+    let profile = visitor.gateway.client().profiles(Query::Profiles(vec![name.to_owned()])).await?.pop();
+    let pictures = visitor.gateway.site().await;
+    Ok(profile.map(|profile| account(&profile, &visitor.base, &pictures)))
+}
+
+fn title<'a>(visitor: &'a Visitor, info: &'a SiteInfo) -> &'a str {
+    info.name().unwrap_or(&visitor.gateway.topology.cluster)
+}
+
+fn description(info: &SiteInfo) -> &str {
+    info.get("description").unwrap_or(DESCRIPTION)
 }
 
 /// The number of users, and of posts.
@@ -125,12 +146,14 @@ async fn version_1(visitor: Visitor) -> ApiResult {
     let ((users, posts), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
     let (icon, _) = icon(&visitor).await;
+    let info = visitor.gateway.info().await;
+    let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
         "uri": host(base),
-        "title": visitor.gateway.topology.cluster,
-        "short_description": DESCRIPTION,
-        "description": DESCRIPTION,
-        "email": contact(&visitor),
+        "title": title(&visitor, &info),
+        "short_description": description(&info),
+        "description": description(&info),
+        "email": contact(&visitor, &info),
         "version": VERSION,
         "urls": {"streaming_api": stream_url(base)},
         "stats": {"user_count": users, "status_count": posts, "domain_count": 1},
@@ -139,9 +162,9 @@ async fn version_1(visitor: Visitor) -> ApiResult {
         "registrations": registration == Registration::Open,
         "approval_required": false,
         "invites_enabled": registration == Registration::Invite,
-        "configuration": configuration(&visitor).await,
-        "contact_account": null,
-        "rules": [],
+        "configuration": configuration(&visitor, &info).await,
+        "contact_account": contact_account,
+        "rules": site::rules(&info),
     }))
 }
 
@@ -149,18 +172,20 @@ async fn version_2(visitor: Visitor) -> ApiResult {
     let ((users, _), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
     let (icon, icon_description) = icon(&visitor).await;
+    let info = visitor.gateway.info().await;
+    let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
         "domain": host(base),
-        "title": visitor.gateway.topology.cluster,
+        "title": title(&visitor, &info),
         "version": VERSION,
         // Apps that expect a URL here fail on an empty string.
         "source_url": base,
-        "description": DESCRIPTION,
+        "description": description(&info),
         "usage": {"users": {"active_month": users}},
         "thumbnail": {"url": icon, "description": icon_description, "versions": {}},
         "icon": [{"src": icon, "size": format!("{0}x{0}", media::ICON_SIDE)}],
         "languages": ["en"],
-        "configuration": configuration(&visitor).await,
+        "configuration": configuration(&visitor, &info).await,
         "registrations": {
             "enabled": registration == Registration::Open,
             "invites_enabled": registration == Registration::Invite,
@@ -172,8 +197,8 @@ async fn version_2(visitor: Visitor) -> ApiResult {
         },
         "api_versions": {"mastodon": 2},
         "wrapstodon": null,
-        "contact": {"email": contact(&visitor), "account": null},
-        "rules": [],
+        "contact": {"email": contact(&visitor, &info), "account": contact_account},
+        "rules": site::rules(&info),
     }))
 }
 
@@ -182,11 +207,36 @@ async fn privacy_policy(visitor: Visitor) -> ApiResult {
         Readers::Everybody => "Anyone",
         Readers::People => "Every user of this server",
     };
-    document(&format!("{readers} {PRIVACY}"))
+    let info = visitor.gateway.info().await;
+    json(&site::document(&info, "privacy_policy", &format!("{readers} {PRIVACY}"), &visitor.base))
 }
 
-fn document(text: &str) -> ApiResult {
-    json(&json!({"updated_at": time(Hlc::ZERO), "content": html! { p { (text) } }.into_string()}))
+async fn extended_description(visitor: Visitor) -> ApiResult {
+    let info = visitor.gateway.info().await;
+    json(&site::document(&info, "about", description(&info), &visitor.base))
+}
+
+async fn rules(visitor: Visitor) -> ApiResult {
+    json(&site::rules(&*visitor.gateway.info().await))
+}
+
+async fn terms(visitor: Visitor) -> ApiResult {
+    json(&site::terms(&*visitor.gateway.info().await, &visitor.base).ok_or_else(ApiError::not_found)?)
+}
+
+/// Earlier terms are not served.
+async fn terms_of_date(visitor: Visitor, Path(date): Path<String>) -> ApiResult {
+    let terms = site::terms(&*visitor.gateway.info().await, &visitor.base);
+    json(&terms.filter(|terms| terms["effective_date"] == date).ok_or_else(ApiError::not_found)?)
+}
+
+/// What the web UI shows everywhere. Unlike in `instance`, a setting that is not set is `null`.
+async fn summary(visitor: Visitor) -> ApiResult {
+    let (info, pictures) = (visitor.gateway.info().await, visitor.gateway.site().await);
+    let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
+    json(
+        &json!({"name": info.name(), "description": info.get("description"), "icon": icon, "rules": site::rules(&info)}),
+    )
 }
 
 async fn node_info(visitor: Visitor) -> ApiResult {

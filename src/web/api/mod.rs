@@ -7,6 +7,8 @@
 
 mod access;
 mod accounts;
+mod admin;
+mod announcements;
 mod apps;
 mod cluster;
 mod common;
@@ -27,6 +29,7 @@ mod notifications;
 mod preferences;
 mod push;
 mod relationships;
+mod reports;
 mod scheduled;
 mod search;
 mod statuses;
@@ -49,6 +52,8 @@ fn resources() -> Routes {
     Routes::new()
         .merge(access::routes())
         .merge(accounts::routes())
+        .merge(admin::routes())
+        .merge(announcements::routes())
         .merge(apps::routes())
         .merge(cluster::routes())
         .merge(conversations::routes())
@@ -68,6 +73,7 @@ fn resources() -> Routes {
         .merge(preferences::routes())
         .merge(push::routes())
         .merge(relationships::routes())
+        .merge(reports::routes())
         .merge(scheduled::routes())
         .merge(search::routes())
         .merge(statuses::routes())

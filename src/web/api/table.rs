@@ -19,6 +19,19 @@ const NO_USER: Access = Public("none");
 
 const SIGN_UP: &[Rule] = &[Rule("agreement", Only::True, "signing up without agreeing to its rules")];
 
+const ADMIN_ACCOUNTS: &[Rule] = &[
+    Rule("email", Only::Empty, "finding accounts by email address"),
+    Rule("ip", Only::Empty, "finding accounts by IP address"),
+    Rule("invited_by", Only::Empty, "finding accounts by who invited them"),
+];
+
+const ADMIN_ACTION: &[Rule] = &[
+    Rule("warning_preset_id", Only::Empty, "warning presets"),
+    Rule("send_email_notification", Only::False, "notifying users of moderation by email"),
+];
+
+const REPORT: &[Rule] = &[Rule("collection_ids", Only::Empty, "collections")];
+
 const PROFILE: &[Rule] = &[
     Rule("avatar", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
     Rule("header", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
@@ -185,8 +198,38 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/v2/notifications/{group}", Scope("read:notifications"), &[]),
     Route("GET", "/api/v2/notifications/{group}/accounts", Scope("read:notifications"), &[]),
     Route("GET POST PUT DELETE", "/api/v1/push/subscription", Scope("push"), &[]),
+    // Administration. The handlers also require a role.
+    Route("GET", "/api/v1/admin/accounts", Scope("admin:read:accounts"), ADMIN_ACCOUNTS),
+    Route("GET", "/api/v2/admin/accounts", Scope("admin:read:accounts"), ADMIN_ACCOUNTS),
+    Route("GET", "/api/v1/admin/accounts/{id}", Scope("admin:read:accounts"), &[]),
+    Route("DELETE", "/api/v1/admin/accounts/{id}", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/v1/admin/accounts/{id}/action", Scope("admin:write:accounts"), ADMIN_ACTION),
+    Route("POST", "/api/v1/admin/accounts/{id}/enable", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/v1/admin/accounts/{id}/unsensitive", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/v1/admin/accounts/{id}/unsilence", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/v1/admin/accounts/{id}/unsuspend", Scope("admin:write:accounts"), &[]),
+    Route("GET", "/api/v1/admin/reports", Scope("admin:read:reports"), &[]),
+    Route("GET", "/api/v1/admin/reports/{id}", Scope("admin:read:reports"), &[]),
+    Route("PUT", "/api/v1/admin/reports/{id}", Scope("admin:write:reports"), &[]),
+    Route("POST", "/api/v1/admin/reports/{id}/assign_to_self", Scope("admin:write:reports"), &[]),
+    Route("POST", "/api/v1/admin/reports/{id}/reopen", Scope("admin:write:reports"), &[]),
+    Route("POST", "/api/v1/admin/reports/{id}/resolve", Scope("admin:write:reports"), &[]),
+    Route("POST", "/api/v1/admin/reports/{id}/unassign", Scope("admin:write:reports"), &[]),
+    Route("POST", "/api/gaggle/admin/announcements", Scope("admin:write"), &[]),
+    Route("PUT DELETE", "/api/gaggle/admin/announcements/{id}", Scope("admin:write"), &[]),
+    Route("GET", "/api/gaggle/admin/log", Scope("admin:read"), &[]),
+    Route("POST DELETE", "/api/gaggle/admin/offer", Scope("admin:write"), &[]),
+    Route("PUT DELETE", "/api/gaggle/admin/pictures/emoji/{name}", Scope("admin:write"), &[]),
+    Route("PUT DELETE", "/api/gaggle/admin/pictures/icon", Scope("admin:write"), &[]),
+    Route("GET", "/api/gaggle/admin/removed", Scope("admin:read"), &[]),
+    Route("PUT DELETE", "/api/gaggle/admin/removed/{id}", Scope("admin:write"), &[]),
+    Route("PUT DELETE", "/api/gaggle/admin/roles/{id}", Scope("admin:write"), &[]),
+    Route("GET", "/api/gaggle/admin/site", Scope("admin:read"), &[]),
+    Route("PATCH", "/api/gaggle/admin/site", Scope("admin:write"), &[]),
     // The server and its apps
-    Route("GET", "/api/v1/announcements", NO_USER, &[]),
+    Route("GET", "/api/v1/announcements", Scope("read profile read:accounts read:statuses"), &[]),
+    Route("POST", "/api/v1/announcements/{id}/dismiss", Scope("write:accounts"), &[]),
+    Route("PUT DELETE", "/api/v1/announcements/{id}/reactions/{name}", Scope("write:favourites"), &[]),
     Route("POST", "/api/v1/apps", NO_USER, &[]),
     Route("GET", "/api/v1/apps/verify_credentials", NO_USER, &[]),
     Route("GET", "/api/v1/custom_emojis", NO_USER, &[]),
@@ -199,8 +242,10 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/v1/instance/peers", NO_USER, &[]),
     Route("GET", "/api/v1/instance/privacy_policy", NO_USER, &[]),
     Route("GET", "/api/v1/instance/rules", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/terms_of_service", NO_USER, &[]),
+    Route("GET", "/api/v1/instance/terms_of_service/{date}", NO_USER, &[]),
     Route("GET", "/api/v1/instance/translation_languages", NO_USER, &[]),
-    Route("GET POST PUT DELETE", "/api/v1/reports", NO_USER, &[]),
+    Route("POST", "/api/v1/reports", Scope("write:reports"), REPORT),
     Route("GET", "/api/v1/trends", NO_USER, &[]),
     Route("GET", "/api/v1/trends/links", NO_USER, &[]),
     Route("GET", "/api/v1/trends/statuses", NO_USER, &[]),
@@ -209,6 +254,7 @@ const ROUTES: &[Route] = &[
     Route("GET", "/.well-known/nodeinfo", NO_USER, &[]),
     Route("GET", "/.well-known/oauth-authorization-server", NO_USER, &[]),
     Route("GET", "/.well-known/webfinger", Public("read:accounts"), &[]),
+    Route("GET", "/api/gaggle/site", NO_USER, &[]),
     Route("GET", "/health", NO_USER, &[]),
     Route("GET", "/nodeinfo/2.0", NO_USER, &[]),
     // Gaggle's own. The handlers of all but the status require a browser session.
@@ -219,12 +265,12 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/gaggle/status", Scope("read"), &[]),
 ];
 
-/// Whether a path fits a pattern, which has at most one placeholder.
+/// Whether a path fits a pattern. A placeholder stands for one segment, or for all further ones if it starts with `*`.
 fn fits(pattern: &str, path: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('{') else { return pattern == path };
-    let end = rest.split_once('}').map_or("", |(_, end)| end);
-    let value = path.strip_prefix(start).and_then(|path| path.strip_suffix(end));
-    value.is_some_and(|value| rest.starts_with('*') || !value.contains('/'))
+    let mut segments = path.split('/');
+    let has_all =
+        pattern.split('/').all(|part| segments.next().is_some_and(|own| part == own || part.starts_with('{')));
+    has_all && (segments.next().is_none() || pattern.contains("{*"))
 }
 
 /// The rows for a path. As in the router, a fixed segment takes precedence over a placeholder.

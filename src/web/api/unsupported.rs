@@ -12,12 +12,10 @@ use crate::web::server::state::Routes;
 
 /// Lists that anyone may read. All paths here are relative to `/api/`.
 const PUBLIC_LISTS: &[&str] = &[
-    "v1/announcements",
     "v1/instance/activity",
     "v1/instance/domain_blocks",
     "v1/instance/languages",
     "v1/instance/peers",
-    "v1/instance/rules",
     "v1/trends",
     "v1/trends/links",
     "v1/trends/statuses",
@@ -32,8 +30,7 @@ const USER_LISTS: &[(&str, Option<&str>)] =
 const ACCOUNT_LISTS: &[&str] = &["identity_proofs"];
 
 /// Resources that never exist (404) and cannot be created (422).
-const RESOURCES: &[(&str, &str)] =
-    &[("v1/reports", "reports. Contact an administrator instead"), ("v1/statuses/{id}/interaction_policy", "quotes")];
+const RESOURCES: &[(&str, &str)] = &[("v1/statuses/{id}/interaction_policy", "quotes")];
 
 /// Actions that a user can POST.
 const ACTIONS: &[(&str, &str)] = &[("v1/statuses/{id}/translate", "translations")];

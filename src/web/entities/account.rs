@@ -16,7 +16,7 @@ use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment::original_url;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::day;
-use crate::web::entities::emoji;
+use crate::web::entities::{emoji, role};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 
@@ -160,7 +160,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "feature_approval": Approval::DENIED,
         "noindex": !preferences.discoverable,
         "emojis": emojis,
-        "roles": [],
+        "roles": role::badges(profile.role),
         "fields": fields(profile, &preferences, base),
         "moved": null,
         "suspended": false,
@@ -201,12 +201,11 @@ pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) ->
         "discoverable": preferences.discoverable,
         "indexable": true,
     });
-    let role =
-        json!({"id": "-99", "name": "", "permissions": "0", "color": "", "highlighted": false, "collection_limit": 0});
     let mut account = account(profile, base, site);
     if let Value::Object(account) = &mut account {
         account.insert("source".to_owned(), source);
-        account.insert("role".to_owned(), role);
+        account.insert("role".to_owned(), role::role(profile.role));
+        account.extend(profile.admin_offer.map(|offer| ("admin_offer".to_owned(), Value::Bool(offer))));
     }
     account
 }

@@ -4,6 +4,7 @@
 //! These functions only format what the cluster has returned. They do no I/O.
 
 pub(crate) mod account;
+pub(crate) mod admin;
 mod approval;
 pub(crate) mod attachment;
 mod content;
@@ -13,5 +14,7 @@ pub(crate) mod emoji;
 pub(crate) mod filter;
 pub(crate) mod notification;
 pub(crate) mod relationship;
+pub(crate) mod role;
+pub(crate) mod site;
 pub(crate) mod status;
 pub(crate) mod tag;

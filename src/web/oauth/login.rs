@@ -16,6 +16,7 @@ use crate::web::server::browser::{cookie, is_loopback, is_same_origin};
 use crate::web::server::caller::{Caller, Visitor};
 use crate::web::server::passwords::check_length;
 use crate::web::server::rate_limits::Principal;
+use crate::web::server::staff;
 use crate::web::server::state::Gateway;
 use crate::web::token::Token;
 
@@ -124,6 +125,10 @@ pub(crate) async fn sign_up(visitor: &Visitor, credentials: &Credentials, token:
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
         client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
     }
-    client.write(Operation::register_with(name, invite)).await?;
+    let is_first = staff::is_new_site(gateway).await;
+    let registered = client.write(Operation::register_with(name, invite)).await?;
+    if is_first {
+        staff::offer_admin(gateway, registered.accepted.user).await;
+    }
     Ok(())
 }

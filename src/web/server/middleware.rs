@@ -40,7 +40,8 @@ const UPLOAD_STALL: Duration = Duration::from_secs(60);
 /// How much of a rejected upload is read and discarded, so that the app gets as far as reading the error.
 const UPLOAD_DROPPED_MAX: usize = 256 << 20;
 /// The starts of the paths whose handlers read multipart bodies themselves.
-const UPLOAD_PATHS: [&str; 3] = ["/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
+const UPLOAD_PATHS: &[&str] =
+    &["/api/gaggle/admin/pictures/", "/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
 
 /// The response headers that a web app at another origin may read.
 const EXPOSED_HEADERS: &str =

@@ -13,6 +13,7 @@ mod rate_headers;
 pub(crate) mod rate_limits;
 pub(crate) mod restart;
 mod site_cache;
+pub(crate) mod staff;
 pub(crate) mod state;
 pub(crate) mod tls;
 pub(crate) mod upload_slots;

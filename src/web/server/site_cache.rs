@@ -1,4 +1,4 @@
-//! A short-lived copy of the site's icon and custom emoji, which every status and account may refer to.
+//! Short-lived copies of what admins set for the whole site, which many responses refer to.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,24 +6,24 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::client::v2::{Client, SitePictures};
+use crate::client::ClientError;
 
-/// How long the copy is used before it is read again.
+/// How long a copy is used before it is read again.
 const TTL: Duration = Duration::from_secs(2);
 /// How long a request waits for that.
 const WAIT: Duration = Duration::from_secs(1);
 
-/// The pictures, and when they were last asked for.
+/// A value, and when it was last asked for.
 #[derive(Debug, Default)]
-pub(super) struct SiteCache(Mutex<(Option<Instant>, Arc<SitePictures>)>);
+pub(super) struct SiteCache<T>(Mutex<(Option<Instant>, Arc<T>)>);
 
-impl SiteCache {
-    /// The pictures, in the same allocation for as long as they do not change. If the cluster is unavailable or too old
-    /// to have any, it returns the last known ones: no request should fail over them.
-    pub(super) async fn get(&self, client: &Client) -> Arc<SitePictures> {
+impl<T: PartialEq> SiteCache<T> {
+    /// The value, in the same allocation for as long as it does not change. If the cluster is unavailable or too old to
+    /// have one, it returns the last known value: no request should fail over it.
+    pub(super) async fn get(&self, read: impl Future<Output = Result<T, ClientError>>) -> Arc<T> {
         let (asked, known) = &mut *self.0.lock().await;
         if asked.is_none_or(|at| at.elapsed() >= TTL) {
-            if let Ok(Ok(current)) = timeout(WAIT, client.site_pictures()).await
+            if let Ok(Ok(current)) = timeout(WAIT, read).await
                 && current != **known
             {
                 *known = Arc::new(current);
@@ -31,5 +31,10 @@ impl SiteCache {
             *asked = Some(Instant::now());
         }
         Arc::clone(known)
+    }
+
+    /// Makes the next request read the value again.
+    pub(super) async fn expire(&self) {
+        self.0.lock().await.0 = None;
     }
 }

@@ -11,6 +11,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
+use crate::client::v2::admin_model::{AdminQuery, SiteInfo};
 use crate::client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
 use crate::files::Files;
@@ -57,7 +58,8 @@ pub(crate) struct Gateway {
     pub(crate) upload_slots: UploadSlots,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
-    site: SiteCache,
+    site: SiteCache<SitePictures>,
+    info: SiteCache<SiteInfo>,
 }
 
 impl Gateway {
@@ -85,12 +87,25 @@ impl Gateway {
             file_cache: FileCache::default(),
             file_lookups: SharedLookups::default(),
             site: SiteCache::default(),
+            info: SiteCache::default(),
         }
     }
 
     /// The site's icon and custom emoji, up to a few seconds old.
     pub(crate) async fn site(&self) -> Arc<SitePictures> {
-        self.site.get(&self.client).await
+        // Most callers never start their lookup, so it must not make their future large.
+        self.site.get(async { Box::pin(self.client.site_pictures()).await }).await
+    }
+
+    /// The site's settings and announcements, up to a few seconds old.
+    pub(crate) async fn info(&self) -> Arc<SiteInfo> {
+        self.info.get(async { Box::pin(self.client.admin_query::<SiteInfo>(AdminQuery::Site)).await }).await
+    }
+
+    /// Drops the site's pictures and settings from the caches, after a change.
+    pub(crate) async fn forget_site(&self) {
+        self.site.expire().await;
+        self.info.expire().await;
     }
 
     /// The cluster's public VAPID key; empty before cluster version 6.

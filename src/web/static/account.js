@@ -4,6 +4,7 @@ import { html } from "./vendor/preact-htm.js";
 import { leave } from "./access.js";
 import { Menu } from "./dialog.js";
 import { go } from "./router.js";
+import { isStaff } from "./site.js";
 
 const ITEMS = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],
@@ -13,7 +14,10 @@ const ITEMS = [
   ["user", "Follow requests", () => go("/follow_requests")],
   ["mesh", "Cluster status", () => go("/mesh")],
   ["settings", "Settings", () => go("/settings")],
+  ["info", "About this site", () => go("/about")],
   ["logout", "Log out", leave],
 ];
 
-export const AccountMenu = () => html`<${Menu} label="Account menu" items=${ITEMS} />`;
+const ADMIN = ["shield", "Administration", () => go("/admin")];
+
+export const AccountMenu = () => html`<${Menu} label="Account menu" items=${isStaff() ? [ADMIN, ...ITEMS] : ITEMS} />`;

@@ -337,7 +337,7 @@ export function Compose({
         type="button"
         class="warn"
         data-action="warn"
-        aria-label="Content warning"
+        aria-label="Content warning, CW"
         aria-pressed=${String(isWarning)}
         title="Hide the post behind a content warning"
         onClick=${() => setWarning(!isWarning)}

@@ -8,6 +8,8 @@
  * @property {string} acct
  * @property {Emoji[]} emojis
  * @property {boolean} locked Whether new followers need approval.
+ * @property {{ id: string, name: string }} [role] Present only for the logged-in account.
+ * @property {boolean} [admin_offer] Whether the logged-in account may make itself the admin of a new site.
  * @property {{ privacy: Visibility, follow_requests_count?: number }} [source] Present only for the logged-in account.
  */
 

@@ -316,7 +316,7 @@ export function Feed({ list, label, empty, render, noun = "post" }) {
           : html`<span class="spoken">${news}</span>`
       }
     </div>
-    <div class="feed" role="feed" aria-label=${label} aria-busy=${String(isBusy)}>
+    <div class="feed" role=${ids.length > 0 ? "feed" : "group"} aria-label=${label} aria-busy=${String(isBusy)}>
       ${ids.map((id) => html`<${Arrival} key=${id} isNew=${list.arrived.has(id)}>${render(id)}<//>`)}
     </div>
     ${ids.length === 0 && !next && !isBusy && !error && html`<div class="empty">${empty}</div>`}

@@ -7,6 +7,7 @@ import { mark } from "./icons.js";
 import { logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
+import { Tagline } from "./site.js";
 import { Choice } from "./top.js";
 
 /** Here a name is enough to register. */
@@ -60,7 +61,7 @@ export function Login({ children }) {
     <div class="welcome">
       ${mark()}
       <h1 tabindex="-1">${instance?.title ?? "Gaggle"}</h1>
-      <p>A microblog that does not go down.</p>
+      <${Tagline} />
     </div>
     <form class="form" onSubmit=${submit}>
       ${canRegister && html`<${Choice} options=${{ "Log in": false, "Create account": true }} chosen=${isNew} onChoose=${choose} />`}

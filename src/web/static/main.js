@@ -8,7 +8,7 @@ import { isReached, leaveDead } from "./api.js";
 import { Compose, dropRefused, write, writeAgain } from "./compose.js";
 import { useUnreadConversations, watchConversations } from "./conversations.js";
 import { Dialogs } from "./dialog.js";
-import { icon, mark } from "./icons.js";
+import { icon } from "./icons.js";
 import { listen, showKeys } from "./keys.js";
 import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
@@ -27,6 +27,7 @@ import { FollowRequests } from "./requests.js";
 import { place, start, useArrival } from "./router.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
+import { AdminOffer, Announcements, OnDemand, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site.js";
 import { Tag } from "./tag.js";
 import { Thread } from "./thread.js";
 import { Top } from "./top.js";
@@ -53,6 +54,7 @@ function Home() {
     <${Suggestions} />`;
   return html`
     <${Top} title="Home" />
+    <${AdminOffer} /><${Announcements} />
     <div class="compose-here"><${Compose} /></div>
     <${Feed} list=${list} label="Home" empty=${empty} render=${(id) => html`<${Post} id=${id} />`} />
   `;
@@ -82,6 +84,7 @@ const MARKED = {
 /** What an address shows, and what it is called in the window's title. */
 function open({ path, query, key }, account, mayRead, isKnown) {
   if (!isKnown) return ["Welcome", null];
+  if (path === "/about") return ["About", html`<${OnDemand} key="about" load=${() => import("./about.js")} />`];
   if (!mayRead) return ["Welcome", html`<${Login} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
   // A permanent link has a case-sensitive slug instead of a numeric id.
@@ -100,6 +103,7 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   if (!account) return ["Welcome", html`<${Login}><${Everybody} /><//>`];
   const personal = PERSONAL_VIEWS[path];
   if (personal) return [personal[0], html`<${PersonalView} key=${`${path}?${query}`} load=${personal[1]} query=${query} />`];
+  if (/^\/admin(\/|$)/.test(path)) return ["Administration", html`<${OnDemand} key="admin" load=${() => import("./admin.js")} />`];
   const marked = MARKED[path];
   if (marked) return [marked.title, html`<${Timeline} key=${path} isMine=${never} ...${marked} />`];
   switch (path) {
@@ -132,11 +136,11 @@ function NavLink({ to, sign, text, badge = 0 }) {
   </a>`;
 }
 
-function Navigation({ account, mayRead }) {
+function Navigation({ account, mayRead, name }) {
   const count = useSignal(unread);
   const messages = useUnreadConversations();
   return html`<nav class="main-nav" aria-label="Main">
-    <a class="brand" href="/">${mark()} <span class="label">Gaggle</span></a>
+    <a class="brand" href="/" aria-label=${name}><${SiteIcon} /> <span class="label" dir="auto">${name}</span></a>
     ${account && html`<${NavLink} to="/" sign="home" text="Home" />`}
     ${
       mayRead &&
@@ -153,6 +157,7 @@ function Navigation({ account, mayRead }) {
         <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text="Bookmarks" /></span>
         <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Cluster status" /></span>
         <span class="wide"><${NavLink} to="/settings" sign="settings" text="Settings" /></span>
+        ${isStaff() && html`<span class="wide"><${NavLink} to="/admin" sign="shield" text="Administration" /></span>`}
         <button class="button write" title="New post" data-action="write" onClick=${() => write()}>
           ${icon("edit")} <span class="label">New post</span>
         </button>
@@ -254,6 +259,7 @@ function useLive(account) {
     const leave = follow("user", (event, payload) => {
       if (event === "notification") takeNotification(payload);
       else home.take(event, payload);
+      takeAnnouncementEvent(event);
       if (event === "open" || (event === "delete" && isNoted(payload))) countUnread().catch(() => {});
     });
     // They may have been read elsewhere meanwhile.
@@ -280,6 +286,7 @@ function App() {
   const here = useSignal(place);
   const count = useSignal(unread);
   const instance = useSignal(service);
+  const name = useSignal(site).name ?? "Gaggle";
   const mayRead = Boolean(account) || isPublic(instance);
   // Before it is known who is here, and what strangers may do, nothing is shown that would go away again.
   const isKnown = Boolean(account) || (account === null && instance !== undefined);
@@ -290,8 +297,8 @@ function App() {
   useEffect(goOnLeaving, [account?.id]);
   const [title, body] = open(here, account, mayRead, isKnown);
   useLayoutEffect(() => {
-    document.title = `${account && count > 0 ? `(${shownCount(count)}) ` : ""}${title} · Gaggle`;
-  }, [title, count, account]);
+    document.title = `${account && count > 0 ? `(${shownCount(count)}) ` : ""}${title} · ${name}`;
+  }, [title, count, account, name]);
   useArrival(here);
   // Whoever has just come in goes on from the top.
   const before = useRef(account);
@@ -301,11 +308,11 @@ function App() {
   }, [account?.id]);
   return html`
     <a class="skip" href="#main" onClick=${toTitle}>Skip to content</a>
-    <${Navigation} account=${account} mayRead=${mayRead} />
+    <${Navigation} account=${account} mayRead=${mayRead} name=${name} />
     <main id="main" key=${account?.id} data-place=${here.path}><${Refused} /><${OnTheirWay} />${body}</main>
     <aside aria-label="Sidebar">
       ${mayRead && here.path !== "/search" && html`<${SearchField} />`} ${account && html`<${Suggestions} key=${account.id} isBeside />`}
-      <footer><button class="plain" onClick=${showKeys}>Keyboard shortcuts</button>${account && html` · <a href="/mesh">Cluster status</a>`}</footer>
+      <footer><a href="/about">About</a> · <button class="plain" onClick=${showKeys}>Keyboard shortcuts</button>${account && html` · <a href="/mesh">Cluster status</a>`}</footer>
     </aside>
     <${SessionCheck} /><${Dialogs}><${Connection} /><${Notice} /><//>
   `;
@@ -322,6 +329,7 @@ if (session === "no") setMe(null);
 else if (session || me.value) findMe();
 // A kept page does not say whether somebody is logged in.
 else findMe("");
+loadSite();
 render(html`<${App} />`, app);
 // Browsers allow it only where nobody in between can change it: with TLS, or on this machine.
 navigator.serviceWorker?.register("/service.js").catch(() => {});

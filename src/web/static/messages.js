@@ -77,7 +77,7 @@ export function Messages() {
       <button class="button" data-action="new-message" onClick=${() => writeMessage()}>New message</button>
     <//>
     <p class="view-note">${OPERATOR_NOTE}</p>
-    <div class="feed" role="feed" aria-label="Conversations" aria-busy=${String(!isLoaded)}>
+    <div class="feed" role=${items.length > 0 ? "feed" : "group"} aria-label="Conversations" aria-busy=${String(!isLoaded)}>
       ${items.map((conversation) => html`<${Row} key=${conversation.id} conversation=${conversation} />`)}
     </div>
     ${!isLoaded && html`<div class="end"><span class="busy" aria-hidden="true"></span></div>`}

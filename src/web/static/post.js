@@ -16,6 +16,7 @@ import { filtersOf, threadItem } from "./personal.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
+import { moderationItems } from "./site.js";
 import { Ago, fullTime } from "./time.js";
 import { VisibilityMark, canBoost } from "./visibility.js";
 
@@ -62,6 +63,7 @@ function menuOf(status) {
       ["mute", `Mute @${account.acct}`, () => shun(account, "mute")],
       threadItem(status),
       ["block", `Block @${account.acct}`, () => confirmBlock(account, () => shun(account, "block"))],
+      ...moderationItems(account, status),
     ];
   }
   return [

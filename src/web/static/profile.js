@@ -19,6 +19,7 @@ import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts
 import { ProfilePictures, isUploaded } from "./profile-pictures.js";
 import { RequestButtons } from "./requests.js";
 import { useSignal } from "./signal.js";
+import { moderationItems } from "./site.js";
 import { monthOf } from "./time.js";
 import { Top } from "./top.js";
 
@@ -119,6 +120,7 @@ function menuOf(account, relation) {
     ...accountItems(account, relation),
     relation.muting ? ["mute", "Unmute", () => change("unmute")] : ["mute", "Mute", () => change("mute")],
     relation.blocking ? ["block", "Unblock", () => change("unblock")] : ["block", "Block", block],
+    ...moderationItems(account),
   ];
 }
 
@@ -161,6 +163,7 @@ function Head({ account, setAccount, relation, setRelation }) {
     <p class="acct">
       @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
       ${relation?.muting && html`<span class="tag">Muted</span>`}
+      ${account.roles?.map((role) => html`<span class="tag">${role.name}</span>`)}
     </p>
     ${relation?.note && html`<p class="hint" dir="auto">Your note: ${relation.note}</p>`}
     <div class="text" dir="auto">${content(account.note, account.emojis)}</div>

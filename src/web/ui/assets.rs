@@ -3,7 +3,7 @@
 //! Asset URLs contain a hash of all files together, so browsers cache them forever and never mix two versions. Only the
 //! HTML page is fetched every time. It is served at each of the UI's own paths, such as `/@ann` and `/tags/tea`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::sync::LazyLock;
 
@@ -31,6 +31,8 @@ const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"))
 /// The paths that the web UI routes itself, apart from profiles, posts and hashtags.
 const UI_PATHS: &[&str] = &[
     "/",
+    "/about",
+    "/admin",
     "/bookmarks",
     "/conversations",
     "/everybody",
@@ -47,13 +49,13 @@ const UI_PATHS: &[&str] = &[
 ];
 
 /// Files that also have a fixed URL, because browsers and apps refer to them by it.
-const FIXED_PATHS: &[&str] = &["/header.png", "/manifest.webmanifest", "/page.css", "/service.js"];
+const FIXED_PATHS: &[&str] = &["/header.png", "/page.css", "/service.js"];
 
 /// The placeholder in `index.html` for the hash of the assets.
 const VERSION_MARK: &str = "{version}";
 /// The placeholder for whether the browser has a session cookie, which saves the UI a request.
 const SESSION_MARK: &str = "{session}";
-/// The placeholder for preload links to all modules, which save a round trip for each level of imports.
+/// The placeholder for preload links to the modules of the first view, which save a round trip for each level of imports.
 const MODULES_MARK: &str = "{modules}";
 
 /// The hash of all assets.
@@ -68,14 +70,22 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 /// `index.html`, with the placeholders filled in that are the same for every request.
 static PAGE: LazyLock<String> = LazyLock::new(|| {
     let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
-    let modules = FILES.iter().filter(|(name, _)| name.ends_with(".js") && !["main.js", "service.js"].contains(name));
-    // The modules in folders of their own are loaded on demand.
-    let modules = modules.filter(|(name, _)| !name.contains('/') || name.starts_with("vendor/"));
     let links = html! {
-        @for (name, _) in modules { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
+        @for name in static_imports("main.js") { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
     };
     text.replace(MODULES_MARK, &links.into_string()).replace(VERSION_MARK, &VERSION)
 });
+
+/// The modules that a module imports, directly or not. Those that it loads on demand with `import()` are not among them.
+fn static_imports(module: &'static str) -> BTreeSet<&'static str> {
+    let (mut found, mut unread) = (BTreeSet::new(), vec![module]);
+    while let Some(module) = unread.pop() {
+        let text = find(module).and_then(|bytes| std::str::from_utf8(bytes).ok()).unwrap_or_default();
+        let imports = ["from \"./", "import \"./"].into_iter().flat_map(|start| text.split(start).skip(1));
+        unread.extend(imports.filter_map(|rest| rest.split('"').next()).filter(|name| found.insert(*name)));
+    }
+    found
+}
 
 /// The text assets, compressed once. Assets are not rate limited, so serving one must be as cheap as rejecting a request.
 static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
@@ -178,7 +188,8 @@ async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Response {
 
 fn is_ui_path(path: &str) -> bool {
     // Feed readers probe these paths with `.rss` appended.
-    let is_list = ["/@", "/%40", "/tags/"].iter().any(|start| path.starts_with(start)) && !path.ends_with(".rss");
+    let is_list =
+        ["/@", "/%40", "/admin/", "/tags/"].iter().any(|start| path.starts_with(start)) && !path.ends_with(".rss");
     UI_PATHS.contains(&path) || is_list
 }
 

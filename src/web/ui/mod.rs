@@ -3,10 +3,11 @@
 mod assets;
 mod avatars;
 mod icon;
+mod manifest;
 
 use crate::web::server::state::Routes;
 
 /// The routes of the web UI, including the fallback for every unknown path.
 pub(crate) fn routes() -> Routes {
-    assets::routes().merge(avatars::routes()).merge(icon::routes())
+    assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes())
 }

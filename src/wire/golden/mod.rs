@@ -6,6 +6,7 @@
 mod tagged;
 mod v5;
 mod v6;
+mod v6_admin;
 mod v6_jobs;
 mod v6_personal;
 

@@ -167,6 +167,8 @@ fn responses() -> Vec<QueryResponse> {
         follow_requests: 4,
         avatar: None,
         header: None,
+        role: None,
+        admin_offer: None,
         mentions: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tokio::task::block_in_place;
 
-use super::{Reply, act, authorize, code_of, cookie_of, log_in, register_app, send, start, with_token};
+use super::{Reply, act, authorize, code_of, cookie_of, log_in, register_app, send, start, with_scopes, with_token};
 use crate::harness::App;
 use crate::harness::app::text;
 use crate::media::samples;
@@ -84,7 +84,7 @@ fn fill(text: &str, names: &Names) -> String {
 fn request(ann: &App, row: &Row, names: &Names, parameters: &str) -> Reply {
     let id = match row.path.split('/').nth(3) {
         Some("accounts") if row.method == "GET" => "{ann}",
-        Some("accounts") => "{bobby}",
+        Some("accounts" | "admin") => "{bobby}",
         Some("notifications") => "{notification}",
         _ => "{post}",
     };
@@ -143,7 +143,7 @@ fn check_parameters(ann: &App, names: &Names) {
 /// Each route accepts a token with only its scope, and rejects one with every unrelated scope.
 fn check_scopes(ann: &App, anonymous: &App) {
     let (rows, cookie) = (rows(), cookie_of(&log_in(ann, "")));
-    let app = register_app(anonymous, "urn:x", "read+write+follow+push+profile");
+    let app = register_app(anonymous, "urn:x", "read+write+follow+push+profile+admin:read+admin:write");
     let token = |scope: &str| {
         let allowed = authorize(anonymous, &cookie, &format!("{app}&scope={scope}"));
         let form = format!("{app}&grant_type=authorization_code&code={}", code_of(&allowed));
@@ -159,7 +159,8 @@ fn check_scopes(ann: &App, anonymous: &App) {
         // Mastodon's server accepts these in place of `read:statuses` at some routes.
         let is_related =
             |other: &str| *scope == "read:statuses" && ["read:accounts", "read:notifications"].contains(&other);
-        let others: Vec<&str> = granular.iter().copied().filter(|other| other != scope && !is_related(other)).collect();
+        let is_other = |other: &&str| !scope.starts_with(*other) && !is_related(other);
+        let others: Vec<&str> = granular.iter().copied().filter(is_other).collect();
         let (only, without) = (token(scope), token(&others.join("+")));
         for row in rows.iter().filter(|row| row.scope == *scope) {
             assert!(![401, 403, 405].contains(&status(&only, row)), "{} {} with {scope}", row.method, row.path);
@@ -172,13 +173,8 @@ fn check_scopes(ann: &App, anonymous: &App) {
         let is_allowed = row.scope == "-" || is_relationship;
         if row.path != "/oauth/revoke" {
             assert_eq!(status(&follow, row) != 403, is_allowed, "{} {} with follow", row.method, row.path);
-            assert_eq!(
-                status(&all, row) == 403,
-                ["session", "push"].contains(&row.scope.as_str()),
-                "{} {}",
-                row.method,
-                row.path
-            );
+            let is_reserved = ["session", "push"].contains(&row.scope.as_str()) || row.scope.starts_with("admin:");
+            assert_eq!(status(&all, row) == 403, is_reserved, "{} {}", row.method, row.path);
         }
     }
     let [posts, notifications] = ["read:statuses", "read:notifications"].map(token);
@@ -229,10 +225,11 @@ async fn every_documented_scope_and_parameter_works_or_is_rejected() {
     let register = |name| block_in_place(|| App::register(anonymous.doors.clone(), name));
     let (ann, others) = (register("ann"), ["bob", "bobby", "gone"].map(register));
     site.gaggle("A1", &["suspend", "gone", "--json"]).await.json();
+    site.gaggle("A1", &["admin", "grant", "ann", "--json"]).await.json();
     block_in_place(|| {
         let names = populate(&ann, &others);
         check_flows(&ann, &others[0], &names);
-        check_parameters(&ann, &names);
+        check_parameters(&with_scopes(&ann, "read+write+push+admin:read+admin:write"), &names);
         check_scopes(&ann, &anonymous);
     });
 }

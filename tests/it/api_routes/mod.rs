@@ -2,6 +2,7 @@
 //!
 //! Each test has one process behind a declared proxy, so that its base URL is HTTPS.
 
+mod admin;
 mod documented;
 mod jobs;
 mod oauth;
@@ -105,23 +106,35 @@ fn code_of(reply: &Reply) -> &str {
     code.split('&').next().unwrap()
 }
 
+/// The same user with a token that has these scopes.
+fn with_scopes(user: &App, scopes: &str) -> App {
+    let anonymous = with_token(user, "");
+    let app = register_app(&anonymous, "urn:x", scopes);
+    let allowed = authorize(&anonymous, &cookie_of(&log_in(user, "")), &format!("{app}&scope={scopes}"));
+    let form = format!("{app}&grant_type=authorization_code&code={}", code_of(&allowed));
+    with_token(user, &text(&send(&anonymous, "POST", "/oauth/token", &[], form).json["access_token"]))
+}
+
 /// Starts a site at cluster version 5, and returns it with an anonymous client.
 async fn start() -> (Site, App) {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
     let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
     site.start(&["A1"]).await;
     let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
-    tokio::task::block_in_place(|| {
-        anonymous.get("/api/v2/instance");
-        let (app, deadline) = (register_app(&anonymous, "urn:x", "read"), Instant::now() + PATIENCE);
-        // Before that version, an app's token holds its secret.
-        let token = || send(&anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
-        while text(&token().json["access_token"]).contains(app.rsplit('=').next().unwrap()) {
-            assert!(Instant::now() < deadline, "the cluster version does not rise");
-            thread::sleep(10 * LOOK);
-        }
-    });
+    tokio::task::block_in_place(|| wait_for_current_version(&anonymous));
     (site, anonymous)
+}
+
+/// Waits until a new cluster has raised its version, which it does in one step.
+pub(crate) fn wait_for_current_version(anonymous: &App) {
+    anonymous.get("/api/v2/instance");
+    let (app, deadline) = (register_app(anonymous, "urn:x", "read"), Instant::now() + PATIENCE);
+    // Before version 5, an app's token holds its secret.
+    let token = || send(anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
+    while text(&token().json["access_token"]).contains(app.rsplit('=').next().unwrap()) {
+        assert!(Instant::now() < deadline, "the cluster version does not rise");
+        thread::sleep(10 * LOOK);
+    }
 }
 
 /// What needs cluster version 5 falls back to the released behaviour in an older cluster.

@@ -3,6 +3,7 @@
 //! Each stream has its own feed, which survives any failover behind this gateway. Every event carries a cursor, and a stream
 //! that resumes from it misses nothing, at any gateway. Browsers send it as `Last-Event-ID`, other clients as `since`.
 
+mod announcements;
 mod socket;
 mod sse;
 mod subscription;

@@ -14,6 +14,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use crate::convert;
+use crate::web::api::streaming::announcements::Watcher;
 use crate::web::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::caller::Caller;
@@ -147,16 +148,30 @@ async fn deliver(caller: Caller, subscription: Subscription, events: mpsc::Sende
             return;
         }
     };
+    let mut announcements = Watcher::new(&caller, &subscription.stream).await;
     if subscription.since.as_deref() == Some("") {
         let cursor = convert::to_text(feed.cursor());
         let event = json!({"stream": subscription.names(), "event": "open", "payload": "", "cursor": cursor});
         let _ = events.send(event.to_string()).await;
     }
-    while let Some(Event { kind, payload, cursor }) = next(&caller, &subscription, &mut feed).await {
-        let event = json!({"stream": subscription.names(), "event": kind, "payload": payload, "cursor": cursor});
-        if events.send(event.to_string()).await.is_err() {
-            return;
+    let delivering = async {
+        while let Some(Event { kind, payload, cursor }) = next(&caller, &subscription, &mut feed).await {
+            let event = json!({"stream": subscription.names(), "event": kind, "payload": payload, "cursor": cursor});
+            if events.send(event.to_string()).await.is_err() {
+                return;
+            }
         }
+    };
+    let announcing = async {
+        while !events.is_closed() {
+            let (kind, payload) = announcements.next(&caller).await;
+            let event = json!({"stream": subscription.names(), "event": kind, "payload": payload});
+            let _ = events.send(event.to_string()).await;
+        }
+    };
+    tokio::select! {
+        () = delivering => {}
+        () = announcing => {}
     }
     let _ = events.send(json!({"error": "The stream has ended. Subscribe again", "status": 503}).to_string()).await;
 }

@@ -10,6 +10,7 @@ use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 
 use crate::convert;
+use crate::web::api::streaming::announcements::Watcher;
 use crate::web::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
 use crate::web::error::ApiResult;
 use crate::web::server::caller::Caller;
@@ -27,6 +28,7 @@ pub(super) async fn events(
     subscription.stream = path.replace('/', ":");
     subscription.since = last.or(subscription.since);
     let mut feed = subscription.open(&caller).await?;
+    let mut announcements = Watcher::new(&caller, &subscription.stream).await;
     // Many apps expect exactly two lines per event, so only clients that ask for the standard format get the `id` line.
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let has_ids = subscription.since.is_some() || accepted.contains("text/event-stream");
@@ -41,8 +43,15 @@ pub(super) async fn events(
                 let _ = sender.send(Ok::<_, Infallible>(if has_ids { event.id(cursor) } else { event })).await;
             }
         };
+        let announcing = async {
+            while !sender.is_closed() {
+                let (kind, payload) = announcements.next(&caller).await;
+                let _ = sender.send(Ok(SseEvent::default().event(kind).data(payload))).await;
+            }
+        };
         tokio::select! {
             () = delivering => {}
+            () = announcing => {}
             () = sender.closed() => {}
             () = access_revoked(&caller) => {}
         }

@@ -145,7 +145,7 @@ impl Query {
             Self::FollowedTags => Question::FollowedTags,
             Self::Totals => Question::Totals,
             Self::Jobs(..) | Self::AccountRecord(..) => return None,
-            Self::MediaFiles(..) | Self::MediaUsage(_) | Self::SitePictures => return None,
+            Self::MediaFiles(..) | Self::MediaUsage(_) | Self::Admin(_) | Self::SitePictures => return None,
             Self::RelatedByTime(..) | Self::FollowedTagsByTime(_) | Self::Directory { .. } | Self::AppToken(_) => {
                 return None;
             }

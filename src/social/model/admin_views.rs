@@ -1,0 +1,162 @@
+//! Administration: what its queries return, and the keys of the records behind that.
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+
+use super::account::Profile;
+use super::admin::{Event, Report, Triage};
+use super::record::key_of;
+use super::response::PostView;
+use crate::id::UserId;
+use crate::time::Hlc;
+
+impl Triage {
+    /// The key of the triage of a report. Reporters choose their keys, so those alone may collide.
+    pub(crate) fn key(reporter: UserId, report: UserId) -> UserId {
+        key_of([reporter.0, report.0].concat())
+    }
+}
+
+/// An announcement with its reactions.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Announcement {
+    /// The time of its creation.
+    #[n(0)]
+    pub(crate) id: Hlc,
+    #[n(1)]
+    pub(crate) updated: Hlc,
+    #[n(2)]
+    pub(crate) text: String,
+    /// The number of accounts that reacted with each emoji.
+    #[n(3)]
+    pub(crate) reactions: BTreeMap<String, u32>,
+}
+
+impl Announcement {
+    /// The key of an announcement, and of its dismissals.
+    pub(crate) fn key(id: Hlc) -> UserId {
+        UserId((u128::from(id.0) << 64).to_be_bytes())
+    }
+
+    /// The id in the key of an announcement.
+    pub(crate) fn id_in(key: UserId) -> Hlc {
+        Hlc(key.0.first_chunk().copied().map_or(0, u64::from_be_bytes))
+    }
+
+    /// The key of a reaction. It starts with the id, so that one scan finds all reactions to an announcement.
+    pub(crate) fn reaction_key(id: Hlc, name: &str) -> UserId {
+        let mut key = key_of(name);
+        key.0[..8].copy_from_slice(&id.0.to_be_bytes());
+        key
+    }
+}
+
+/// A rule of the site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Rule<'a> {
+    /// Derived from the text, so that reordering the rules does not change what a report says.
+    pub(crate) id: u32,
+    pub(crate) text: &'a str,
+}
+
+/// What admins have written for the whole site.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct SiteInfo {
+    /// The settings by name, each with the timestamp of its last change.
+    #[n(0)]
+    pub(crate) settings: BTreeMap<String, (Hlc, String)>,
+    /// The oldest first.
+    #[n(1)]
+    pub(crate) announcements: Vec<Announcement>,
+}
+
+impl SiteInfo {
+    /// The text of a setting, if it is set.
+    pub(crate) fn get(&self, setting: &str) -> Option<&str> {
+        self.settings.get(setting).map(|(_, text)| text.as_str())
+    }
+
+    /// The site's name, if it is set.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.get("name")
+    }
+
+    /// The rules: one for each line of their setting.
+    pub(crate) fn rules(&self) -> impl Iterator<Item = Rule<'_>> {
+        // Apps parse the id as a signed 32-bit number.
+        let id = |text: &str| key_of(text).0.first_chunk().copied().map_or(0, u32::from_be_bytes) >> 1;
+        self.get("rules").unwrap_or_default().lines().map(move |text| Rule { id: id(text), text })
+    }
+}
+
+/// One page of a list, the newest item first.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Listing<T> {
+    #[n(0)]
+    pub(crate) found: Vec<(Hlc, T)>,
+    /// Whether the page ended at a limit, and not at the end of the list.
+    #[n(1)]
+    pub(crate) is_full: bool,
+}
+
+/// An account as moderators see it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct AccountView {
+    #[n(0)]
+    pub(crate) profile: Profile,
+    #[n(1)]
+    pub(crate) is_suspended: bool,
+}
+
+/// A report with everything that it refers to.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct ReportView {
+    /// The key of its triage.
+    #[n(0)]
+    pub(crate) key: UserId,
+    #[n(1)]
+    pub(crate) report: Report,
+    #[n(2)]
+    pub(crate) triage: Triage,
+    #[n(3)]
+    pub(crate) updated: Hlc,
+    #[n(4)]
+    pub(crate) reporter: AccountView,
+    #[n(5)]
+    pub(crate) target: AccountView,
+    #[n(6)]
+    pub(crate) assigned: Option<AccountView>,
+    #[n(7)]
+    pub(crate) resolved_by: Option<AccountView>,
+    /// The reported posts that still exist.
+    #[n(8)]
+    pub(crate) posts: Vec<ModeratedPost>,
+}
+
+/// A post as moderators see it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct ModeratedPost {
+    #[n(0)]
+    pub(crate) post: PostView,
+    #[n(1)]
+    pub(crate) is_removed: bool,
+}
+
+/// An entry of the audit log with the current names of its accounts.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct EventView {
+    #[n(0)]
+    pub(crate) event: Event,
+    #[n(1)]
+    pub(crate) by: Option<String>,
+    #[n(2)]
+    pub(crate) account: Option<String>,
+}

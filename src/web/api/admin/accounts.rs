@@ -1,0 +1,210 @@
+//! The admin API for accounts.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use crate::client::v2::{Collection, Operation, Role, Value};
+use crate::convert;
+use crate::web::api::admin::listing::{self, find_account};
+use crate::web::api::admin::reports;
+use crate::web::api::common::paging::PageParams;
+use crate::web::entities::{admin, role};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::params::Params;
+use crate::web::response::{empty_list, empty_object, json};
+use crate::web::server::staff::{Event, Moderator, Staff};
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/admin/accounts", get(list))
+        .route("/api/v2/admin/accounts", get(list))
+        .route("/api/v1/admin/accounts/{id}", get(show).delete(delete))
+        .route("/api/v1/admin/accounts/{id}/action", post(act))
+        .route("/api/v1/admin/accounts/{id}/unsuspend", post(unsuspend))
+        // No account is ever in the states that these end.
+        .route("/api/v1/admin/accounts/{id}/enable", post(show))
+        .route("/api/v1/admin/accounts/{id}/unsensitive", post(show))
+        .route("/api/v1/admin/accounts/{id}/unsilence", post(show))
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Status {
+    Active,
+    Pending,
+    Disabled,
+    Silenced,
+    Suspended,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Origin {
+    Local,
+    Remote,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Permissions {
+    Staff,
+}
+
+/// The filters of both versions of the list.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Filter {
+    status: Option<Status>,
+    active: Option<bool>,
+    pending: Option<bool>,
+    disabled: Option<bool>,
+    silenced: Option<bool>,
+    suspended: Option<bool>,
+    sensitized: Option<bool>,
+    origin: Option<Origin>,
+    remote: Option<bool>,
+    by_domain: Option<String>,
+    permissions: Option<Permissions>,
+    staff: Option<bool>,
+    role_ids: Vec<String>,
+    username: Option<String>,
+    display_name: Option<String>,
+}
+
+impl Filter {
+    /// Whether it asks for a status, by the parameter of version 2 or by the flag of version 1.
+    fn has(&self, status: Status, flag: Option<bool>) -> bool {
+        self.status == Some(status) || flag == Some(true)
+    }
+
+    fn is_pending(&self) -> bool {
+        self.has(Status::Pending, self.pending)
+    }
+
+    /// Whether it asks for a kind of account that no site has.
+    fn is_empty(&self) -> bool {
+        self.origin == Some(Origin::Remote)
+            || self.by_domain.is_some()
+            || [self.remote, self.sensitized].contains(&Some(true))
+            || self.has(Status::Disabled, self.disabled)
+            || self.has(Status::Silenced, self.silenced)
+            || (self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended))
+    }
+
+    fn into_query(self) -> AccountFilter {
+        let is_suspended = self.has(Status::Suspended, self.suspended);
+        let is_staff = self.permissions.is_some() || self.staff == Some(true);
+        let roles = match self.role_ids.is_empty() {
+            true => is_staff.then(|| vec![Role::Moderator, Role::Admin]),
+            false => Some(self.role_ids.iter().filter_map(|id| role::with_id(id)).collect()),
+        };
+        // No name is that long, and the cluster's keys have a limit.
+        let shorten = |text: &str| text.trim().chars().take(100).collect::<String>();
+        AccountFilter {
+            is_suspended: (is_suspended || self.has(Status::Active, self.active)).then_some(is_suspended),
+            roles,
+            name: self.username.map(|name| shorten(name.trim().trim_start_matches('@'))),
+            display_name: self.display_name.as_deref().map(shorten),
+        }
+    }
+}
+
+async fn list(
+    Moderator(staff): Moderator,
+    uri: Uri,
+    Params((mut params, filter)): Params<(PageParams, Filter)>,
+) -> ApiResult {
+    if filter.is_empty() {
+        return Ok(empty_list());
+    }
+    if filter.is_pending() {
+        return Ok(empty_list());
+    }
+    // The links hold times of registration, but apps also page by the ids of accounts.
+    for cursor in [&mut params.max_id, &mut params.since_id, &mut params.min_id] {
+        if let Some(id) = cursor.0.map(|id| id.to_string()).filter(|id| id != "0" && ids::user_ref(id).is_some()) {
+            cursor.0 = Some(find_account(&staff, &id).await?.profile.since.0);
+        }
+    }
+    let range = listing::range(&params);
+    let page: Listing<AccountView> =
+        staff.operator().admin_query(AdminQuery::Accounts(filter.into_query(), range)).await?;
+    let (base, site) = (&staff.caller.base, staff.caller.gateway.site().await);
+    let accounts: Vec<_> =
+        page.found.iter().map(|(_, view)| admin::account(&view.profile, view.is_suspended, base, &site)).collect();
+    listing::respond(&staff, &uri, (range, &page), &accounts)
+}
+
+async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    respond(&staff, &find_account(&staff, &id).await?).await
+}
+
+async fn respond(staff: &Staff, view: &AccountView) -> ApiResult {
+    let site = staff.caller.gateway.site().await;
+    json(&admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site))
+}
+
+async fn delete(_: Moderator) -> ApiError {
+    ApiError::unsupported("deleting another user's account. Suspend it instead")
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Action {
+    None,
+    Sensitive,
+    Disable,
+    Silence,
+    Suspend,
+}
+
+#[derive(Deserialize)]
+struct ActionParams {
+    r#type: Action,
+    report_id: Option<String>,
+    /// The reason, which goes into the audit log.
+    text: Option<String>,
+}
+
+/// Suspends an account or records a note, and resolves the report that led to it.
+async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    let report = match &params.report_id {
+        Some(id) => Some(reports::find(&staff, id).await?),
+        None => None,
+    };
+    if report.as_ref().is_some_and(|(_, report)| report.report.account != profile.user) {
+        return Err(ApiError::invalid("The report is about another account"));
+    }
+    let reason = convert::plain(params.text.as_deref().unwrap_or_default());
+    let event = |action| Event::new(action).account(profile.user).detail(reason.trim());
+    match params.r#type {
+        Action::None => staff.log(event("review_account")).await?,
+        Action::Suspend => {
+            staff.check_outranks(&profile)?;
+            let op = Operation::set_account(Collection::Suspend, format!("~{}", profile.user), Value::On);
+            staff.act(event("suspend_account"), op).await?;
+            staff.caller.gateway.forget(&profile.name);
+        }
+        Action::Sensitive | Action::Disable | Action::Silence => {
+            return Err(ApiError::unsupported("this type of action. Use suspend or none"));
+        }
+    }
+    if let Some((id, report)) = &report {
+        reports::resolve(&staff, *id, report).await?;
+    }
+    Ok(empty_object())
+}
+
+async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    staff.check_outranks(&profile)?;
+    let op = Operation::set_account(Collection::Suspend, format!("~{}", profile.user), Value::Off);
+    staff.act(Event::new("unsuspend_account").account(profile.user), op).await?;
+    respond(&staff, &AccountView { profile, is_suspended: false }).await
+}

@@ -1,0 +1,73 @@
+//! What the admin resources share: pages, and lookups that include suspended accounts.
+
+use std::sync::Arc;
+
+use axum::http::Uri;
+use serde::Serialize;
+
+use crate::client::v2::admin_model::{AccountView, AdminQuery, Listing};
+use crate::client::v2::{PostView, TimeRange};
+use crate::time::{Hlc, Wall};
+use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::web::api::common::users::user_ref;
+use crate::web::entities::account::{Account, Accounts, named};
+use crate::web::entities::status;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::response::json;
+use crate::web::server::staff::Staff;
+
+const PAGE: PageSize = PageSize { default: 100, max: 200 };
+
+/// The requested page.
+pub(super) fn range(params: &PageParams) -> TimeRange {
+    params.page(PAGE).range()
+}
+
+/// Responds with the entities of a page, and the links to its neighbours.
+pub(super) fn respond<T>(
+    staff: &Staff,
+    uri: &Uri,
+    (range, listing): (TimeRange, &Listing<T>),
+    entities: &[impl Serialize],
+) -> ApiResult {
+    let at = |(at, _): &(Hlc, T)| *at;
+    let has_older = listing.is_full || range.after.is_some();
+    let links = Links::of_timestamps(listing.found.first().map(at), listing.found.last().filter(|_| has_older).map(at));
+    Ok(with_links(json(&entities)?, &staff.caller, uri, links))
+}
+
+/// The timestamp that is the id of a report, a post or an announcement. A malformed id is a 404.
+pub(super) fn timestamp(id: &str) -> ApiResult<Hlc> {
+    id.parse().map(Hlc).map_err(|_| ApiError::not_found())
+}
+
+/// The gateway's time.
+pub(super) fn now() -> Hlc {
+    Hlc::at(Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default()))
+}
+
+/// The account with this account id.
+pub(super) async fn find_account(staff: &Staff, id: &str) -> ApiResult<AccountView> {
+    Ok(staff.operator().admin_query(AdminQuery::Account(user_ref(id)?)).await?)
+}
+
+/// The accounts that the statuses of these posts refer to, including suspended authors.
+pub(super) async fn accounts_of(staff: &Staff, posts: &[&PostView]) -> ApiResult<Accounts> {
+    let (caller, names) = (&staff.caller, status::names(posts.iter().copied()));
+    let (mut accounts, site) = (caller.accounts(names).await?, caller.gateway.site().await);
+    for post in posts {
+        if named(&accounts, &post.author).is_some() {
+            continue;
+        }
+        let author = staff.operator().admin_query::<AccountView>(AdminQuery::Account(post.author.clone())).await;
+        match author.map_err(ApiError::from) {
+            Ok(author) => {
+                let author = Account::new(author.profile, &caller.base, Arc::clone(&site))?;
+                accounts.insert(post.author.to_lowercase(), Some(Arc::new(author)));
+            }
+            Err(error) if error.is_not_found() => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(accounts)
+}

@@ -1,0 +1,24 @@
+//! Administration: Mastodon's admin API for accounts and reports, and the web UI's own routes under `/api/gaggle/admin`.
+//!
+//! Handlers take a [`Moderator`](crate::web::server::staff::Moderator) or an [`Admin`](crate::web::server::staff::Admin),
+//! and write through [`Staff::act`](crate::web::server::staff::Staff::act), so that every change is in the audit log.
+
+mod accounts;
+mod listing;
+mod log;
+mod posts;
+mod reports;
+mod roles;
+mod site;
+
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .merge(accounts::routes())
+        .merge(log::routes())
+        .merge(posts::routes())
+        .merge(reports::routes())
+        .merge(roles::routes())
+        .merge(site::routes())
+}

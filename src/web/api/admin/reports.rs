@@ -1,0 +1,144 @@
+//! The admin API for reports.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
+use crate::client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
+use crate::time::Hlc;
+use crate::web::api::admin::listing;
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::reports::ClassificationParams;
+use crate::web::entities::admin::{self, Lookups};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids;
+use crate::web::params::Params;
+use crate::web::response::json;
+use crate::web::server::staff::{Event, Moderator, Staff};
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    let mut routes = Routes::new()
+        .route("/api/v1/admin/reports", get(list))
+        .route("/api/v1/admin/reports/{id}", get(show).put(classify));
+    let steps = [
+        ("assign_to_self", Step::Assign),
+        ("reopen", Step::Reopen),
+        ("resolve", Step::Resolve),
+        ("unassign", Step::Unassign),
+    ];
+    for (name, step) in steps {
+        let handler = move |moderator: Moderator, id: Path<String>| advance(moderator, id, step);
+        routes = routes.route(&format!("/api/v1/admin/reports/{{id}}/{name}"), post(handler));
+    }
+    routes
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Filter {
+    resolved: Option<bool>,
+    /// Together with `resolved`, it selects all reports.
+    unresolved: Option<bool>,
+    account_id: Option<String>,
+    target_account_id: Option<String>,
+}
+
+async fn list(
+    Moderator(staff): Moderator,
+    uri: Uri,
+    Params((params, filter)): Params<(PageParams, Filter)>,
+) -> ApiResult {
+    // The empty name matches no account.
+    let name = |id: Option<String>| id.map(|id| ids::user_ref(&id).unwrap_or_default());
+    let is_resolved = filter.resolved == Some(true);
+    let filter = ReportFilter {
+        is_resolved: (!is_resolved || filter.unresolved != Some(true)).then_some(is_resolved),
+        by: name(filter.account_id),
+        about: name(filter.target_account_id),
+    };
+    let range = listing::range(&params);
+    let page: Listing<ReportView> = staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?;
+    let reports = entities(&staff, &page.found).await?;
+    listing::respond(&staff, &uri, (range, &page), &reports)
+}
+
+async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec<serde_json::Value>> {
+    let mut posts: Vec<&PostView> = Vec::new();
+    for (_, report) in reports {
+        posts.extend(report.posts.iter().map(|found| &found.post));
+    }
+    let (accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
+    let (pictures, info) = (gateway.site().await, gateway.info().await);
+    let with = Lookups { base: &staff.caller.base, pictures: &pictures, info: &info, accounts: &accounts };
+    Ok(reports.iter().map(|(id, report)| admin::report(*id, report, &with)).collect())
+}
+
+/// The report with this id.
+pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)> {
+    let Hlc(id) = listing::timestamp(id)?;
+    let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
+    let query = AdminQuery::Reports(ReportFilter::default(), TimeRange { before, after, from_oldest: false, limit: 1 });
+    let mut page: Listing<ReportView> = staff.operator().admin_query(query).await?;
+    page.found.pop().ok_or_else(ApiError::not_found)
+}
+
+async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let report = find(&staff, &id).await?;
+    json(&entities(&staff, &[report]).await?.pop())
+}
+
+/// Stores a report's triage, if it has changed.
+async fn decide(staff: &Staff, (id, report): (Hlc, &ReportView), action: &str, triage: Triage) -> ApiResult<()> {
+    if triage != report.triage {
+        let event = Event::new(action).account(report.report.account).detail(ids::of_timestamp(id));
+        staff
+            .act(event, Operation::set(Collection::ReportTriage, RecordKey::Id(report.key), Value::of(&triage)))
+            .await?;
+    }
+    Ok(())
+}
+
+/// Resolves a report, unless somebody has done so.
+pub(super) async fn resolve(staff: &Staff, id: Hlc, report: &ReportView) -> ApiResult<()> {
+    let resolved = report.triage.resolved.or_else(|| Some((staff.user, listing::now())));
+    decide(staff, (id, report), "resolve_report", Triage { resolved, ..report.triage.clone() }).await
+}
+
+/// A change of a report's state.
+#[derive(Clone, Copy)]
+enum Step {
+    Assign,
+    Unassign,
+    Resolve,
+    Reopen,
+}
+
+async fn advance(Moderator(staff): Moderator, Path(id): Path<String>, step: Step) -> ApiResult {
+    let (at, report) = find(&staff, &id).await?;
+    let (found, triage) = ((at, &report), report.triage.clone());
+    match step {
+        Step::Assign => decide(&staff, found, "assign_report", Triage { assigned: Some(staff.user), ..triage }).await?,
+        Step::Unassign => decide(&staff, found, "unassign_report", Triage { assigned: None, ..triage }).await?,
+        Step::Reopen => decide(&staff, found, "reopen_report", Triage { resolved: None, ..triage }).await?,
+        Step::Resolve => resolve(&staff, at, &report).await?,
+    }
+    show(Moderator(staff), Path(id)).await
+}
+
+async fn classify(
+    Moderator(staff): Moderator,
+    Path(id): Path<String>,
+    Params(params): Params<ClassificationParams>,
+) -> ApiResult {
+    let (at, report) = find(&staff, &id).await?;
+    let before = report.triage.classification.as_ref().unwrap_or(&report.report.classification);
+    let classification = params.apply(before, &*staff.caller.gateway.info().await)?;
+    if classification != *before {
+        let triage = Triage { classification: Some(classification), ..report.triage.clone() };
+        decide(&staff, (at, &report), "classify_report", triage).await?;
+    }
+    show(Moderator(staff), Path(id)).await
+}

@@ -1,0 +1,95 @@
+//! Filing reports. Moderators read them through the admin API.
+
+use axum::http::HeaderMap;
+use axum::routing::post;
+use serde::Deserialize;
+
+use crate::client::text::graphemes;
+use crate::client::v2::admin_model::{Category, Classification, Report, SiteInfo};
+use crate::client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use crate::web::api::common::{posts, users};
+use crate::web::entities::account::account;
+use crate::web::entities::admin::own_report;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::json;
+use crate::web::server::caller::User;
+use crate::web::server::state::Routes;
+use crate::web::token::secret;
+use crate::{convert, limits};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/api/v1/reports", post(create))
+}
+
+/// The parameters that classify a report.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ClassificationParams {
+    category: Option<Category>,
+    rule_ids: Vec<String>,
+}
+
+impl ClassificationParams {
+    /// The classification after these parameters. Any rule makes it a violation, and only a violation has rules.
+    pub(super) fn apply(&self, before: &Classification, info: &SiteInfo) -> ApiResult<Classification> {
+        let mut rules = Vec::new();
+        for id in self.rule_ids.iter().filter(|id| !id.is_empty()) {
+            let rule = info.rules().find(|rule| rule.id.to_string() == *id);
+            rules.push(rule.ok_or_else(|| ApiError::invalid("Rule ids does not reference valid rules"))?.id);
+        }
+        rules.sort_unstable();
+        rules.dedup();
+        Ok(match self.category {
+            _ if !rules.is_empty() => Classification { category: Category::Violation, rules },
+            Some(category) if category != before.category => Classification { category, rules },
+            Some(_) | None => before.clone(),
+        })
+    }
+}
+
+#[derive(Deserialize)]
+struct ReportParams {
+    account_id: String,
+    #[serde(default)]
+    status_ids: Vec<String>,
+    comment: Option<String>,
+}
+
+async fn create(
+    User(caller): User,
+    headers: HeaderMap,
+    Params((params, classification)): Params<(ReportParams, ClassificationParams)>,
+) -> ApiResult {
+    let comment = convert::plain(params.comment.as_deref().unwrap_or_default()).trim().to_owned();
+    if graphemes(&comment) > limits::REPORT_COMMENT_CHARS_MAX {
+        let max = limits::REPORT_COMMENT_CHARS_MAX;
+        return Err(ApiError::invalid(format!("A comment can have at most {max} characters")));
+    }
+    if params.status_ids.len() > limits::REPORT_POSTS_MAX {
+        return Err(ApiError::invalid(format!("A report can have at most {} posts", limits::REPORT_POSTS_MAX)));
+    }
+    let target = users::find(&caller, &params.account_id).await?;
+    let classification = classification.apply(&Classification::default(), &*caller.gateway.info().await)?;
+    let (mut report, mut created) =
+        (Report { account: target.user, posts: Vec::new(), comment, classification }, Vec::new());
+    for id in &params.status_ids {
+        let post = posts::find(&caller.client, id).await?;
+        // The report shows the post to moderators, and the token's holder may be one of them.
+        caller.check_read_scope(&post)?;
+        if !report.posts.contains(&post.post_id()) {
+            report.posts.push(post.post_id());
+            created.push(post.details.created);
+        }
+    }
+    let value = Value::of(&report);
+    if matches!(&value, Value::Typed(bytes) if bytes.len() > limits::RECORD_BYTES_MAX) {
+        return Err(ApiError::invalid("The report is too long. Shorten the comment, or attach fewer posts"));
+    }
+    let given = headers.get("idempotency-key").filter(|key| !key.is_empty());
+    let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
+    let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
+    let written = caller.client.write(Operation::set(Collection::Report, RecordKey::Id(key), value)).id(id).await?;
+    let target = account(&target, &caller.base, &*caller.gateway.site().await);
+    json(&own_report(written.accepted.hlc, &report, &created, &target))
+}

@@ -1,0 +1,103 @@
+//! The `Report`, `Admin::Report` and `Admin::Account` entities, and the entries of the audit log.
+
+use serde_json::{Value, json};
+
+use crate::client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
+use crate::client::v2::{Profile, SitePictures};
+use crate::time::Hlc;
+use crate::web::entities::account::{self, Accounts, handle};
+use crate::web::entities::dates::time;
+use crate::web::entities::{role, site, status};
+use crate::web::ids;
+
+/// The `Admin::Account` entity. Gaggle stores no IP addresses, and has no limited or disabled accounts.
+pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePictures) -> Value {
+    let mut public = account::account(profile, base, site);
+    public["suspended"] = is_suspended.into();
+    json!({
+        "id": ids::of_user(profile.user),
+        "username": handle(&profile.name),
+        "domain": null,
+        "created_at": time(profile.since),
+        "email": "",
+        "ip": null,
+        "ips": [],
+        "locale": "en",
+        "invite_request": null,
+        "role": role::role(profile.role),
+        "confirmed": true,
+        "approved": true,
+        "disabled": false,
+        "silenced": false,
+        "sensitized": false,
+        "suspended": is_suspended,
+        "account": public,
+    })
+}
+
+/// The `Report` entity, which the reporter gets.
+pub(crate) fn own_report(id: Hlc, report: &Report, posts: &[Hlc], target: &Value) -> Value {
+    let rules: Vec<String> = report.classification.rules.iter().map(u32::to_string).collect();
+    json!({
+        "id": ids::of_timestamp(id),
+        "action_taken": false,
+        "action_taken_at": null,
+        "category": report.classification.category,
+        "comment": report.comment,
+        "forwarded": false,
+        "created_at": time(id),
+        "status_ids": posts.iter().copied().map(ids::of_timestamp).collect::<Vec<_>>(),
+        "collection_ids": [],
+        "rule_ids": (!rules.is_empty()).then_some(rules),
+        "target_account": target,
+    })
+}
+
+/// What reports are rendered with.
+pub(crate) struct Lookups<'a> {
+    pub(crate) base: &'a str,
+    pub(crate) pictures: &'a SitePictures,
+    pub(crate) info: &'a SiteInfo,
+    /// The accounts that the reported posts refer to.
+    pub(crate) accounts: &'a Accounts,
+}
+
+/// The `Admin::Report` entity. Each status has the further key `removed`.
+pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
+    let entity = |view: &AccountView| account(&view.profile, view.is_suspended, with.base, with.pictures);
+    let status = |found: &ModeratedPost| {
+        let mut status = serde_json::to_value(status::status(&found.post, with.accounts, with.base)?).ok()?;
+        status["removed"] = found.is_removed.into();
+        Some(status)
+    };
+    let classification = view.triage.classification.as_ref().unwrap_or(&view.report.classification);
+    let rules = with.info.rules().filter(|rule| classification.rules.contains(&rule.id));
+    json!({
+        "id": ids::of_timestamp(id),
+        "action_taken": view.triage.resolved.is_some(),
+        "action_taken_at": view.triage.resolved.map(|(_, at)| time(at)),
+        "category": classification.category,
+        "comment": view.report.comment,
+        "forwarded": false,
+        "created_at": time(id),
+        "updated_at": time(view.updated),
+        "account": entity(&view.reporter),
+        "target_account": entity(&view.target),
+        "assigned_account": view.assigned.as_ref().map(entity),
+        "action_taken_by_account": view.resolved_by.as_ref().map(entity),
+        "statuses": view.posts.iter().filter_map(status).collect::<Vec<_>>(),
+        "rules": rules.map(site::rule).collect::<Vec<_>>(),
+    })
+}
+
+/// An entry of the audit log.
+pub(crate) fn event(at: Hlc, view: &EventView) -> Value {
+    json!({
+        "id": ids::of_timestamp(at),
+        "created_at": time(at),
+        "by": view.by.as_deref().map(handle),
+        "action": view.event.action,
+        "account": view.account.as_deref().map(handle),
+        "detail": view.event.detail,
+    })
+}

@@ -1,0 +1,94 @@
+//! Extractors for moderators and admins. The gateway checks the role, and then acts as an operator on the user's behalf.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+
+pub(crate) use crate::client::v2::admin_model::Event;
+use crate::client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
+use crate::id::UserId;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Gateway;
+
+/// A user with a role.
+pub(crate) struct Staff {
+    pub(crate) caller: Caller,
+    pub(crate) user: UserId,
+    pub(crate) role: Role,
+}
+
+/// A moderator or an admin. Other users get 403.
+pub(crate) struct Moderator(pub(crate) Staff);
+
+/// An admin. Other users get 403.
+pub(crate) struct Admin(pub(crate) Staff);
+
+impl FromRequestParts<Arc<Gateway>> for Moderator {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        Staff::with_role(parts, gateway, Role::Moderator).await.map(Self)
+    }
+}
+
+impl FromRequestParts<Arc<Gateway>> for Admin {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        Staff::with_role(parts, gateway, Role::Admin).await.map(Self)
+    }
+}
+
+impl Staff {
+    async fn with_role(parts: &mut Parts, gateway: &Arc<Gateway>, least: Role) -> ApiResult<Self> {
+        let User(caller) = User::from_request_parts(parts, gateway).await?;
+        // The cached profile would outlive a revoked role or token, and the cluster checks neither for an operator.
+        let me = caller.client.profile(None).await?;
+        match me.role.filter(|role| *role >= least) {
+            Some(role) => Ok(Self { caller, user: me.user, role }),
+            None => Err(ApiError::new(StatusCode::FORBIDDEN, format!("This action needs the {} role", least.name()))),
+        }
+    }
+
+    /// A client that acts as an operator.
+    pub(crate) fn operator(&self) -> Client {
+        self.caller.gateway.client()
+    }
+
+    /// Performs a write as an operator, with an entry in the audit log. Returns whether it changed anything.
+    pub(crate) async fn act(&self, event: Event, op: Operation) -> ApiResult<bool> {
+        Ok(self.operator().write_logged(&Event { by: Some(self.user), ..event }, op).await?)
+    }
+
+    /// Adds an entry to the audit log, for an action that is not a single write.
+    pub(crate) async fn log(&self, event: Event) -> ApiResult<()> {
+        self.operator().log_event(&Event { by: Some(self.user), ..event }).await?;
+        Ok(())
+    }
+
+    /// Rejects an action against an account whose role is not lower, which includes the user's own.
+    pub(crate) fn check_outranks(&self, other: &Profile) -> ApiResult<()> {
+        if other.role < Some(self.role) {
+            return Ok(());
+        }
+        Err(ApiError::new(StatusCode::FORBIDDEN, "This action is not allowed against an equal or higher role"))
+    }
+}
+
+/// Whether the site has no account yet.
+pub(crate) async fn is_new_site(gateway: &Gateway) -> bool {
+    let take = |response| if let QueryResponse::Totals { accounts, .. } = response { Some(accounts) } else { None };
+    gateway.client().query(Query::Totals, take).await.is_ok_and(|accounts| accounts == 0)
+}
+
+/// Offers the admin role to the account that has just registered at a new site. If the cluster declines, operators can still
+/// grant the role.
+pub(crate) async fn offer_admin(gateway: &Gateway, user: UserId) {
+    let op = Operation::set_account(Collection::AdminOffer, format!("~{user}"), Value::On);
+    if let Err(error) = gateway.client().write(op).await {
+        tracing::info!(%error, "the first account is not offered the admin role: use `gaggle admin grant`");
+    }
+}
