@@ -19,6 +19,7 @@ mod admin;
 mod axe;
 mod drafts;
 mod driver;
+mod jobs;
 mod late;
 mod length;
 mod mistakes;

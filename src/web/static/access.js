@@ -12,6 +12,7 @@ import { PrivacySettings } from "./privacy.js";
 import { ProfilePictures } from "./profile-pictures.js";
 import { go } from "./router.js";
 import { Save } from "./save.js";
+import { PushSettings } from "./schedule.js";
 import { fullTime } from "./time.js";
 import { Top } from "./top.js";
 
@@ -297,6 +298,7 @@ export function Settings() {
       <${SingleKeys} />
       <p>Turn this off if you use speech input or trigger shortcuts by accident. This setting applies to this browser only.</p>
     </section>
+    <${PushSettings} />
     <${Hashtags} />
     <${Silenced} title="Muted users" list="mutes" action="unmute" text="Unmute" />
     <${Silenced} title="Blocked users" list="blocks" action="unblock" text="Unblock" />

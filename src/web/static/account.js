@@ -11,6 +11,7 @@ const ITEMS = [
   ["like", "Likes", () => go("/favourites")],
   ["list", "Lists", () => go("/lists")],
   ["mute", "Filters", () => go("/filters")],
+  ["clock", "Scheduled posts", () => go("/scheduled")],
   ["user", "Follow requests", () => go("/follow_requests")],
   ["mesh", "Cluster status", () => go("/mesh")],
   ["settings", "Settings", () => go("/settings")],

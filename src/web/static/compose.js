@@ -13,6 +13,7 @@ import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { keepPost, notice, signalOf } from "./posts.js";
+import { ScheduleField, schedule } from "./schedule.js";
 import { Signal, useSignal } from "./signal.js";
 import { mediaParams, sweep } from "./uploads.js";
 import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
@@ -191,6 +192,8 @@ export function Compose({
     draft.set(now);
     setEmptied(!now);
   };
+  const timeDraft = draftOf(`${purpose} time`);
+  const time = useSignal(timeDraft);
   const [isWarning, setWarning] = useState(Boolean(warning));
   const area = useRef();
   const about = useRef();
@@ -244,6 +247,16 @@ export function Compose({
       } finally {
         until.onabort = null;
       }
+    } else if (time) {
+      setBusy(true);
+      try {
+        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, ...(await mediaParams(media)) });
+      } catch (error) {
+        return notice.set(error.message);
+      } finally {
+        setBusy(false);
+      }
+      timeDraft.set("");
     } else {
       send({ text: written, warning: shown, reply: parent, visibility, media });
     }
@@ -346,8 +359,9 @@ export function Compose({
       </button>
       <${Count} length=${length} />
       <button class="button" data-action="send" disabled=${!canSend}>
-        ${changed ? "Save" : parent ? "Reply" : visibility === "direct" ? "Send" : "Post"}
+        ${changed ? "Save" : time ? "Schedule" : parent ? "Reply" : visibility === "direct" ? "Send" : "Post"}
       </button>
     </footer>
+    ${!only && html`<${ScheduleField} draft=${timeDraft} value=${time} isEnabled=${canSend} />`}
   </form>`;
 }

@@ -25,6 +25,7 @@ import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
 import { FollowRequests } from "./requests.js";
 import { place, start, useArrival } from "./router.js";
+import { ScheduledPosts } from "./schedule.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
 import { AdminOffer, Announcements, OnDemand, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site.js";
@@ -113,6 +114,8 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return ["Messages", html`<${Messages} />`];
     case "/follow_requests":
       return ["Follow requests", html`<${FollowRequests} />`];
+    case "/scheduled":
+      return ["Scheduled posts", html`<${ScheduledPosts} />`];
     case "/mesh":
       return ["Cluster status", html`<${Mesh} />`];
     case "/settings":

@@ -52,3 +52,19 @@ addEventListener("fetch", (event) => {
   // A link that lets somebody in works once.
   else if (request.mode === "navigate") event.respondWith(/^\/(login|oauth|api)\b/.test(pathname) ? ask(event) : open(event));
 });
+
+addEventListener("push", (event) => {
+  const { title, body, icon, notification_id: id } = event.data.json();
+  // A message may arrive twice, and then replaces itself.
+  event.waitUntil(registration.showNotification(title, { body, icon, tag: String(id) }));
+});
+
+async function openNotifications() {
+  const open = (await clients.matchAll({ type: "window" })).at(0);
+  await (open ? (await open.focus()).navigate("/notifications") : clients.openWindow("/notifications"));
+}
+
+addEventListener("notificationclick", (event) => {
+  event.notification.close();
+  event.waitUntil(openNotifications());
+});

@@ -43,6 +43,7 @@ const UI_PATHS: &[&str] = &[
     "/mesh",
     "/notifications",
     "/notifications/requests",
+    "/scheduled",
     "/search",
     "/settings",
     "/signup",

@@ -1,0 +1,71 @@
+//! Scheduled posts and push notifications in the web UI.
+
+use serde_json::json;
+
+use super::{PASSWORD, Page, in_browser};
+
+/// Replaces the browser's push service, which is on the internet. Nothing is sent to the endpoint.
+const FAKE_PUSH_SERVICE: &str = "
+    let current = null;
+    PushManager.prototype.getSubscription = async () => current;
+    PushManager.prototype.subscribe = async () => {
+        const pair = await crypto.subtle.generateKey({name: 'ECDH', namedCurve: 'P-256'}, true, ['deriveBits']);
+        const p256dh = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exportKey('raw', pair.publicKey))));
+        const [endpoint, keys] = [`https://localhost:${location.port}/push`, {p256dh, auth: btoa('sixteen bytes ok')}];
+        return current = {endpoint, toJSON: () => ({endpoint, keys}), unsubscribe: async () => current = null};
+    };";
+
+fn check_scheduling(ann: &Page, door: &str) {
+    ann.write(".compose-here textarea", "good morning");
+    ann.click(".compose-here [data-action=schedule]");
+    ann.open(door);
+    ann.wait_until("document.querySelector('main [data-action=send]')?.innerText === 'Schedule'");
+    ann.click("main [data-action=send]");
+    ann.wait_until("document.querySelector('.notice').innerText.includes('Scheduled for')");
+    ann.wait_until(
+        "!document.querySelector('.compose-here textarea').value && !document.querySelector('[name=scheduled_at]')",
+    );
+    ann.open(&format!("{door}/scheduled"));
+    ann.wait_until("document.querySelector('[data-scheduled] .text')?.innerText === 'good morning'");
+    ann.click("[data-action=move]");
+    ann.wait_for("dialog [name=scheduled_at]");
+    ann.ask("document.querySelector('dialog [name=scheduled_at]').value = '2090-06-15T12:00'");
+    ann.click("[data-action=save-time]");
+    ann.wait_until("document.querySelector('[data-scheduled] time').dateTime.startsWith('2090-06')");
+    ann.click("[data-action=discard]");
+    ann.click("dialog [data-action=confirm]");
+    ann.wait_until("document.querySelector('main .empty')");
+}
+
+fn check_push(ann: &Page, door: &str) {
+    let devtools = |cmd: &str, params| ann.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
+    let origin = format!("http://{door}");
+    devtools("Browser.grantPermissions", json!({"origin": origin, "permissions": ["notifications"]}));
+    ann.open(&format!("{door}/settings"));
+    ann.wait_for("[name=push]:enabled");
+    ann.ask(FAKE_PUSH_SERVICE);
+    ann.click("[name=push]");
+    ann.click("[data-about=push] [name=favourite]");
+    let stored = "(fetch('/api/v1/push/subscription').then((got) => got.json()).then((got) => window.stored = got), window.stored)";
+    ann.wait_until(&format!("{stored}?.standard && stored.alerts.mention && !stored.alerts.favourite"));
+
+    devtools("ServiceWorker.enable", json!({}));
+    let data = json!({"title": "bob mentioned you", "body": "hello", "notification_id": 7}).to_string();
+    devtools("ServiceWorker.deliverPushMessage", json!({"origin": origin, "registrationId": "0", "data": data}));
+    let shown =
+        "navigator.serviceWorker.ready.then((worker) => worker.getNotifications()).then((all) => window.shown = all)";
+    ann.wait_until(&format!("({shown}, window.shown?.[0]?.title === 'bob mentioned you')"));
+
+    ann.click("[name=push]:enabled");
+    ann.wait_until(&format!("{stored}.error"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
+    in_browser(|driver, door| {
+        let ann = Page::register(driver, door, "ann", PASSWORD);
+        check_scheduling(&ann, door);
+        check_push(&ann, door);
+    })
+    .await;
+}
