@@ -46,8 +46,8 @@ impl ScheduleParams {
     pub(super) fn time(&self, caller: &Caller) -> ApiResult<Option<Wall>> {
         let Some(text) = self.scheduled_at.as_deref().map(str::trim) else { return Ok(None) };
         let parsed = text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse());
-        let parsed =
-            parsed.map_err(|_| ApiError::invalid("scheduled_at must be a time such as 2040-01-31T18:00:00Z"))?;
+        // Clients compare this message with Mastodon's.
+        let parsed = parsed.map_err(|_| ApiError::unprocessable("Record invalid"))?;
         let at =
             u64::try_from(parsed.as_microsecond()).ok().filter(|at| (caller.client.time().0..TIME_MAX).contains(at));
         at.map(|at| Some(Wall(at))).ok_or_else(|| ApiError::invalid("scheduled_at must be in the future, before 2100"))

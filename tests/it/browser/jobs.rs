@@ -1,8 +1,13 @@
 //! Scheduled posts and push notifications in the web UI.
 
+use std::thread;
+use std::time::Duration;
+
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::{PASSWORD, Page, in_browser};
+use crate::harness::PATIENCE;
 
 /// Replaces the browser's push service, which is on the internet. Nothing is sent to the endpoint.
 const FAKE_PUSH_SERVICE: &str = "
@@ -51,10 +56,14 @@ fn check_push(ann: &Page, door: &str) {
 
     devtools("ServiceWorker.enable", json!({}));
     let data = json!({"title": "bob mentioned you", "body": "hello", "notification_id": 7}).to_string();
-    devtools("ServiceWorker.deliverPushMessage", json!({"origin": origin, "registrationId": "0", "data": data}));
-    let shown =
-        "navigator.serviceWorker.ready.then((worker) => worker.getNotifications()).then((all) => window.shown = all)";
-    ann.wait_until(&format!("({shown}, window.shown?.[0]?.title === 'bob mentioned you')"));
+    let shown = "return navigator.serviceWorker.ready.then((worker) => worker.getNotifications()).then((all) => all.map((one) => one.title))";
+    // Chromium drops a notification if they are listed before it is on the screen, so the message is repeated.
+    let deadline = Instant::now() + PATIENCE;
+    while ann.ask(shown) != json!(["bob mentioned you"]) {
+        assert!(Instant::now() < deadline, "no notification is shown");
+        devtools("ServiceWorker.deliverPushMessage", json!({"origin": origin, "registrationId": "0", "data": data}));
+        thread::sleep(Duration::from_secs(1));
+    }
 
     ann.click("[name=push]:enabled");
     ann.wait_until(&format!("{stored}.error"));
@@ -64,6 +73,9 @@ fn check_push(ann: &Page, door: &str) {
 async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
     in_browser(|driver, door| {
         let ann = Page::register(driver, door, "ann", PASSWORD);
+        // The key exists from cluster version 6 on.
+        let read = "fetch('/api/v2/instance').then((got) => got.json()).then((got) => window.site = got)";
+        ann.wait_until(&format!("({read}, window.site?.configuration.vapid.public_key)"));
         check_scheduling(&ann, door);
         check_push(&ann, door);
     })
