@@ -69,6 +69,8 @@ async fn a_scheduled_post_is_private_until_it_is_published_cancelled_or_rejected
     assert_eq!(send(&bob, "DELETE", &format!("/api/v1/statuses/{parent}"), &[], "").status, 200);
     let export = site.gaggle("A1", &["export"]).await.out;
     assert_eq!(export.matches("\"scheduled_post\"").count(), 3, "two posts and a tombstone: {export}");
+    let public = site.gaggle("A1", &["export", "--no-private-posts"]).await.out;
+    assert!(public.contains("bob") && !public.contains("scheduled_"), "{public}");
 
     hasten(&ann, &id).await;
     hasten(&ann, &orphan).await;
