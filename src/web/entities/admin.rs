@@ -11,6 +11,7 @@ use crate::web::entities::{role, site, status};
 use crate::web::ids;
 
 /// The `Admin::Account` entity. Gaggle stores no IP addresses, and has no limited or disabled accounts.
+#[expect(clippy::fn_params_excessive_bools, reason = "it is the value of one key")]
 pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePictures) -> Value {
     let mut public = account::account(profile, base, site);
     public["suspended"] = is_suspended.into();
