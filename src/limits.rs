@@ -91,6 +91,12 @@ pub(crate) const LINK_CHARS: usize = 23;
 pub(crate) const TEXT_BYTES_MAX: usize = 5_000;
 /// Posts that an account has pinned at one time. One more is rejected.
 pub(crate) const PINNED_MAX: usize = 100;
+/// The options of one poll.
+pub(crate) const POLL_OPTIONS_MAX: usize = 10;
+/// The characters of one option.
+pub(crate) const POLL_OPTION_CHARS_MAX: usize = 100;
+/// The seconds for which a poll may stay open: a month.
+pub(crate) const POLL_SECONDS_MAX: u32 = 2_629_746;
 /// Spellings of one hashtag that a read merges, such as `crème` and `creme`. The requested one is always among them.
 pub(crate) const TAG_SPELLINGS_MAX: usize = 32;
 /// Posts that CHAT and `timeline` show by default.

@@ -12,6 +12,7 @@ mod chat;
 mod cluster;
 mod complete;
 mod context;
+mod embeds;
 mod escape;
 mod failure;
 mod input;

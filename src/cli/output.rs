@@ -6,6 +6,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use serde_json::{Value, json};
 
 use crate::cli::attachments;
+use crate::cli::embeds;
 use crate::cli::escape::{escape, escape_lines, json_line};
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::short_id::short_id;
@@ -312,7 +313,7 @@ impl Output {
             (warning, _) => escape_lines(warning.unwrap_or(&post.text)),
         };
         if post.warning().is_none() || self.warned == Warned::Open {
-            text = attachments::after_text(text, post);
+            text = embeds::after_text(attachments::after_text(text, post), post);
         }
         if self.warned == Warned::Open {
             return text;
@@ -343,6 +344,8 @@ impl Output {
             NotificationKind::Status => "posted",
             NotificationKind::Like => "liked your post",
             NotificationKind::Boost => "boosted your post",
+            NotificationKind::Poll => "has a poll that ended",
+            NotificationKind::Quote => "quoted your post",
         };
         let about = |post: &PostView| {
             let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
@@ -438,6 +441,7 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     if !post.attachments().is_empty() {
         value["attachments"] = attachments::json(post);
     }
+    embeds::add_json(&mut value, post);
     value
 }
 

@@ -3,6 +3,8 @@
 //! Tables, admission, replication, the query for jobs and the scheduler are real. No host may ever have a post twice or
 //! early, and once the faults stop every post that was not cancelled must appear. `GAGGLE_JOBS_SEEDS=N` runs more seeds.
 
+mod polls;
+
 use std::collections::{BTreeSet, VecDeque};
 
 use rand_chacha::ChaCha8Rng;

@@ -21,7 +21,7 @@ use crate::social::hosts::enrolment;
 use crate::social::model::account::Register;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
-use crate::social::model::post::PostId;
+use crate::social::model::post::{NewPost, PostId};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::posts::{publish, revise};
@@ -214,7 +214,8 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
         Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
         Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
     };
-    let may_differ = cx.is_import() && referenced_post(&mut op.clone()).is_some();
+    let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
+    let may_differ = cx.is_import() && (is_quote || referenced_post(&mut op.clone()).is_some());
     let found = candidates.iter().find_map(|payload| {
         let content = entry::content(payload);
         let entry =
@@ -251,6 +252,9 @@ fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRe
         |user, id: &RequestId| request_age::imported(id, |id| RequestRow::<Payload>::get(rows, user, id).is_some());
     if let Some(post) = referenced_post(&mut request.op) {
         post.request = local(post.author, &post.request);
+    }
+    if let Operation::Post(NewPost { quote: Some(quoted), .. }) = &mut request.op {
+        quoted.request = local(quoted.author, &quoted.request);
     }
     // A revision is removed with its post, whatever its own id is.
     if !matches!(request.op, Operation::Revision(_)) {

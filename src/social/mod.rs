@@ -36,5 +36,6 @@ mod site;
 pub(crate) mod streams;
 pub(crate) mod tables;
 mod timelines;
+mod trends;
 pub(crate) mod uploads;
 mod viewer;

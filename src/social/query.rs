@@ -7,7 +7,7 @@ use crate::id::{UserId, VersionVector};
 use crate::limits;
 use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
-use crate::social::accounts::{self, directory, profile, ranking};
+use crate::social::accounts::{self, directory, profile, ranking, suggestions};
 use crate::social::admission::needs_upgrade;
 use crate::social::auth::devices;
 use crate::social::cache::Cache;
@@ -19,6 +19,7 @@ use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
+use crate::social::trends;
 use crate::social::viewer::{PostCache, Viewer};
 use crate::social::{admin, conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
 use crate::topology::Readers;
@@ -56,14 +57,7 @@ impl QueryRequest {
         view.newest = cache.map(|cache| &cache.newest);
         let viewer = &Viewer::new(view, user, self.scope);
         Ok(match &self.query {
-            Query::WhoAmI => {
-                let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
-                QueryResponse::WhoAmI {
-                    name: names::shown_or_id(rows, user),
-                    registered: row.registered.name,
-                    key: row.registered.key,
-                }
-            }
+            Query::WhoAmI => who_am_i(view, user)?,
             Query::Names { part, after } => directory::list(view, user, *part, after),
             Query::Posts(query) => read_posts(viewer, query, cache.map(|cache| &cache.posts))?,
             Query::Profile(name) => {
@@ -99,6 +93,9 @@ impl QueryRequest {
                 Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
                 value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),
             },
+            Query::Trends { kind, now, offset, limit } => trends::read(viewer, *kind, *now, *offset, *limit),
+            Query::Suggestions(limit) => suggestions::read(viewer, *limit),
+            Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
             Query::Personal(query) => super::personal::read(viewer, query)?,
             Query::FollowedTags => hashtags::followed(view, user),
@@ -119,6 +116,12 @@ impl QueryRequest {
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })
     }
+}
+
+fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
+    let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
+    let name = names::shown_or_id(view.rows, user);
+    Ok(QueryResponse::WhoAmI { name, registered: row.registered.name, key: row.registered.key })
 }
 
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.

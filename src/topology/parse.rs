@@ -92,6 +92,7 @@ impl RawPeople {
 #[serde(default, deny_unknown_fields)]
 struct RawOutbound {
     allow_private: bool,
+    link_previews: Option<bool>,
 }
 
 #[derive(Deserialize, Default)]
@@ -291,6 +292,7 @@ impl Checker<'_> {
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
             allows_private_outbound: raw.outbound.allow_private,
+            has_link_previews: raw.outbound.link_previews.unwrap_or(web.url.is_some()),
             bucket: raw.media.bucket(source)?,
             ..Settings::default()
         })

@@ -13,6 +13,7 @@ use crate::id::{HostId, ProcessId};
 
 /// The settings of a topology file beyond its [`Topology`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Settings {
     /// This machine's host, in a file that `gaggle init` wrote. `gaggle up` maintains the hosts of such a file.
     pub(crate) this_host: Option<HostId>,
@@ -28,6 +29,8 @@ pub(crate) struct Settings {
     pub(crate) bucket: Option<BucketConfig>,
     /// Whether requests to URLs that users choose may reach private and loopback addresses.
     pub(crate) allows_private_outbound: bool,
+    /// Whether gateways fetch the pages that posts link to.
+    pub(crate) has_link_previews: bool,
     /// The `public` address of each host that has one.
     pub(super) public: BTreeMap<HostId, IpAddr>,
     /// The `listen` address of each process that has one.

@@ -25,6 +25,7 @@ mod length;
 mod mistakes;
 mod phone;
 mod pictures;
+mod polls;
 mod privacy;
 mod readers;
 mod second_thoughts;

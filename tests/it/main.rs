@@ -32,6 +32,8 @@ mod intruders;
 mod kills;
 mod media;
 mod operators;
+mod polls;
+mod previews;
 mod private_exports;
 mod private_posts;
 mod refusals;

@@ -37,6 +37,7 @@ mod mirror;
 mod node;
 mod notifications;
 mod password;
+mod poll;
 mod post;
 mod profile;
 mod profiles;
@@ -70,6 +71,7 @@ const GROUPS: &[Group] = &[
                 entries: &[
                     entry::<post::Post>("post"),
                     entry::<reply::Reply>("reply"),
+                    entry::<poll::NewPoll>("poll"),
                     entry::<edit::Edit>("edit"),
                     entry::<delete::Delete>("delete"),
                 ],
@@ -101,6 +103,7 @@ const GROUPS: &[Group] = &[
                     entry::<switches::Boost>("boost"),
                     entry::<switches::Bookmark>("bookmark"),
                     entry::<switches::Pin>("pin"),
+                    entry::<poll::Vote>("vote"),
                 ],
             },
             Row {

@@ -57,16 +57,21 @@ pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;
 pub use crate::social::model::payload::Payload;
 pub use crate::social::model::personal::PersonalQuery;
+pub use crate::social::model::poll::{Poll, PollView};
 pub use crate::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };
+pub use crate::social::model::preview::LinkPreview;
+pub(crate) use crate::social::model::preview::first_link;
 pub use crate::social::model::query::{
     DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
 };
+pub use crate::social::model::quote::{QuotePolicy, QuoteState};
 pub use crate::social::model::record::{Record, RecordKey, Value};
 pub use crate::social::model::response::{
-    Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
+    Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
+pub use crate::social::model::trend::{Activity, Trend, TrendKind};
 pub use crate::wire::client::Written;
 
 // For the gateway.

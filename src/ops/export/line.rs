@@ -12,6 +12,7 @@ use crate::client::v2::{
     Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostId, Presentation, Record,
     RecordKey, Revision, Value, Visibility,
 };
+use crate::client::v2::{Poll, QuotePolicy};
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 use crate::ops::clock::rfc3339;
@@ -78,6 +79,13 @@ pub(crate) enum Event {
         recipients: Vec<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attachments: Option<Vec<RecordValue>>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        poll: Option<Box<Poll>>,
+        /// The post that it quotes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        quote: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        quote_policy: Option<QuotePolicy>,
     },
     /// The author edited a post.
     Edit {
@@ -87,6 +95,9 @@ pub(crate) enum Event {
         /// The new attachments; without the key, the edit keeps them.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attachments: Option<Vec<RecordValue>>,
+        /// The new poll, or one without options if the edit removed it; without the key, the edit keeps it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        poll: Option<Box<Poll>>,
     },
     /// The author deleted a post.
     Delete { post: String },
@@ -215,16 +226,20 @@ impl Line {
                     presentation: post.presentation.clone(),
                     recipients: recipients.map(ToString::to_string).collect(),
                     attachments: attachment_values(post.extension.attachments.as_deref()),
+                    poll: post.extension.poll.clone(),
+                    quote: post.extension.quote.as_ref().map(post_text),
+                    quote_policy: post.extension.quote_policy,
                 }
             }
             Payload::Revision(Revision {
                 post,
-                change: Change { text: Some(text), presentation, attachments, .. },
+                change: Change { text: Some(text), presentation, attachments, poll, .. },
             }) => Event::Edit {
                 post: post_text(post),
                 text: text.clone(),
                 presentation: presentation.clone(),
                 attachments: attachment_values(attachments.as_deref()),
+                poll: poll.clone(),
             },
             Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
             Payload::Record(record) => Event::of_record(record, &item.about),
@@ -275,7 +290,9 @@ impl Line {
         let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
         let op = match self.event {
             Event::Person { registered } => Operation::register(registered),
-            Event::Post { text, reply_to, presentation, recipients, attachments, .. } => {
+            Event::Post {
+                text, reply_to, presentation, recipients, attachments, poll, quote, quote_policy, ..
+            } => {
                 // Always explicit: neither the account's default nor the parent's visibility applies to an imported post.
                 let visibility = match self.visibility {
                     Some(visibility) => visibility,
@@ -294,13 +311,17 @@ impl Line {
                     visibility: Some(visibility),
                     to,
                     attachments: parse_attachments(attachments)?,
+                    poll,
+                    quote: quote.as_deref().map(parse_post).transpose()?,
+                    quote_policy,
                 })
             }
-            Event::Edit { post, text, presentation, attachments } => {
+            Event::Edit { post, text, presentation, attachments, poll } => {
                 let change = Change {
                     text: Some(text),
                     presentation,
                     attachments: parse_attachments(attachments)?,
+                    poll,
                     ..Change::default()
                 };
                 Operation::Revision(Revision { post: parse_post(&post)?, change })

@@ -4,6 +4,7 @@ pub(crate) mod directory;
 pub(crate) mod profile;
 pub(crate) mod ranking;
 pub(crate) mod register;
+pub(crate) mod suggestions;
 
 use crate::error::Refusal;
 use crate::id::UserId;

@@ -30,7 +30,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limi
 }
 
 /// Whether an account is active, and has not left the directory in the preferences that its apps have stored.
-fn is_discoverable(viewer: &Viewer<'_>, user: UserId) -> bool {
+pub(crate) fn is_discoverable(viewer: &Viewer<'_>, user: UserId) -> bool {
     let preferences = serde_json::from_str::<serde_json::Value>(&viewer.view.text(user, Collection::Preferences));
     let has_left = preferences.is_ok_and(|preferences| preferences["discoverable"] == false);
     !has_left && profile::registration(viewer.view, user).is_some()

@@ -1,5 +1,6 @@
 //! The jobs that a log entry causes.
 
+use super::embeds;
 use super::push;
 use crate::social::model::job::Job;
 use crate::social::model::payload::Entry;
@@ -8,6 +9,7 @@ use crate::social::tables::view::View;
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let mut jobs = Vec::new();
+    jobs.extend(embeds::jobs(view, entry));
     jobs.extend(push::jobs(view, entry));
     jobs
 }

@@ -4,6 +4,7 @@
 //! decides which gateway runs what is found here.
 
 mod causes;
+mod embeds;
 mod push;
 
 use crate::error::{ErrorCode, Refusal};

@@ -11,7 +11,10 @@ use super::admin;
 use super::host;
 use super::job;
 use super::personal;
+use super::poll::Vote;
 use super::post::{AUDIENCES_SINCE, Visibility};
+use super::preview::LinkPreview;
+use super::quote::QuotePolicy;
 use super::tagged::{self, positional};
 use crate::limits;
 use crate::time::Hlc;
@@ -295,6 +298,18 @@ collections! {
     AnnouncementReaction: Id, Toggle, Owner(FEW), Private, ("react to", "reacted to"), limits::VERSION_6;
     /// The emoji that the key of a reaction stands for.
     ReactionName: Id, typed::<admin::Text>(), Operators, Private, ("name", "named"), limits::VERSION_6;
+    /// The owner's vote in the poll of a post.
+    Vote: Post, typed::<Vote>(), Owner(ANY), Private, ("vote in", "voted in"), limits::VERSION_6;
+    /// A poll that the owner wrote or voted in has ended. It notifies the owner, and the first one closes the poll.
+    PollEnd: Post, Toggle, Owner(ANY), Private, ("end", "ended"), limits::VERSION_6;
+    /// Who may quote a post from now on. It overrides what the post says.
+    QuotePolicy: OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_6;
+    /// A post that quotes one of the owner's, and may no longer show it.
+    QuoteRevocation: Post, Toggle, Owner(ANY), Private, ("revoke", "revoked"), limits::VERSION_6;
+    /// The preview of a post's link. Only the post's readers get it.
+    LinkPreview: Post, typed::<LinkPreview>(), Operators, Local, ("preview", "previewed"), limits::VERSION_6;
+    /// An account that is not suggested to the owner.
+    SuggestionDismissal: Account, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

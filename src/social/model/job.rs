@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::files::MediaId;
-use super::post::NewPost;
+use super::post::{NewPost, PostId};
 use super::tagged;
 use crate::id::{ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use crate::time::{Hlc, Wall};
@@ -17,6 +17,13 @@ const SCHEDULED: &str = "scheduled";
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub(crate) enum Task {
+    /// Records for its author or a voter that the poll of a post has ended at this time. The timestamp is that of the cause, because
+    /// an edit may restore an end whose job was given up.
+    #[n(50)]
+    EndPoll(#[n(0)] PostId, #[n(1)] UserId, #[n(2)] Wall, #[n(3)] Hlc),
+    /// Fetches the preview of the link that a post got from the entry with this timestamp.
+    #[n(51)]
+    Preview(#[n(0)] PostId, #[n(1)] String, #[n(2)] Hlc),
     /// Publishes an account's scheduled post, by the key of its record.
     #[n(40)]
     Publish(#[n(0)] UserId, #[n(1)] UserId),
@@ -33,6 +40,10 @@ impl Task {
 
     /// The id of the job's write. It is the same wherever the job runs, so the writes merge into one effect.
     pub(crate) fn request_id(&self) -> RequestId {
+        // An edit may move the end, and the account is still notified once.
+        if let Self::EndPoll(post, user, ..) = self {
+            return request_id("job", Self::EndPoll(post.clone(), *user, Wall(0), Hlc::ZERO).key());
+        }
         if let Self::Publish(_, key) = self { request_id(SCHEDULED, *key) } else { request_id("job", self.key()) }
     }
 
@@ -44,6 +55,8 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub(crate) fn is_perishable(&self) -> bool {
         match self {
+            Self::EndPoll(..) => false,
+            Self::Preview(..) => true,
             Self::Publish(..) => false,
             Self::Push(..) => true,
         }

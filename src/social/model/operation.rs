@@ -4,6 +4,7 @@ use minicbor::{Decode, Encode};
 
 use super::account::Login;
 use super::collection::{Collection, Marker, PostingDefaults};
+use super::poll::{Poll, Vote};
 use super::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
 use super::record::{Record, RecordKey, Value};
 use crate::id::{PostText, UserName};
@@ -66,6 +67,12 @@ impl Operation {
     /// Deletes a post.
     pub fn delete(post: PostId) -> Self {
         Self::Revision(Revision { post, change: Change::default() })
+    }
+
+    /// Votes for the options with these indexes in the poll of a post. It is rejected if an edit has changed the options.
+    pub fn vote(post: PostId, poll: &Poll, choices: impl IntoIterator<Item = u32>) -> Self {
+        let choices = std::collections::BTreeSet::from_iter(choices).into_iter().collect();
+        Self::set_post(Collection::Vote, post, Value::of(&Vote { poll: poll.fingerprint(), choices }))
     }
 
     /// Writes any record.
@@ -133,7 +140,7 @@ impl Operation {
 
     /// Whether a host that is catching up may take it: a post that is public on request does not depend on what the host lacks.
     pub(crate) fn tolerates_lag(&self) -> bool {
-        matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, .. }) if !visibility.is_restricted())
+        matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, quote: None, .. }) if !visibility.is_restricted())
     }
 
     /// Whether it stores the state of background jobs, which must not use up the operators' quota.

@@ -9,6 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::attachment::{self, Attachment};
 use super::files::MediaFiles;
+use super::poll::Poll;
+use super::quote::QuotePolicy;
 use super::tagged::{self, positional};
 use super::text::Syntax;
 use crate::id::{Language, PostText, RequestId, UserId, is_word};
@@ -226,12 +228,31 @@ pub struct NewPost {
     /// works for up to a day even if the post is deleted.
     #[n(5)]
     pub attachments: Option<Vec<Attachment>>,
+    /// Its poll.
+    #[n(50)]
+    pub poll: Option<Box<Poll>>,
+    /// The post that it quotes.
+    #[n(51)]
+    pub quote: Option<PostId>,
+    /// Who may quote it; `None` follows the author's setting.
+    #[n(52)]
+    pub quote_policy: Option<QuotePolicy>,
 }
 
 impl NewPost {
     /// A post with the account's default visibility that replies to nothing.
     pub fn new(text: PostText) -> Self {
-        Self { text, reply_to: None, presentation: None, visibility: None, to: Vec::new(), attachments: None }
+        Self {
+            text,
+            reply_to: None,
+            presentation: None,
+            visibility: None,
+            to: Vec::new(),
+            attachments: None,
+            poll: None,
+            quote: None,
+            quote_policy: None,
+        }
     }
 
     /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
@@ -275,6 +296,15 @@ pub struct PostExtension {
     /// The files that edits have dropped, which the edit history still shows. No entry has this field.
     #[n(3)]
     pub replaced: Option<Vec<MediaFiles>>,
+    /// Its poll.
+    #[n(50)]
+    pub poll: Option<Box<Poll>>,
+    /// The post that it quotes.
+    #[n(51)]
+    pub quote: Option<PostId>,
+    /// Who may quote it; `None` follows the author's setting.
+    #[n(52)]
+    pub quote_policy: Option<QuotePolicy>,
     /// The rules by which its text is parsed, unless those of the first release apply.
     #[n(20)]
     pub(crate) syntax: Option<Syntax>,
@@ -288,6 +318,9 @@ impl PostExtension {
 
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
+        if self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
+            return limits::VERSION_6;
+        }
         if self.attachments.is_some() || self.syntax.is_some() {
             return limits::VERSION_5;
         }
@@ -329,9 +362,13 @@ impl Post {
             check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
         }
         let audience = self.extension.audience.as_ref();
-        if let Some(attachments) = &self.extension.attachments {
+        let PostExtension { attachments, poll, quote, .. } = &self.extension;
+        poll.as_deref().map_or(Ok(()), Poll::check)?;
+        if attachments.is_some() || poll.is_some() {
             let recipients = audience.map_or(0, |audience| audience.recipients.len()) * (size_of::<UserId>() + 1);
-            attachment::check_all(attachments, text_bytes(&self.text, self.presentation.as_deref()) + recipients)?;
+            let added = poll.as_deref().map_or(0, Poll::content_bytes) + quote.as_ref().map_or(0, |id| id.key().len());
+            let bytes = text_bytes(&self.text, self.presentation.as_deref()) + recipients + added;
+            attachment::check_all(attachments.as_deref().unwrap_or_default(), bytes)?;
         }
         audience.map_or(Ok(()), |audience| audience.check(author))
     }
@@ -350,6 +387,9 @@ impl Post {
             let replaced: Vec<MediaFiles> = self.media_files().filter(is_dropped).cloned().collect();
             self.extension.replaced = (!replaced.is_empty()).then_some(replaced);
             self.extension.attachments = (!attachments.is_empty()).then(|| attachments.clone());
+        }
+        if let Some(poll) = &change.poll {
+            self.extension.poll = (!poll.options.is_empty()).then(|| poll.clone());
         }
         self.extension.syntax = change.syntax;
         let text = change.text.clone().unwrap_or(self.text);
@@ -402,6 +442,9 @@ pub struct Change {
     /// The new attachments, which may be none; `None` keeps them.
     #[n(2)]
     pub attachments: Option<Vec<Attachment>>,
+    /// The new poll, or one without options to remove it; `None` keeps it.
+    #[n(50)]
+    pub poll: Option<Box<Poll>>,
     /// The rules by which the new text is parsed. Admission sets this field and the following ones.
     #[n(20)]
     pub(crate) syntax: Option<Syntax>,
@@ -426,11 +469,15 @@ impl Change {
 
     /// Whether it has a field that the version 1 format lacks.
     fn is_tagged(&self) -> bool {
-        self.attachments.is_some() || self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some()
+        let is_added = self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some();
+        is_added || self.attachments.is_some() || self.poll.is_some()
     }
 
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
+        if self.poll.is_some() {
+            return limits::VERSION_6;
+        }
         if self.is_tagged() { limits::VERSION_5 } else { 1 }
     }
 
@@ -444,10 +491,15 @@ impl Change {
         if let Some(text) = self.text.as_ref().filter(|text| text.is_long() || self.syntax.is_some()) {
             check_long(text, self.presentation.as_deref(), self.syntax)?;
         }
-        let Some(attachments) = &self.attachments else { return Ok(()) };
-        let text = self.text.as_ref().ok_or("a delete cannot have attachments")?;
-        let notified = notified * (size_of::<UserId>() + 1);
-        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()) + notified)
+        if self.attachments.is_none() && self.poll.is_none() {
+            return Ok(());
+        }
+        let text = self.text.as_ref().ok_or("a delete cannot have attachments or a poll")?;
+        let poll = self.poll.as_deref().filter(|poll| !poll.options.is_empty());
+        poll.map_or(Ok(()), Poll::check)?;
+        let added = notified * (size_of::<UserId>() + 1) + poll.map_or(0, Poll::content_bytes);
+        let attachments = self.attachments.as_deref().unwrap_or_default();
+        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()) + added)
     }
 }
 
@@ -468,6 +520,8 @@ struct ReadableChange {
     presentation: Option<Box<Presentation>>,
     #[serde(default, skip_serializing_if = "Option::is_none", with = "tagged::owned")]
     attachments: Option<Vec<Attachment>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    poll: Option<Box<Poll>>,
     #[serde(skip)]
     syntax: Option<Syntax>,
     #[serde(skip)]

@@ -11,6 +11,7 @@ use super::personal::PersonalQuery;
 use super::post::{ConversationId, PostId};
 use super::record::RecordKey;
 use super::tagged::positional;
+use super::trend::TrendKind;
 use crate::convert::to_usize;
 use crate::id::{Hashtag, UserId, VersionVector, spelling};
 use crate::limits;
@@ -72,6 +73,9 @@ pub enum Timeline {
     /// [`Self::Home`] with what the followed accounts posted before they were followed.
     #[n(11)]
     HomeWithHistory,
+    /// The posts that quote a post, or did until its author revoked that.
+    #[n(50)]
+    Quotes(#[n(0)] PostId),
     /// The post with this permanent id.
     #[n(12)]
     One(#[n(0)] PostId),
@@ -433,6 +437,29 @@ pub enum Query {
         #[n(2)]
         limit: u32,
     },
+    /// One page of what is popular. Posts come as a page of posts, the most popular first.
+    #[n(50)]
+    #[non_exhaustive]
+    Trends {
+        /// What is ranked.
+        #[n(0)]
+        kind: TrendKind,
+        /// The end of the week that counts.
+        #[n(1)]
+        now: Wall,
+        /// The number of items to skip.
+        #[n(2)]
+        offset: u32,
+        /// The most to return.
+        #[n(3)]
+        limit: u32,
+    },
+    /// At most so many accounts that the caller might follow.
+    #[n(51)]
+    Suggestions(#[n(0)] u32),
+    /// The activity of the twelve weeks up to a time.
+    #[n(52)]
+    Activity(#[n(0)] Wall),
     /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
     #[n(33)]
     AppToken(#[n(0)] UserId),
@@ -486,6 +513,7 @@ impl Query {
             Self::Names { part, .. } => *part == ListPart::JoinedBy,
             Self::Notifications { before, .. } => before.is_some(),
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
+            Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
             Self::Personal(query) => {
                 matches!(query, PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications)

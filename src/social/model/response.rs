@@ -8,9 +8,13 @@ use super::attachment::Attachment;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
 use super::personal::Annotations;
+use super::poll::PollView;
 use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
+use super::preview::LinkPreview;
+use super::quote::{QuotePolicy, QuoteState};
 use super::record::{RecordKey, Value};
 use super::text::{NO_TEXT, Part, Syntax};
+use super::trend::{Activity, Trend};
 use crate::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::replica::keys::Timestamp;
 use crate::time::Hlc;
@@ -102,6 +106,40 @@ pub struct PostDetails {
     /// In a thread that lacks the post's parent, because that is deleted or hidden: the nearest ancestor that it has.
     #[n(21)]
     pub nearest_ancestor: Option<PostId>,
+    /// Its poll.
+    #[n(50)]
+    pub poll: Option<Box<PollView>>,
+    /// The post that it quotes.
+    #[n(51)]
+    pub quote: Option<Quote>,
+    /// Who may quote it; `None` if the cluster has no quotes yet.
+    #[n(52)]
+    pub quote_policy: Option<QuotePolicy>,
+    /// Whether the viewer may quote it; `None` if the cluster has no quotes yet.
+    #[n(53)]
+    pub may_quote: Option<bool>,
+    /// The number of public and unlisted posts that quote it, if there are any.
+    #[n(54)]
+    pub quotes: Option<u32>,
+    /// The preview of its first link.
+    #[n(55)]
+    pub preview: Option<Box<LinkPreview>>,
+}
+
+/// A quoted post, as a viewer gets it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Quote {
+    /// Whether the post is included, or why it is not.
+    #[n(0)]
+    pub state: QuoteState,
+    /// When the quoted post was created, if the viewer may read it.
+    #[n(1)]
+    pub created: Option<Hlc>,
+    /// The post, if the viewer may read it. A quote inside a quoted post has only `created`.
+    #[n(2)]
+    pub post: Option<Box<PostView>>,
 }
 
 /// A stored text as readers get it.
@@ -152,6 +190,11 @@ impl PostView {
         self.details.syntax.unwrap_or_default().mentions(&self.text)
     }
 
+    /// The post that it quotes, if the viewer may read that.
+    pub fn quoted(&self) -> Option<&Self> {
+        self.details.quote.as_ref()?.post.as_deref()
+    }
+
     /// Its content warning.
     pub fn warning(&self) -> Option<&str> {
         self.details.presentation.as_ref()?.warning.as_ref().map(PostText::as_str)
@@ -162,12 +205,20 @@ impl PostView {
         self.warning().unwrap_or(&self.text)
     }
 
+    /// The most bytes that it adds to a post that quotes it.
+    pub(crate) fn embedded_bytes(&self) -> usize {
+        self.content_bytes() + 512
+    }
+
     /// The bytes of its parts whose size a user controls.
     pub(crate) fn content_bytes(&self) -> usize {
         let recipients = self.details.recipient_names.iter().map(|name| name.len() + 2 * size_of::<UserId>());
         let annotations = self.details.annotations.as_deref().map(Annotations::bytes);
         let attachments = self.attachments().iter().map(Attachment::content_bytes).chain(annotations);
-        self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
+        let added = self.details.poll.as_ref().map_or(0, |view| 2 * view.poll.content_bytes())
+            + self.details.preview.as_deref().map_or(0, LinkPreview::content_bytes)
+            + self.quoted().map_or(0, Self::embedded_bytes);
+        added + self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
     }
 }
 
@@ -218,6 +269,12 @@ pub enum NotificationKind {
     /// An account posted, and the viewer has asked to be notified of its posts.
     #[n(80)]
     Status,
+    /// A poll that the viewer wrote or voted in has ended.
+    #[n(50)]
+    Poll,
+    /// A post quotes one of the viewer's.
+    #[n(51)]
+    Quote,
 }
 
 /// The direct messages among one set of accounts, as one of them sees it.
@@ -443,6 +500,15 @@ pub enum QueryResponse {
     /// Profiles with their positions in a list, the newest first.
     #[n(30)]
     DatedProfiles(#[n(0)] Vec<(Hlc, Profile)>),
+    /// Hashtags or links, the most popular first.
+    #[n(50)]
+    Trends(#[n(0)] Vec<Trend>),
+    /// Accounts to follow, the best first, each with the number of accounts that the viewer follows and that follow it.
+    #[n(51)]
+    Suggestions(#[n(0)] Vec<(u32, Profile)>),
+    /// The activity of recent weeks, the current one first.
+    #[n(52)]
+    Activity(#[n(0)] Vec<Activity>),
     /// Hashtags with their positions in a list, the newest first.
     #[n(31)]
     DatedTags(#[n(0)] Vec<(Hlc, String)>),

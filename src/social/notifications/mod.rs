@@ -61,7 +61,8 @@ fn select(
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
         .take_while(|item| item.timestamp.hlc > marker)
-        .filter(|item| item.user != user && !interests.silences(item.user))
+        // Of the viewer's own records, only the end of a poll is in the inbox.
+        .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
         // Only the last write of a toggle counts.
         .filter(|item| item.kind != Kind::Record || toggled.insert((item.user, item.subject.clone())))
         .filter_map(|item| {
@@ -134,10 +135,12 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
         let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author == viewer.user);
         if is_reply {
             NotificationKind::Reply
+        } else if post.quoted().is_some_and(|quoted| quoted.details.user == viewer.user) {
+            NotificationKind::Quote
         } else if is_only_subscribed(viewer, post) {
             is_announced(viewer, post).then_some(NotificationKind::Status)?
         } else {
-            NotificationKind::Mention
+            is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
@@ -151,8 +154,15 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             (Collection::Follow, _) if viewer.scope == Scope::All => NotificationKind::FollowRequest,
             (Collection::Like, Some(_)) => NotificationKind::Like,
             (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
+            (Collection::PollEnd, Some(_)) if viewer.scope == Scope::All => NotificationKind::Poll,
             (_, _) => return None,
         }
     };
+    let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
     Some(Notification { kind, by, timestamp: item.timestamp, post })
+}
+
+/// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.
+fn is_addressed(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    post.details.quote.is_none() || post.details.recipients().contains(&viewer.user) || viewer.is_mentioned_in(post)
 }

@@ -44,13 +44,13 @@ pub(super) fn verdict(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Ve
 
 /// The verdict of the policy that the viewer had at the time of the notification.
 fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
-    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Reply};
+    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Quote, Reply};
     let (view, user) = (viewer.view, viewer.user);
     let policy = view.record_before(user, Collection::NotificationPolicy, &RecordKey::Own, Some(one.timestamp));
     let Some(policy) = policy.and_then(|(_, row)| row.record.value.get::<NotificationPolicy>()) else {
         return Verdict::Accept;
     };
-    if ![Mention, Reply, Like, Boost, Follow, FollowRequest].contains(&one.kind) {
+    if ![Mention, Quote, Reply, Like, Boost, Follow, FollowRequest].contains(&one.kind) {
         return Verdict::Accept;
     }
     let is_within =
@@ -62,7 +62,7 @@ fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
         (policy.not_following, is_unknown),
         (policy.not_followers, follows.since(by, user).is_none_or(|since| is_within(since, NEW_FOLLOWER))),
         (policy.new_accounts, is_unknown && view.registration(by).is_some_and(|(at, _)| is_within(at, NEW_ACCOUNT))),
-        (policy.private_mentions, is_unknown && is_direct && one.kind == Mention),
+        (policy.private_mentions, is_unknown && is_direct && [Mention, Quote].contains(&one.kind)),
     ];
     cases.into_iter().filter(|(_, applies)| *applies).map(|(verdict, _)| verdict).max().unwrap_or_default()
 }

@@ -2,6 +2,7 @@
 
 use crate::error::Refusal;
 use crate::social::model::payload::Payload;
+use crate::social::model::poll::{Poll, PollView};
 use crate::social::model::post::PostId;
 use crate::social::model::response::{PostView, QueryResponse, shown_text};
 use crate::social::tables::posts;
@@ -26,6 +27,14 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
         let mut version = current.clone();
         let attachments = post.extension.attachments;
         version.details.syntax = post.extension.syntax;
+        if post.extension.poll.as_deref() != current.details.poll.as_ref().map(|view| &view.poll) {
+            let earlier = |poll: Box<Poll>| PollView {
+                ends: poll.end(current.details.created),
+                poll: *poll,
+                ..PollView::default()
+            };
+            version.details.poll = post.extension.poll.map(earlier).map(Box::new);
+        }
         version.text = shown_text(post.text.as_str(), attachments.as_deref());
         (version.details.presentation, version.details.attachments, version.details.edited) =
             (post.presentation, attachments, edited);

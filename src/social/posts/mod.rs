@@ -1,6 +1,9 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
 pub(crate) mod history;
+pub(crate) mod links;
+pub(crate) mod polls;
 pub(crate) mod publish;
+pub(crate) mod quotes;
 pub(crate) mod revise;
 pub(crate) mod thread;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::{polls, quotes};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PostText, UserId};
 use crate::limits;
@@ -21,6 +22,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Viewer, unknown_post};
 use crate::social::{scheduled, uploads};
+use crate::time::Hlc;
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
@@ -45,6 +47,10 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post)?;
     post.check(cx.user).map_err(bad_request)?;
+    request.poll.as_deref().map_or(Ok(()), |poll| polls::check_new(cx, poll, Hlc::at(cx.wall)))?;
+    // The post that an imported one quotes may be gone, or have another policy by now.
+    let quoted = request.quote.as_ref().filter(|_| !cx.is_import());
+    quoted.map_or(Ok(()), |quoted| quotes::check(cx, quoted, visibility))?;
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
 }
@@ -113,6 +119,8 @@ fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -
     let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
     let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
     let extension = PostExtension { attachments, ..extension };
+    let (poll, quote, quote_policy) = (request.poll.clone(), request.quote.clone(), request.quote_policy);
+    let extension = PostExtension { poll, quote, quote_policy, ..extension };
     Post { text, reply_to, presentation: request.presentation_for(visibility), extension }
 }
 
@@ -195,6 +203,10 @@ fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
 
 /// Rejects a like, boost, bookmark, pin or removal that the post does not allow.
 pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostId) -> Result<(), Refusal> {
+    // These have rules of their own, and do not need a readable post.
+    if matches!(collection, Collection::PollEnd | Collection::QuoteRevocation) {
+        return Ok(());
+    }
     // An imported toggle may be older than a block or an unfollow.
     if collection == Collection::Remove || cx.is_import() {
         return check_exists(cx.rows, post);

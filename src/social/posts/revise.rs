@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::publish;
+use super::{polls, publish};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{RequestId, UserId};
 use crate::limits;
@@ -67,6 +67,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
         change.syntax = publish::syntax(cx, &after);
         after.extension.syntax = change.syntax;
         check_edit(cx, &before, &after)?;
+        after.extension.poll.as_deref().map_or(Ok(()), |poll| polls::check_edit(cx, post, poll))?;
         change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
     }
     change.check().map_err(bad_request)?;

@@ -12,7 +12,7 @@ use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::collection::{Collection, KeyType, Writers};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::text;
-use crate::social::posts::publish;
+use crate::social::posts::{links, polls, publish, quotes};
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
 use crate::social::{graph, reports, roles, scheduled, site, uploads};
@@ -64,6 +64,13 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             text::check_length(bio.as_str(), "").map_err(|error| bad_request(error.to_string()))
         }
         (Collection::ScheduledPost, RecordKey::Id(key), value) => scheduled::check_record(cx, *key, value),
+        (Collection::Vote, RecordKey::Post(post), value) => polls::check_vote(cx, post, value),
+        (Collection::PollEnd, RecordKey::Post(post), value) => polls::check_end(cx, post, value),
+        (Collection::QuoteRevocation, RecordKey::Post(quote), _) => quotes::check_revocation(cx, quote),
+        (Collection::LinkPreview, RecordKey::Post(post), value @ Value::Typed(_)) => {
+            links::check_preview(cx.rows, post, value)
+        }
+        (Collection::QuotePolicy, RecordKey::Post(post), Value::Typed(_)) => publish::check_exists(cx.rows, post),
         (Collection::Invite, RecordKey::Id(hash), value) => invites::check_write(cx, *hash, value),
         (Collection::Follow, RecordKey::Account(followee), Value::On) => graph::check_follow(cx, *followee),
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {

@@ -85,13 +85,13 @@ impl Subscribers {
         }
         let users = topics.iter().filter_map(|topic| {
             if let Topic::Mention(name) = topic {
-                return names::resolve_name(rows, name);
+                return names::resolve_name(rows, name).filter(|user| *user != by);
             }
             if let Topic::Inbox(user) = topic { Some(*user) } else { None }
         });
         let subscribed = || records::owners(rows, &[Collection::NotifyOfPosts], &RecordKey::Account(by));
         let users = users.chain(topics.contains(&Topic::By(by)).then(subscribed).unwrap_or_default());
-        let users: BTreeSet<UserId> = users.filter(|user| *user != by && self.notified.contains_key(user)).collect();
+        let users: BTreeSet<UserId> = users.filter(|user| self.notified.contains_key(user)).collect();
         if users.is_empty() {
             return Vec::new();
         }

@@ -118,6 +118,10 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
         topics.extend((parent.author != author).then_some(Topic::Inbox(parent.author)));
         topics.push(Topic::RepliesTo(parent.clone()));
     }
+    if let Some(quoted) = &post.extension.quote {
+        topics.extend((quoted.author != author).then_some(Topic::Inbox(quoted.author)));
+        topics.push(Topic::QuotesOf(quoted.clone()));
+    }
     topics.sort_unstable();
     topics.dedup();
     topics

@@ -62,6 +62,7 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
         (Collection::Boost, RecordKey::Post(post), true) => {
             [Some(Topic::By(owner)), Some(Topic::Boosts), notify(post.author)]
         }
+        (Collection::PollEnd, _, true) => [Some(Topic::Inbox(owner)), None, None],
         (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
         (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],
         (Collection::Locked, _, true) => [Some(Topic::Locks), None, None],
@@ -74,14 +75,21 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
     topics.into_iter().flatten().collect()
 }
 
-/// Updates the inverse index, which lists the owners whose toggle is on for a key.
+/// Updates the inverse index, which lists the owners whose toggle is on for a key. It also lists votes, each with its value, so
+/// that one scan counts a poll.
 pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
-    let is_on = last_with_prefix(rows, &[&owner.0[..], subject].concat()).is_some_and(|(_, row)| row.is_on());
+    let last = last_with_prefix(rows, &[&owner.0[..], subject].concat());
+    let listed = last.and_then(|(_, RecordRow { record, .. })| match record.value {
+        Value::On => Some(Vec::new()),
+        Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
+        Value::Off | Value::Text(_) | Value::Typed(_) => None,
+    });
     let inverse = [subject, &owner.0].concat();
-    match (is_on, rows.get(Table::SettingsBySubject, &inverse).is_some()) {
-        (true, false) => rows.put_new(Table::SettingsBySubject, &inverse, &[]),
-        (false, true) => rows.delete(Table::SettingsBySubject, &inverse),
-        (true, true) | (false, false) => {}
+    match (listed, rows.get(Table::SettingsBySubject, &inverse)) {
+        (Some(new), None) => rows.put_new(Table::SettingsBySubject, &inverse, &new),
+        (Some(new), Some(old)) if new != old => rows.put(Table::SettingsBySubject, &inverse, &new),
+        (None, Some(_)) => rows.delete(Table::SettingsBySubject, &inverse),
+        (Some(_), Some(_)) | (None, None) => {}
     }
 }
 

@@ -26,6 +26,8 @@ pub(crate) enum Topic {
     Hashtag(String),
     /// The unrestricted posts that mention a lowercase name. A merge may give the name another owner.
     Mention(String),
+    /// The posts that quote a post.
+    QuotesOf(PostId),
     /// All boosts.
     Boosts,
     /// All edits, deletes, removals and undone boosts, for streams that resume before the start of the log.
@@ -50,6 +52,7 @@ impl Topic {
             Self::RepliesTo(post) => [&[3][..], &post.key()].concat(),
             Self::Hashtag(tag) => [&[4][..], tag.as_bytes(), &[0]].concat(),
             Self::Mention(name) => [&[5][..], name.as_bytes(), &[0]].concat(),
+            Self::QuotesOf(post) => [&[50][..], &post.key()].concat(),
             Self::Boosts => vec![6],
             Self::Revisions => vec![7],
             Self::Direct(user) => [&[8][..], &user.0].concat(),

@@ -12,8 +12,10 @@ use crate::replica::rows;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::personal::Annotations;
+use crate::social::model::poll::Vote;
 use crate::social::model::post::{Audience, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
+use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::moderation::Hidden;
@@ -131,6 +133,17 @@ impl<'a> Viewer<'a> {
         self.may_know(author, audience) && !self.is_blocked_by(author)
     }
 
+    /// Whether the viewer may quote a post that it may read.
+    pub(crate) fn may_quote(&self, author: UserId, visibility: Visibility, policy: QuotePolicy) -> bool {
+        match (visibility, policy) {
+            (Visibility::Direct, _) => false,
+            _ if author == self.user => true,
+            (Visibility::Private, _) | (_, QuotePolicy::Nobody) => false,
+            (_, QuotePolicy::Followers) => self.follows(author),
+            (_, QuotePolicy::Public) => true,
+        }
+    }
+
     /// Rejects a post that is gone, is hidden by operators, or has an audience without the viewer.
     pub(crate) fn check_known(&self, post: &PostId) -> Result<(), Refusal> {
         let rows = self.view.rows;
@@ -174,13 +187,20 @@ impl<'a> Viewer<'a> {
         post
     }
 
-    /// Adds the viewer's likes, boosts, bookmarks and pins to a post.
+    /// Adds the viewer's likes, boosts, bookmarks, pins and vote to a post.
     pub(crate) fn with_marks(&self, mut post: PostView) -> PostView {
         let is_used = |(collection, _): &(Collection, MayHave)| self.view.has_written(self.user, *collection);
         let used = self.marks.get_or_init(|| MARKS.into_iter().filter(is_used).collect());
         let possible = used.iter().filter(|(_, may_have)| may_have(&post.details, self.user));
         let is_on = |collection: &Collection| self.view.is_on(self.user, *collection, &RecordKey::Post(post.post_id()));
         post.details.marks = possible.map(|(collection, _)| *collection).filter(is_on).collect();
+        let id = post.details.poll.is_some().then(|| post.post_id());
+        if let Some((view, id)) = post.details.poll.as_mut().zip(id) {
+            // Like the counts, this reflects every stored vote.
+            let vote = self.view.unbounded().value(self.user, Collection::Vote, &RecordKey::Post(id)).get::<Vote>();
+            let vote = vote.filter(|vote| vote.poll == view.poll.fingerprint());
+            view.own_choices = vote.map(|vote| vote.choices).unwrap_or_default();
+        }
         self.annotated(post)
     }
 }

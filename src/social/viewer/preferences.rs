@@ -162,6 +162,8 @@ impl<'a> Preferences<'a> {
             return Vec::new();
         }
         let descriptions = post.attachments().iter().filter_map(|one| one.description.as_deref());
+        let descriptions =
+            descriptions.chain(post.details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str));
         let parts: Vec<&str> = post.warning().into_iter().chain([post.text.as_str()]).chain(descriptions).collect();
         let (text, post_id) = (parts.join("\n\n").to_lowercase(), post.post_id());
         let matching = |(id, filter, rules): &LoadedFilter| {

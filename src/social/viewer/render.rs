@@ -3,15 +3,21 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
+use super::embeds;
 use crate::id::{Seq, UserId, VersionVector};
+use crate::limits;
 use crate::replica::keys::Timestamp;
 use crate::replica::memo::{Cached, Memo};
+use crate::replica::meta;
 use crate::replica::rows::{self, Rows, Table};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
+use crate::social::model::poll::PollView;
 use crate::social::model::post::{Audience, Post, PostId, Visibility};
+use crate::social::model::preview::first_link;
+use crate::social::model::quote::{QuotePolicy, QuoteState};
 use crate::social::model::record::RecordKey;
-use crate::social::model::response::{PostDetails, PostView, shown_text};
+use crate::social::model::response::{PostDetails, PostView, Quote, shown_text};
 use crate::social::moderation::Hidden;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
@@ -19,6 +25,9 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+
+/// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
+const QUOTE_DEPTH: u8 = 2;
 
 /// Rendered posts by their timestamp.
 pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
@@ -29,6 +38,8 @@ pub(crate) struct Rendered {
     post: PostView,
     /// The audience of the post that it replies to.
     parent_audience: Option<Audience>,
+    /// The post that it quotes, unless that is gone or revoked.
+    quoted: Option<Box<Self>>,
 }
 
 impl Rendered {
@@ -47,7 +58,7 @@ impl Rendered {
     }
 
     pub(crate) fn content_bytes(&self) -> usize {
-        self.post.content_bytes()
+        self.post.content_bytes() + self.quoted.as_ref().map_or(0, |quoted| quoted.post.embedded_bytes())
     }
 
     /// The same post at the position of another of its entries.
@@ -65,17 +76,45 @@ impl Cached for Option<Rendered> {
 
 impl Viewer<'_> {
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
-    pub(crate) fn reveal(&self, Rendered { mut post, parent_audience }: Rendered) -> Option<PostView> {
+    pub(crate) fn reveal(&self, Rendered { mut post, parent_audience, quoted }: Rendered) -> Option<PostView> {
         let details = &mut post.details;
         if details.reply_to.take_if(|parent| !self.may_know(parent.author, parent_audience.as_ref())).is_some() {
             details.reply_to_created = None;
         }
-        self.may_read(details.user, details.audience.as_ref()).then_some(post)
+        if !self.may_read(details.user, details.audience.as_ref()) {
+            return None;
+        }
+        details.may_quote =
+            details.quote_policy.map(|policy| self.may_quote(details.user, details.visibility(), policy));
+        if let Some(view) = &mut details.poll {
+            view.is_own = details.user == self.user;
+        }
+        if let Some(quoted) = quoted {
+            details.quote = Some(self.reveal_quote(*quoted));
+        }
+        Some(post)
+    }
+
+    /// A quoted post passes the same check as any other.
+    fn reveal_quote(&self, quoted: Rendered) -> Quote {
+        let Some(mut post) = self.reveal(quoted).map(|post| self.with_marks(post)) else {
+            return Quote { state: QuoteState::Unauthorized, created: None, post: None };
+        };
+        if let Some(inner) = &mut post.details.quote {
+            inner.post = None;
+        }
+        let has = |collection| self.view.is_on(self.user, collection, &RecordKey::Account(post.details.user));
+        let state = match (has(Collection::Block), has(Collection::Mute)) {
+            (true, _) => QuoteState::BlockedAccount,
+            (false, true) => QuoteState::MutedAccount,
+            (false, false) => QuoteState::Accepted,
+        };
+        Quote { state, created: Some(post.details.created), post: Some(Box::new(post)) }
     }
 }
 
-/// A rendered post without its counts and its parent's state, which each cost lookups.
-pub(super) struct Uncounted(PostView);
+/// A rendered post without its counts and its parent's state, which each cost lookups; and the post that it quotes.
+pub(super) struct Uncounted(PostView, Option<PostId>);
 
 impl Uncounted {
     pub(super) fn details(&self) -> &PostDetails {
@@ -89,11 +128,15 @@ pub(crate) struct Renderer<'a> {
     hidden: Hidden<'a>,
     names: BTreeMap<UserId, String>,
     counts: BTreeMap<PostId, [u32; 3]>,
+    polls: BTreeMap<PostId, PollView>,
+    /// Whether the cluster version allows quotes.
+    has_quotes: Option<bool>,
 }
 
 impl<'a> Renderer<'a> {
     pub(crate) fn new(view: View<'a>) -> Self {
-        Self { view, hidden: Hidden::new(view.rows), names: BTreeMap::new(), counts: BTreeMap::new() }
+        let (names, counts, polls) = Default::default();
+        Self { view, hidden: Hidden::new(view.rows), names, counts, polls, has_quotes: None }
     }
 
     /// The name of an account.
@@ -159,10 +202,14 @@ impl<'a> Renderer<'a> {
             audience: extension.audience,
             attachments: extension.attachments,
             syntax: extension.syntax,
+            poll: extension
+                .poll
+                .map(|poll| Box::new(PollView { ends: poll.end(created.hlc), poll: *poll, ..PollView::default() })),
+            quote_policy: extension.quote_policy,
             ..PostDetails::default()
         };
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
-        Uncounted(PostView {
+        let post = PostView {
             id: id.request,
             author: self.name(author),
             timestamp: item.timestamp,
@@ -170,11 +217,57 @@ impl<'a> Renderer<'a> {
             text: shown_text(text, details.attachments.as_deref()),
             cursor: VersionVector::new(),
             details,
-        })
+        };
+        Uncounted(post, extension.quote)
     }
 
     /// The second half of [`Self::render`]. No count depends on the viewer, so restricted replies are not counted.
-    pub(super) fn counted(&mut self, Uncounted(mut post): Uncounted) -> Rendered {
+    pub(super) fn counted(&mut self, post: Uncounted) -> Rendered {
+        self.with_quotes(post, QUOTE_DEPTH)
+    }
+
+    fn with_quotes(&mut self, Uncounted(mut post, quoted): Uncounted, depth: u8) -> Rendered {
+        self.add_embeds(&mut post);
+        let quoted = quoted.filter(|_| depth > 0).and_then(|id| {
+            // As with a parent, any stored row counts: the result is cached for all views.
+            let view = self.view.unbounded();
+            let is_revoked = embeds::is_revoked(view.rows, id.author, post.post_id());
+            let state = if is_revoked { QuoteState::Revoked } else { QuoteState::Deleted };
+            post.details.quote = Some(Quote { state, created: None, post: None });
+            let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
+            Some(Box::new(self.with_quotes(quoted, depth - 1)))
+        });
+        let parent_audience = self.add_counts_and_parent(&mut post);
+        Rendered { post, parent_audience, quoted }
+    }
+
+    /// Adds what cluster version 6 introduced: poll results, the quote policy and count, and the link preview.
+    fn add_embeds(&mut self, post: &mut PostView) {
+        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_6);
+        let id = post.post_id();
+        if let Some(view) = &mut post.details.poll {
+            let counted = self.polls.entry(id.clone()).or_insert_with(|| {
+                embeds::count_votes(rows, hidden, &id, view);
+                PollView::clone(view)
+            });
+            **view = counted.clone();
+        }
+        if !is_upgraded {
+            return;
+        }
+        let link = post.text.contains("://").then(|| first_link(&post.parts())).flatten();
+        post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
+        let details = &mut post.details;
+        details.quotes = Some(embeds::count_quotes(rows, hidden, &id)).filter(|count| *count > 0);
+        details.quote_policy = Some(match details.audience {
+            Some(_) => QuotePolicy::Nobody,
+            None => embeds::quote_policy(rows, &id, details.quote_policy),
+        });
+    }
+
+    /// Adds the counts and the timestamp of the parent. Returns the parent's audience.
+    fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Audience> {
         let (rows, hidden) = (self.view.rows, &self.hidden);
         let counts = self.counts.entry(post.post_id()).or_insert_with_key(|id| {
             let (replies, key) = (Topic::RepliesTo(id.clone()).key(), RecordKey::Post(id.clone()));
@@ -190,8 +283,8 @@ impl<'a> Renderer<'a> {
             ]
         });
         [post.details.likes, post.details.boosts, post.details.replies] = *counts;
-        let Some(parent) = &post.details.reply_to else { return Rendered { post, parent_audience: None } };
-        let parent_audience = if let Some(request) = posts::request(rows, parent) {
+        let parent = post.details.reply_to.as_ref()?;
+        if let Some(request) = posts::request(rows, parent) {
             let item = Item::of_request(parent.author, &parent.request, &request);
             let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
             post.details.reply_to_created = item.map(|item| item.timestamp.hlc);
@@ -199,7 +292,6 @@ impl<'a> Renderer<'a> {
         } else {
             let reply = posts::find(rows, &post.post_id());
             reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))
-        };
-        Rendered { post, parent_audience }
+        }
     }
 }

@@ -6,6 +6,7 @@ use axum::routing::{delete, get, patch, post};
 use serde::Deserialize;
 
 use crate::client::text::graphemes;
+use crate::client::v2::QuotePolicy;
 use crate::client::v2::{Collection, Operation, Value, Visibility};
 use crate::client::{ClientError, ErrorCode, Refusal};
 use crate::convert;
@@ -98,6 +99,7 @@ struct FieldParams {
 #[derive(Default, Deserialize)]
 struct SourceParams {
     privacy: Option<Visibility>,
+    quote_policy: Option<QuotePolicy>,
     sensitive: Option<bool>,
     language: Option<String>,
 }
@@ -179,6 +181,7 @@ fn preferences(params: &UpdateParams, before: Preferences) -> ApiResult<Preferen
         bot: params.bot.unwrap_or(before.bot),
         discoverable: params.discoverable.unwrap_or(before.discoverable),
         privacy: before.privacy,
+        quote_policy: params.source.quote_policy.or(before.quote_policy),
         sensitive: params.source.sensitive.unwrap_or(before.sensitive),
         language: params.source.language.clone().or(before.language),
         fields: params.fields_attributes.0.as_deref().map_or(Ok(before.fields), fields)?,

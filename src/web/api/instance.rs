@@ -20,7 +20,7 @@ use crate::{limits, media};
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
 const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts, \
-     hashtags, pictures, video, followers-only posts and direct messages. It does not support polls.";
+     hashtags, pictures, video, polls, quotes, followers-only posts and direct messages.";
 const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
      to your followers and the accounts that they mention, and direct messages only to the accounts that they mention. Only \
      you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
@@ -80,13 +80,18 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
             "video_frame_rate_limit": 1_000,
             "video_matrix_limit": media::VIDEO_PIXELS_MAX,
         },
-        // Apps that offer polls anyway need a valid range of durations to get as far as showing our error.
-        "polls": {"max_options": 0, "max_characters_per_option": 50, "min_expiration": 300, "max_expiration": 2_629_746},
+        "polls": {
+            "max_options": limits::POLL_OPTIONS_MAX,
+            "max_characters_per_option": limits::POLL_OPTION_CHARS_MAX,
+            // Shorter polls are accepted too, but some apps preselect this duration.
+            "min_expiration": 300,
+            "max_expiration": limits::POLL_SECONDS_MAX,
+        },
         "translation": {"enabled": false},
         "timelines_access": {
             "live_feeds": {"local": local, "remote": "disabled"},
             "hashtag_feeds": {"local": local, "remote": "disabled"},
-            "trending_link_feeds": {"local": "disabled", "remote": "disabled"},
+            "trending_link_feeds": {"local": local, "remote": "disabled"},
         },
         "limited_federation": true,
     })

@@ -26,18 +26,22 @@ mod media;
 mod notification_groups;
 mod notification_policy;
 mod notifications;
+mod polls;
 mod preferences;
 mod push;
+mod quotes;
 mod relationships;
 mod reports;
 mod scheduled;
 mod search;
 mod statuses;
 mod streaming;
+mod suggestions;
 mod table;
 mod tags;
 mod threads;
 mod timelines;
+mod trends;
 mod unsupported;
 
 use crate::web::server::state::Routes;
@@ -70,16 +74,20 @@ fn resources() -> Routes {
         .merge(notification_groups::routes())
         .merge(notification_policy::routes())
         .merge(notifications::routes())
+        .merge(polls::routes())
         .merge(preferences::routes())
         .merge(push::routes())
+        .merge(quotes::routes())
         .merge(relationships::routes())
         .merge(reports::routes())
         .merge(scheduled::routes())
         .merge(search::routes())
         .merge(statuses::routes())
         .merge(streaming::routes())
+        .merge(suggestions::routes())
         .merge(tags::routes())
         .merge(threads::routes())
         .merge(timelines::routes())
+        .merge(trends::routes())
         .merge(unsupported::routes())
 }

@@ -23,7 +23,7 @@ async fn read(User(caller): User, headers: HeaderMap) -> ApiResult {
         "posting:default:visibility": default_visibility(caller.me()?),
         "posting:default:sensitive": preferences.sensitive,
         "posting:default:language": language,
-        "posting:default:quote_policy": "nobody",
+        "posting:default:quote_policy": preferences.quote_policy.unwrap_or_default(),
         "reading:expand:media": "default",
         "reading:expand:spoilers": false,
         "reading:autoplay:gifs": false,

@@ -87,6 +87,10 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
         Some(parent) => caller.client.page(Timeline::One(parent), PageOf::Newest { before: None }, 1).await?.pop(),
         None => None,
     };
+    let quoted = match post.quote.clone() {
+        Some(quoted) => caller.client.page(Timeline::One(quoted), PageOf::Newest { before: None }, 1).await?.pop(),
+        None => None,
+    };
     let options = post.presentation.as_deref().cloned().unwrap_or_default();
     let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
     Ok(json!({
@@ -94,12 +98,19 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
         "scheduled_at": time(Hlc::at(value.at)),
         "params": {
             "text": if is_only_media { "" } else { post.text.as_str() },
-            "poll": null,
+            "poll": post.poll.as_ref().map(|poll| json!({
+                "options": poll.options,
+                "expires_in": poll.seconds,
+                "multiple": poll.multiple,
+                "hide_totals": poll.hide_totals,
+            })),
             "media_ids": Some(value.media.iter().map(ToString::to_string).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()),
             "sensitive": options.sensitive,
             "spoiler_text": options.warning,
             "visibility": post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(default_visibility(caller.me()?)),
             "in_reply_to_id": parent.map(|parent| ids::of_timestamp(parent.details.created)),
+            "quoted_status_id": quoted.map(|quoted| ids::of_timestamp(quoted.details.created)),
+            "quote_approval_policy": post.quote_policy,
             "language": options.language,
             "application_id": 0,
             "scheduled_at": null,

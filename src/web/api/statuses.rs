@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::client::text::{compose, shorten_local_mentions};
+use crate::client::v2::QuotePolicy;
 use crate::client::v2::{
     Attachment, Change, Client, Collection, NewPost, Operation, PostView, Profile, Revision, Timeline, Value,
     Visibility,
@@ -15,6 +16,8 @@ use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusa
 use crate::id::{PostText, RequestId};
 use crate::web::api::common::attachments::{AttachmentParams, added};
 use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
+use crate::web::api::polls::PollParams;
+use crate::web::api::quotes::QuoteParams;
 use crate::web::api::scheduled::{self, ScheduleParams};
 use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::entities::status;
@@ -76,6 +79,8 @@ async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let versions = versions.iter().filter_map(|version| status::version(version, &accounts, &caller.base));
     json(&versions.collect::<Vec<_>>())
 }
+
+type AllParams = (StatusParams, AttachmentParams, PollParams, QuoteParams);
 
 /// The parameters of a new or edited post.
 #[derive(Default, Deserialize)]
@@ -156,10 +161,24 @@ async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
 }
 
+/// Writes a new post. Before cluster version 6 nobody can quote, so a post that forbids it is written without its policy.
+async fn publish(client: &Client, post: NewPost, request: &RequestId) -> Result<(), ClientError> {
+    let write = |post| client.write(Operation::Post(post)).id(request.clone());
+    let plain =
+        (post.quote_policy == Some(QuotePolicy::Nobody)).then(|| NewPost { quote_policy: None, ..post.clone() });
+    match (write(post).await, plain) {
+        (
+            Err(ClientError::Refused(Refusal { code: ErrorCode::NeedsUpgrade | ErrorCode::BadRequest, .. })),
+            Some(plain),
+        ) => write(plain).await.map(drop),
+        (written, _) => written.map(drop),
+    }
+}
+
 async fn create(
     User(caller): User,
     headers: HeaderMap,
-    Params((params, media, schedule)): Params<(StatusParams, AttachmentParams, ScheduleParams)>,
+    Params(((params, media, poll, quote), schedule)): Params<(AllParams, ScheduleParams)>,
 ) -> ApiResult {
     let (me, later) = (caller.me()?, schedule.time(&caller)?);
     let request = request_id(&caller.client, &headers);
@@ -177,6 +196,10 @@ async fn create(
         Err(error) if later.is_some() => return scheduled::created_by(&caller, &request).await.map_err(|_| error),
         Err(error) => return created_by(&caller, request).await.map_err(|_| error),
     };
+    let quoted = match quote.quoted(&caller).await {
+        Ok(quoted) => quoted,
+        Err(error) => return created_by(&caller, request).await.map_err(|_| error),
+    };
     let ((text, warning), visibility) =
         (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
     let used = added(&attachments, &[]);
@@ -185,12 +208,15 @@ async fn create(
         presentation: params.presentation(warning, visibility, Preferences::of(me).presentation())?,
         visibility,
         attachments: Some(attachments).filter(|attachments| !attachments.is_empty()),
+        poll: poll.for_new()?,
+        quote: quoted,
+        quote_policy: quote.policy(&caller, visibility)?,
         ..NewPost::new(text)
     };
     if let Some(at) = later {
         return scheduled::create(&caller, request, at, (post, parent)).await;
     }
-    let written = caller.client.write(Operation::Post(post)).id(request.clone()).await;
+    let written = publish(&caller.client, post, &request).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::IdReused, .. })) = &written {
         let message = "This Idempotency-Key was already used for a different post. Use a new key for each post";
         return Err(ApiError::unprocessable(message));
@@ -211,7 +237,7 @@ async fn create(
 async fn edit(
     User(caller): User,
     Path(id): Path<String>,
-    Params((params, media)): Params<(StatusParams, AttachmentParams)>,
+    Params((params, media, poll, quote)): Params<AllParams>,
 ) -> ApiResult {
     let shown = find(&caller.client, &id).await?;
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
@@ -220,14 +246,16 @@ async fn edit(
     let ((text, warning), used) = (params.text(&caller, &attachments)?, added(&attachments, shown.attachments()));
     // An edit of a post without attachments must work in a cluster that is being upgraded.
     let attachments = Some(attachments).filter(|now| !now.is_empty() || !shown.attachments().is_empty());
-    let before = shown.details.presentation.map(|before| *before).unwrap_or_default();
+    let before = shown.details.presentation.as_deref().cloned().unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
+    let poll = poll.for_edit(&shown)?;
     let revision =
-        Revision { post, change: Change { text: Some(text), presentation, attachments, ..Change::default() } };
+        Revision { post, change: Change { text: Some(text), presentation, attachments, poll, ..Change::default() } };
     caller.client.write(Operation::Revision(revision)).await?;
     uploads::release(&caller, used).await;
+    quote.apply(&caller, &shown).await?;
     read(caller, Path(id)).await
 }
 

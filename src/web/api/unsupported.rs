@@ -4,41 +4,26 @@
 use axum::extract::Path;
 use axum::routing::{get, post};
 
-use crate::web::api::common::{posts, users};
+use crate::web::api::common::users;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::response::{empty_list, empty_object};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
 /// Lists that anyone may read. All paths here are relative to `/api/`.
-const PUBLIC_LISTS: &[&str] = &[
-    "v1/instance/activity",
-    "v1/instance/domain_blocks",
-    "v1/instance/languages",
-    "v1/instance/peers",
-    "v1/trends",
-    "v1/trends/links",
-    "v1/trends/statuses",
-    "v1/trends/tags",
-];
+const PUBLIC_LISTS: &[&str] = &["v1/instance/domain_blocks", "v1/instance/languages", "v1/instance/peers"];
 
 /// Lists that need a user, each with the feature to name if an app tries to add to it.
-const USER_LISTS: &[(&str, Option<&str>)] =
-    &[("v1/domain_blocks", Some("domain blocks")), ("v1/suggestions", None), ("v2/suggestions", None)];
+const USER_LISTS: &[(&str, Option<&str>)] = &[("v1/domain_blocks", Some("domain blocks"))];
 
 /// Lists that belong to an account.
 const ACCOUNT_LISTS: &[&str] = &["identity_proofs"];
-
-/// Resources that never exist (404) and cannot be created (422).
-const RESOURCES: &[(&str, &str)] = &[("v1/statuses/{id}/interaction_policy", "quotes")];
 
 /// Actions that a user can POST.
 const ACTIONS: &[(&str, &str)] = &[("v1/statuses/{id}/translate", "translations")];
 
 pub(super) fn routes() -> Routes {
-    let mut routes = Routes::new()
-        .route("/api/v1/instance/translation_languages", get(async || empty_object()))
-        .route("/api/v1/statuses/{id}/quotes", get(quotes));
+    let mut routes = Routes::new().route("/api/v1/instance/translation_languages", get(async || empty_object()));
     for path in PUBLIC_LISTS {
         routes = routes.route(&format!("/api/{path}"), get(async || empty_list()));
     }
@@ -53,11 +38,6 @@ pub(super) fn routes() -> Routes {
     for list in ACCOUNT_LISTS {
         routes = routes.route(&format!("/api/v1/accounts/{{id}}/{list}"), get(account_list));
     }
-    for (path, feature) in RESOURCES {
-        let (missing, error) = (ApiError::not_found(), ApiError::unsupported(feature));
-        routes =
-            routes.route(&format!("/api/{path}"), get(missing.clone()).delete(missing).post(error.clone()).put(error));
-    }
     for (path, feature) in ACTIONS {
         routes =
             routes.route(&format!("/api/{path}"), post(move |_: User| async move { ApiError::unsupported(feature) }));
@@ -67,8 +47,4 @@ pub(super) fn routes() -> Routes {
 
 async fn account_list(caller: Caller, Path(id): Path<String>) -> ApiResult {
     users::find(&caller, &id).await.map(|_| empty_list())
-}
-
-async fn quotes(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    posts::find(&caller.client, &id).await.map(|_| empty_list())
 }

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::client::Presentation;
 use crate::client::text::Syntax;
+use crate::client::v2::QuotePolicy;
 use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use crate::convert;
 use crate::id::UserId;
@@ -36,6 +37,9 @@ pub(crate) struct Preferences {
     pub(crate) privacy: String,
     pub(crate) sensitive: bool,
     pub(crate) language: Option<String>,
+    /// Who may quote the posts that have no policy of their own. The cluster reads this key too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quote_policy: Option<QuotePolicy>,
     /// The name-value fields shown on the profile.
     pub(crate) fields: Vec<(String, String)>,
 }
@@ -48,6 +52,7 @@ impl Default for Preferences {
             privacy: "public".to_owned(),
             sensitive: false,
             language: None,
+            quote_policy: None,
             fields: Vec::new(),
         }
     }
@@ -192,7 +197,7 @@ pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) ->
         "sensitive": preferences.sensitive,
         // Some apps crash at login if this is `null`.
         "language": preferences.language.unwrap_or_default(),
-        "quote_policy": "nobody",
+        "quote_policy": preferences.quote_policy.unwrap_or_default(),
         "attribution_domains": [],
         "note": profile.about,
         "fields": fields.collect::<Vec<_>>(),

@@ -13,6 +13,8 @@ pub(crate) mod dates;
 pub(crate) mod emoji;
 pub(crate) mod filter;
 pub(crate) mod notification;
+pub(crate) mod poll;
+pub(crate) mod preview;
 pub(crate) mod relationship;
 pub(crate) mod role;
 pub(crate) mod site;

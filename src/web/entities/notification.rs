@@ -15,7 +15,8 @@ use crate::web::entities::status::{self, original};
 use crate::web::ids;
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub(crate) const KINDS: [&str; 6] = ["status", "mention", "follow", "follow_request", "favourite", "reblog"];
+pub(crate) const KINDS: [&str; 8] =
+    ["status", "mention", "follow", "follow_request", "favourite", "reblog", "poll", "quote"];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
@@ -30,6 +31,8 @@ pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Like => "favourite",
         NotificationKind::Status => "status",
         NotificationKind::Boost => "reblog",
+        NotificationKind::Poll => "poll",
+        NotificationKind::Quote => "quote",
     }
 }
 

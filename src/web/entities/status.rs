@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use maud::html;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::v2::{Collection, PostView, Visibility};
+use crate::client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
 use crate::id::{Language, PostText};
 use crate::limits;
 use crate::web::entities::account::{Accounts, handle, named, permanent_url};
@@ -14,7 +15,7 @@ use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment;
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::time;
-use crate::web::entities::{emoji, tag};
+use crate::web::entities::{emoji, poll, preview, tag};
 use crate::web::ids;
 
 /// A post, or a boost of one.
@@ -50,9 +51,9 @@ pub(crate) struct Status<'a> {
     mentions: Vec<Mention>,
     tags: Vec<Tag>,
     emojis: Vec<Value>,
-    card: Option<()>,
-    poll: Option<()>,
-    quote: Option<()>,
+    card: Option<Value>,
+    poll: Option<Value>,
+    quote: Option<Value>,
     quote_approval: Approval,
     tagged_collections: [(); 0],
 }
@@ -74,7 +75,7 @@ struct Tag {
 /// The names of all accounts that the statuses of these posts refer to.
 pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    for post in posts {
+    for post in posts.into_iter().flat_map(|post| post.quoted().into_iter().chain([post])) {
         names.insert(post.author.clone());
         names.extend(post.details.boosted_by.clone());
         names.extend(mentioned(post));
@@ -114,6 +115,9 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
         in_reply_to_id: None,
         in_reply_to_account_id: None,
         edited_at: None,
+        card: None,
+        poll: None,
+        quote: None,
         visibility: post.details.boost_visibility.unwrap_or(original.visibility),
         reblog: Some(Box::new(original.clone())),
         ..original
@@ -134,6 +138,12 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
     let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
     let author = named(accounts, &post.author)?;
     let spoiler_text = how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
+    let mut content = Renderer::new(base, details.syntax.unwrap_or_default(), &resolve).paragraphs(&post.text);
+    if let Some(quoted) = post.quoted() {
+        // For apps without quotes. Others hide a paragraph of this class.
+        let link = url(quoted, base);
+        content.insert_str(0, &html! { p.quote-inline { "RE: " a href=(link) { (link) } } }.into_string());
+    }
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
@@ -143,19 +153,18 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
         uri: [&permanent_url(details.user, base), "/", &slug].concat(),
-        // Clients such as toot take the id from the end of this URL, so it stays numeric.
-        url: [base, "/@", &handle(&post.author), "/", &id].concat(),
+        url: url(post, base),
         replies_count: details.replies,
         reblogs_count: details.boosts,
         favourites_count: details.likes,
-        quotes_count: 0,
+        quotes_count: details.quotes.unwrap_or(0),
         edited_at: details.edited.map(time),
         favourited: details.marks.contains(&Collection::Like),
         reblogged: details.marks.contains(&Collection::Boost),
         muted: details.annotations.as_ref().is_some_and(|annotations| annotations.muted),
         bookmarked: details.marks.contains(&Collection::Bookmark),
         pinned: details.marks.contains(&Collection::Pin),
-        content: Renderer::new(base, details.syntax.unwrap_or_default(), &resolve).paragraphs(&post.text),
+        content,
         filtered: super::filter::results(post),
         reblog: None,
         application: None,
@@ -164,20 +173,37 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
         emojis: emoji::used_in([spoiler_text, &post.text], &author.site, base),
-        card: None,
-        poll: None,
-        quote: None,
-        quote_approval: Approval::DENIED,
+        card: details.preview.as_deref().map(preview::card),
+        poll: poll::of_post(post, &author.site, base),
+        quote: details.quote.as_ref().map(|one| quote(one, accounts, base)),
+        quote_approval: Approval::of_quotes(details),
         tagged_collections: [],
         id,
     })
 }
 
+/// The URL of a post's page. Clients such as toot take the id from its end, so that stays numeric.
+fn url(post: &PostView, base: &str) -> String {
+    [base, "/@", &handle(&post.author), "/", &ids::of_timestamp(post.details.created)].concat()
+}
+
+/// The `Quote` entity, or the `ShallowQuote` inside a quoted status.
+fn quote(Quote { state, created, post }: &Quote, accounts: &Accounts, base: &str) -> Value {
+    let status = post.as_deref().and_then(|post| original(post, accounts, base));
+    if post.is_some() && status.is_none() {
+        return json!({"state": QuoteState::Deleted, "quoted_status": null, "quoted_status_id": null});
+    }
+    json!({"state": state, "quoted_status": status, "quoted_status_id": created.map(ids::of_timestamp)})
+}
+
 /// The `StatusEdit` entity: one version in a post's edit history.
 pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
-    let Status { content, spoiler_text, sensitive, account, emojis, .. } = original(post, accounts, base)?;
+    let Status { content, spoiler_text, sensitive, account, emojis, quote, .. } = original(post, accounts, base)?;
     let created_at = time(post.details.edited.unwrap_or(post.details.created));
+    let titles = |options: &[String]| options.iter().map(|title| json!({"title": title})).collect::<Vec<_>>();
     Some(json!({
+        "poll": post.details.poll.as_ref().map(|view| json!({"options": titles(&view.poll.options)})),
+        "quote": quote,
         "content": content,
         "spoiler_text": spoiler_text,
         "sensitive": sensitive,

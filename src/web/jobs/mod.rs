@@ -1,5 +1,8 @@
 //! Runs background jobs in a gateway. [`crate::jobs`] decides which, and [`tasks`] does the work.
 
+mod page_summary;
+mod poll_end;
+mod preview;
 mod publish;
 mod push;
 mod tasks;

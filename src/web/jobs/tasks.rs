@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::{poll_end, preview};
 use super::{publish, push};
 use crate::client::ClientError;
 use crate::jobs::{Retry, Task};
@@ -12,6 +13,10 @@ use crate::web::server::state::Gateway;
 /// Makes one attempt. A task that can never succeed returns `Ok` too.
 pub(super) async fn perform(gateway: &Arc<Gateway>, task: &Task) -> Result<(), Retry> {
     match task {
+        Task::EndPoll(post, user, end, _) => {
+            Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)
+        }
+        Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Push(owner, key, at) => push::run(gateway, *owner, *key, *at).await,
     }

@@ -122,7 +122,6 @@ impl Outbound {
     }
 
     /// Fetches up to `bytes_max` of a resource, and follows redirects.
-    #[allow(dead_code, reason = "only link previews fetch")]
     pub(crate) async fn get(
         &self,
         url: &Url,

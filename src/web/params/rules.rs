@@ -10,9 +10,6 @@ pub(crate) enum Only {
     Empty,
     True,
     False,
-    Word(&'static str),
-    /// This word, or anything for a post that is followers-only or direct, where Mastodon ignores the parameter too.
-    WordIfPublic(&'static str),
 }
 
 /// A parameter, its supported values, and the feature that any other value asks for.
@@ -42,8 +39,6 @@ impl Rule {
             }
             Only::True => value.is_none_or(is_true),
             Only::False => !value.is_some_and(is_true),
-            Only::WordIfPublic(_) if matches!(last("visibility"), Some("private" | "direct")) => true,
-            Only::Word(word) | Only::WordIfPublic(word) => value.is_none_or(|value| value == word),
         }
     }
 }

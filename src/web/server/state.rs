@@ -45,6 +45,8 @@ pub(crate) struct Gateway {
     pub(crate) topology: Topology,
     pub(crate) files: Files,
     pub(crate) outbound: Outbound,
+    /// Whether it fetches the previews of links.
+    pub(crate) has_link_previews: bool,
     push_key: KeyCache,
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
@@ -78,6 +80,7 @@ impl Gateway {
             topology,
             upload_slots: UploadSlots::new(files.config()),
             files,
+            has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             push_key: KeyCache::default(),
             started: Instant::now(),

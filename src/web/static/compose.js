@@ -8,10 +8,12 @@ import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, m
 import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
+import { ownContent } from "./embeds.js";
 import { CHARS_MAX, postLength } from "./length.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
+import { PollButton, PollFields, isSendable, pollText } from "./poll.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { ScheduleField, schedule } from "./schedule.js";
 import { Signal, useSignal } from "./signal.js";
@@ -44,7 +46,7 @@ function draftOf(purpose) {
 const editOf = ({ id, edited_at: at }) => `edit ${id} ${at ?? ""}`;
 
 /** Whether an answer to a post was begun. */
-export const isBegun = (id) => Boolean(me.value) && ["", " media"].some((part) => draftOf(`reply ${id}${part}`).value !== "");
+export const isBegun = (id) => Boolean(me.value) && ["", " media", " poll"].some((part) => draftOf(`reply ${id}${part}`).value !== "");
 
 /** Adds a text to a new post that was begun, unless it stands there. A mention alone was begun from a profile, and left. */
 function begin(text) {
@@ -56,9 +58,10 @@ function begin(text) {
 }
 
 /** Begins with a text behind its warning, if nothing was begun for this purpose. */
-function beginWith(purpose, text, warning = "", visibility = "", media = undefined) {
+function beginWith(purpose, text, warning = "", visibility = "", media = undefined, poll = "") {
   const draft = draftOf(purpose);
   if (draft.value) return;
+  if (poll) draftOf(`${purpose} poll`).set(poll);
   if (media && !draftOf(`${purpose} media`).value) draftOf(`${purpose} media`).set(mediaText(media));
   if (visibility) draftOf(`${purpose} visibility`).set(visibility);
   draft.set(text);
@@ -66,9 +69,9 @@ function beginWith(purpose, text, warning = "", visibility = "", media = undefin
 }
 
 /** What a dialog shows to write a post in, as a reply if there is a question. */
-const editorFor = (question, purpose, onDone = closeDialog) =>
-  html`${question && html`<${Quoted} id=${question} />`}
-    <${Compose} reply=${question} purpose=${purpose} isFocused onDone=${onDone} />`;
+const editorFor = (question, purpose, onDone = closeDialog, quoted = undefined) =>
+  html`${(question || quoted) && html`<${Quoted} id=${question || quoted} />`}
+    <${Compose} reply=${question} quote=${quoted} purpose=${purpose} isFocused onDone=${onDone} />`;
 
 /** Opens a dialog to write a post in. `text` is what it begins with if nothing was begun. */
 export function write(text = "") {
@@ -78,11 +81,21 @@ export function write(text = "") {
 
 export const reply = (id) => openDialog("Reply", () => editorFor(id));
 
+/**
+ * Opens a dialog to quote a post. The quote starts no wider than that post.
+ * @param {{ id: string, visibility: string }} status
+ */
+export function quote({ id, visibility }) {
+  const purpose = `quote ${id}`;
+  beginWith(purpose, "", "", isWider(defaultVisibility(), visibility) ? visibility : "");
+  openDialog("Quote", () => editorFor(undefined, purpose, closeDialog, id));
+}
+
 const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility", " media"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media", " poll"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
   sweep();
 }
@@ -95,11 +108,12 @@ export function writeAgain(item) {
   const { text, warning, visibility, reply: parent } = item;
   const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
   openAnswer("Edit and retry", reading, (question) => {
-    beginWith(changeOf(item), text, warning, visibility, item.media);
-    return editorFor(question, changeOf(item), () => {
+    beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
+    const onDone = () => {
       dropRefused(item);
       closeDialog();
-    });
+    };
+    return editorFor(question, changeOf(item), onDone, item.quote);
   });
 }
 
@@ -107,7 +121,7 @@ export function writeAgain(item) {
 export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
   openAnswer("Edit post", reading, ([status, { text }]) => {
-    beginWith(editOf(status), text, status.spoiler_text, "", mediaOfStatus(status));
+    beginWith(editOf(status), text, status.spoiler_text, "", mediaOfStatus(status), pollText(status));
     return html`<${Edit} status=${status} text=${text} />`;
   });
 }
@@ -118,6 +132,7 @@ function Edit({ status, text }) {
     [draftOf(editOf(status)), text],
     [draftOf(`${editOf(status)} warning`), status.spoiler_text],
     [draftOf(`${editOf(status)} media`), mediaText(mediaOfStatus(status))],
+    [draftOf(`${editOf(status)} poll`), pollText(status)],
   ];
   const [isChanged, setChanged] = useState(() => parts.some(([draft, posted]) => draft.value !== posted));
   const undo = () => {
@@ -138,7 +153,7 @@ function Quoted({ id }) {
     <${Avatar} of=${account} size=${28} />
     <div>
       <b>${nameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
-      <div class="text" dir="auto">${warning || content(text)}</div>
+      <div class="text" dir="auto">${warning || content(ownContent({ content: text }))}</div>
     </div>
   </blockquote>`;
 }
@@ -165,6 +180,7 @@ const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `re
 export function Compose({
   reply: parent,
   edit: changed,
+  quote: quoted,
   purpose = purposeOf(changed, parent),
   prefill = "",
   only = changed?.visibility,
@@ -185,6 +201,8 @@ export function Compose({
   const mediaDraft = draftOf(`${purpose} media`);
   const media = useSignal(mediaDraft) ? mediaOf(mediaDraft.value) : undefined;
   const hasMedia = Boolean(media);
+  const pollDraft = draftOf(`${purpose} poll`);
+  const poll = useSignal(pollDraft) ? JSON.parse(pollDraft.value) : undefined;
   useEffect(() => void (hasMedia && !only && visibilityDraft.set(visibility)), [hasMedia]);
   const setText = (now) => {
     // A draft stores its visibility, so that a later change of the account's default cannot widen it.
@@ -229,7 +247,7 @@ export function Compose({
   const written = text.trim().replaceAll("\t", "    ");
   const shown = isWarning ? warning.trim() : "";
   const length = postLength(written, shown);
-  const canSend = (hasMedia || (written ? written !== start.trim() : shown && !parent)) && length <= CHARS_MAX && !isBusy;
+  const canSend = (hasMedia || (written ? written !== start.trim() : shown && !parent)) && length <= CHARS_MAX && isSendable(poll) && !isBusy;
   const submit = async (event) => {
     event.preventDefault();
     if (!canSend) return;
@@ -239,7 +257,7 @@ export function Compose({
       until.onabort = () => notice.set("Your edit may not have been saved. Edit the post again to recover your draft.");
       setBusy(true);
       try {
-        const now = { status: written, spoiler_text: shown, visibility, language, ...(await mediaParams(media)) };
+        const now = { status: written, spoiler_text: shown, visibility, language, poll, ...(await mediaParams(media)) };
         keepPost(await put(`/api/v1/statuses/${id}`, now, until));
       } catch (error) {
         setBusy(false);
@@ -250,7 +268,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, poll, quoted_status_id: quoted, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -258,9 +276,10 @@ export function Compose({
       }
       timeDraft.set("");
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility, media });
+      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted });
     }
     mediaDraft.set("");
+    pollDraft.set("");
     draft.set("");
     setEmptied(false);
     // The editor in a thread keeps a visibility that was narrowed for its next reply.
@@ -341,10 +360,12 @@ export function Compose({
       ></textarea>
       <${Options} id=${list} completion=${completion} />
       <${DraftAttachments} draft=${mediaDraft} />
+      ${poll && html`<${PollFields} draft=${pollDraft} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       <${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />
     </div>
     <footer>
       <${AttachButton} draft=${mediaDraft} />
+      <${PollButton} draft=${pollDraft} />
       <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
       <button
         type="button"

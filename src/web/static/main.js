@@ -70,6 +70,14 @@ const Everybody = () =>
     empty="No posts yet. Be the first!"
   />`;
 
+/** Loads on demand. */
+function Explore() {
+  const [module, setModule] = useState(null);
+  const fail = () => notice.set("This could not be loaded. Check your connection and reload.");
+  useEffect(() => void import("./explore/view.js").then(setModule, fail), []);
+  return module && html`<${module.View} />`;
+}
+
 const never = () => false;
 
 /** What one has marked. */
@@ -98,6 +106,8 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   switch (path) {
     case "/everybody":
       return ["Public timeline", html`<${Everybody} />`];
+    case "/explore":
+      return ["Explore", html`<${Explore} />`];
     case "/search":
       return ["Search", html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
@@ -148,6 +158,7 @@ function Navigation({ account, mayRead, name }) {
     ${
       mayRead &&
       html`<${NavLink} to="/everybody" sign="globe" text="Public timeline" />
+        <span class="wide"><${NavLink} to="/explore" sign="trend" text="Explore" /></span>
         <${NavLink} to="/search" sign="search" text="Search" />
         ${!account && html`<${NavLink} to="/" sign="user" text="Log in" />`}`
     }

@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
 import { plain } from "./content.js";
+import { ownContent } from "./embeds.js";
 import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
 import { Menu, openDialog } from "./dialog.js";
@@ -85,6 +86,7 @@ const KINDS = {
   reblog: { sign: "boost", text: "boosted your post" },
   follow: { sign: "user", text: "followed you" },
   follow_request: { sign: "user", text: "requested to follow you" },
+  poll: { sign: "poll", text: "ran a poll that has ended" },
 };
 
 /** Likes and boosts of one post stand together, under the newest of them. */
@@ -120,7 +122,7 @@ function Notification({ ids }) {
       (error) => notice.set(error.message),
     );
   const more = [["close", "Dismiss notification", dismiss]];
-  if (type === "mention" || type === "status") return html`<${Post} id=${status.id} more=${more} />`;
+  if (["mention", "quote", "status"].includes(type)) return html`<${Post} id=${status.id} more=${more} />`;
   if (status && filtersOf(isThere).some((filter) => filter.filter_action === "hide")) return null;
   const { sign, text: what } = KINDS[type] ?? { sign: "bell", text: type };
   const people = [...new Map(ids.map((id) => notifications.get(id).account).map((one) => [one.id, one])).values()];
@@ -133,7 +135,7 @@ function Notification({ ids }) {
       <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> ${
         account.display_name && html`<span class="acct">@${account.acct}</span>`
       } ${text} <span class="when"><${Ago} at=${at} /></span>
-      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(status.content) || attachmentSummary(status), status.emojis)}</a>`}
+      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
     <${Menu} label="Notification options" items=${more} />

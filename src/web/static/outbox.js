@@ -62,12 +62,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media }) {
+export function send({ text, warning, reply, visibility, media, poll, quote }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
     item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility;
-  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify(item.media) === JSON.stringify(media));
-  add({ text, warning, reply, visibility, media, ...(refused && { key: refused.key }) });
+  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
+  add({ text, warning, reply, visibility, media, poll, quote, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -117,11 +117,12 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media }, until) {
-  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility, ...(await mediaParams(media)) };
+async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote }, until) {
+  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
   recount(reply);
+  recount(quote);
   discard(key);
   written.set(status);
   if (media) sweep();

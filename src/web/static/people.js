@@ -126,24 +126,6 @@ export function PersonOf({ acct }) {
 
 const SUGGESTED_MAX = 5;
 
-/** Those of these people whom one neither follows nor shuns. */
-async function strangersAmong(people) {
-  const others = new Map(people.filter(({ id }) => id !== me.value?.id).map((account) => [account.id, account]));
-  if (others.size === 0) return [];
-  const relations = await readRelations([...others.keys()]);
-  const strangers = relations.filter((one) => !one.following && !one.requested && !one.blocking && !one.muting);
-  return strangers.map(({ id }) => others.get(id));
-}
-
-async function findStrangers() {
-  const statuses = await get("/api/v1/timelines/public?limit=40");
-  const writers = await strangersAmong(statuses.map(({ account }) => account));
-  if (writers.length >= SUGGESTED_MAX) return writers.slice(0, SUGGESTED_MAX);
-  const others = await strangersAmong(await get("/api/v1/directory"));
-  const isKnown = ({ id }) => writers.some((writer) => writer.id === id);
-  return [...writers, ...others.filter((account) => !isKnown(account))].slice(0, SUGGESTED_MAX);
-}
-
 /** Whether the page has no room beside the lists, as in page.css. */
 const narrow = matchMedia("(max-width: 60em)");
 const isNarrow = new Signal(narrow.matches);
@@ -152,10 +134,9 @@ narrow.addEventListener("change", () => isNarrow.set(narrow.matches));
 /** People whom one does not follow yet: beside the lists where there is room, else where a list is empty. */
 export const Suggestions = ({ isBeside = false }) => useSignal(isNarrow) !== isBeside && html`<${Strangers} />`;
 
-/** First those who have written lately. */
 function Strangers() {
   const [found, setFound] = useState([]);
-  useEffect(() => void findStrangers().then(setFound, () => {}), []);
+  useEffect(() => void get(`/api/v1/suggestions?limit=${SUGGESTED_MAX}`).then(setFound, () => {}), []);
   const gone = useSignal(shunned);
   const accounts = found.filter(({ id }) => !gone.includes(id));
   if (accounts.length === 0) return null;

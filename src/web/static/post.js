@@ -5,6 +5,7 @@ import { get } from "./api.js";
 import { edit, reply } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
+import { Card, Quote, ownContent } from "./embeds.js";
 import { withEmoji } from "./emoji.js";
 import { Gallery } from "./gallery.js";
 import { icon } from "./icons.js";
@@ -13,7 +14,9 @@ import { me } from "./me.js";
 import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
 import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
 import { filtersOf, threadItem } from "./personal.js";
+import { Poll } from "./poll.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
+import { quoteItems } from "./quotes.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
 import { moderationItems } from "./site.js";
@@ -55,7 +58,7 @@ function menuOf(status) {
   const { id, account } = status;
   const copy = () =>
     navigator.clipboard?.writeText(status.url).then(() => notice.set("Link copied."));
-  const items = [["link", "Copy link", copy]];
+  const items = [["link", "Copy link", copy], ...quoteItems(status)];
   if (!me.value) return items;
   if (account.id !== me.value.id) {
     return [
@@ -172,10 +175,13 @@ function Text({ status, id, mayFold = false }) {
       lang=${status.language ?? undefined}
       onfocusin=${isFolded ? unfold : undefined}
     >
-      ${content(status.content, status.emojis)}
+      ${content(ownContent(status), status.emojis)}
     </div>
     ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}
-    <${Gallery} status=${status} />`;
+    <${Gallery} status=${status} />
+    ${status.poll && (status.id ? html`<${Poll} status=${status} />` : html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`)}
+    ${status.quote && html`<${Quote} quote=${status.quote} />`}
+    ${status.card && !status.quote && !status.poll && status.media_attachments.length === 0 && html`<${Card} card=${status.card} />`}`;
   if (!warning) return text;
   return html`<div>
     <p class="warning" id=${id} dir="auto">
@@ -191,7 +197,7 @@ function Text({ status, id, mayFold = false }) {
 
 /** Opens the thread, unless the click was meant for something in the post or for marking text. */
 const openThread = (status) => (event) => {
-  if (event.target.closest("a, button, video, audio, [role=menu]") || getSelection().toString()) return;
+  if (event.target.closest("a, button, video, audio, [role=menu], .poll label") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
   else go(addressOf(status));
 };

@@ -5,6 +5,7 @@ import { patch } from "./api.js";
 import { useForm } from "./dialog.js";
 import { me, setMe } from "./me.js";
 import { keepPerson, notice } from "./posts.js";
+import { policyOptions } from "./quotes.js";
 import { useSignal } from "./signal.js";
 import { defaultVisibility, visibilityOptions } from "./visibility.js";
 
@@ -21,7 +22,9 @@ export function PrivacySettings() {
   });
   if (!account) return null;
   /** @param {{ target: HTMLSelectElement }} event */
-  const onVisibility = ({ target }) => setChanges({ ...changes, source: { privacy: target.value } });
+  const onVisibility = ({ target }) => setChanges({ ...changes, source: { ...changes.source, privacy: target.value } });
+  /** @param {{ target: HTMLSelectElement }} event */
+  const onPolicy = ({ target }) => setChanges({ ...changes, source: { ...changes.source, quote_policy: target.value } });
   /** @param {{ target: HTMLInputElement }} event */
   const onLocked = ({ target }) => setChanges({ ...changes, locked: target.checked });
   return html`<section class="settings" data-about="privacy">
@@ -31,6 +34,12 @@ export function PrivacySettings() {
         Default post visibility
         <select name="privacy" value=${changes.source?.privacy ?? defaultVisibility()} onChange=${onVisibility}>
           ${visibilityOptions(["public", "unlisted", "private"])}
+        </select>
+      </label>
+      <label>
+        Who can quote your posts
+        <select name="quote_policy" value=${changes.source?.quote_policy ?? account.source?.quote_policy} onChange=${onPolicy}>
+          ${policyOptions()}
         </select>
       </label>
       <div>

@@ -139,6 +139,7 @@ function Directory() {
   useEffect(() => void (accounts.length === 0 && read()), []);
   if (accounts.length === 0) return null;
   return html`<section>
+    <a class="trend" href="/explore"><b>Explore</b><span class="acct">Popular posts, hashtags and links</span></a>
     <h2>Profile directory</h2>
     <${People} accounts=${accounts} label="Profile directory" />
     ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>Load more</button></p>`}

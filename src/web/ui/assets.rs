@@ -36,6 +36,7 @@ const UI_PATHS: &[&str] = &[
     "/bookmarks",
     "/conversations",
     "/everybody",
+    "/explore",
     "/favourites",
     "/filters",
     "/follow_requests",

@@ -9,6 +9,7 @@ mod v6;
 mod v6_admin;
 mod v6_jobs;
 mod v6_personal;
+mod v6_polls;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

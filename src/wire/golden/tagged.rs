@@ -59,7 +59,7 @@ fn operations() -> Vec<Operation> {
         presentation: Some(presentation()),
         visibility: Some(Visibility::Private),
         to: vec![NAME.into()],
-        attachments: None,
+        ..NewPost::new(text())
     };
     vec![
         Operation::register_with(NAME.parse().unwrap(), Some(text())),

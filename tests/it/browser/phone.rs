@@ -6,7 +6,7 @@ use super::{PASSWORD, Page, answer, in_browser};
 
 impl Page {
     /// Gives the page the size of another screen.
-    fn set_size(&self, width: u32, height: u32) {
+    pub(super) fn set_size(&self, width: u32, height: u32) {
         let size = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         self.send("/goog/cdp/execute", &json!({"cmd": "Emulation.setDeviceMetricsOverride", "params": size}));
     }

@@ -45,6 +45,7 @@ impl PostsQuery {
                 PostList::Versions(post)
             }
             Timeline::Direct | Timeline::Conversation(_) | Timeline::List(_) => return None,
+            Timeline::Quotes(_) => return None,
         };
         Some(Question::Timeline { of, limit, since, before, after })
     }
@@ -151,6 +152,7 @@ impl Query {
             }
             Self::Export(cursor, _) => Question::Export(cursor),
             Self::Records(..) | Self::Personal(_) => return None,
+            Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => return None,
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;
             }

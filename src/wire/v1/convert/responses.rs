@@ -108,12 +108,12 @@ impl From<v1::Notification> for Notification {
 impl Notification {
     pub(crate) fn into_v1(self) -> Option<v1::Notification> {
         let kind = match self.kind {
-            NotificationKind::Mention => v1::NotificationKind::Mention,
+            NotificationKind::Mention | NotificationKind::Quote => v1::NotificationKind::Mention,
             NotificationKind::Reply => v1::NotificationKind::Reply,
             NotificationKind::Follow => v1::NotificationKind::Join,
             NotificationKind::Like => v1::NotificationKind::Like,
             NotificationKind::Boost => v1::NotificationKind::Boost,
-            NotificationKind::FollowRequest | NotificationKind::Status => return None,
+            NotificationKind::FollowRequest | NotificationKind::Status | NotificationKind::Poll => return None,
         };
         let post = match self.post {
             Some(post) => Some(post.into_v1()?),
@@ -245,6 +245,7 @@ impl QueryResponse {
     /// `None` for the response to a query that version 1 lacks.
     pub(crate) fn into_v1(self) -> Option<Answer> {
         Some(match self {
+            Self::Trends(_) | Self::Suggestions(_) | Self::Activity(_) => return None,
             Self::WhoAmI { name, registered, key } => Answer::WhoAmI { name, registered, key },
             Self::Names { names, next } => Answer::Names { names, next },
             Self::Posts { posts, more, cursor } => {

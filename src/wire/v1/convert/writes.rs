@@ -98,14 +98,27 @@ impl Operation {
             Self::Post(post) => {
                 let visibility = post.visibility.unwrap_or_default();
                 let presentation = post.presentation_for(visibility);
-                let NewPost { text, reply_to, to, attachments, presentation: _, visibility: _ } = post;
-                (!visibility.is_restricted() && to.is_empty() && attachments.is_none())
-                    .then_some(WriteOp::Post(v1::Post { text, reply_to, presentation }))
+                let NewPost {
+                    text,
+                    reply_to,
+                    to,
+                    attachments,
+                    poll,
+                    quote,
+                    quote_policy,
+                    presentation: _,
+                    visibility: _,
+                } = post;
+                let is_plain = attachments.is_none() && poll.is_none() && quote.is_none() && quote_policy.is_none();
+                (!visibility.is_restricted() && to.is_empty() && is_plain).then_some(WriteOp::Post(v1::Post {
+                    text,
+                    reply_to,
+                    presentation,
+                }))
             }
             Self::Record(record) => record.into_v1().map(WriteOp::Set),
-            Self::Revision(revision) => {
-                revision.change.attachments.is_none().then(|| WriteOp::Revision(revision.into_v1()))
-            }
+            Self::Revision(revision) => (revision.change.attachments.is_none() && revision.change.poll.is_none())
+                .then(|| WriteOp::Revision(revision.into_v1())),
             Self::RemoveFollower(_) => None,
         }
     }

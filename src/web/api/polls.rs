@@ -1,0 +1,117 @@
+//! Polls: reading them, voting, and the parameters that create and edit them.
+
+use axum::extract::Path;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::client::v2::{Operation, Poll, PostView};
+use crate::convert::to_usize;
+use crate::web::api::common::posts::{at, find};
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::account::named;
+use crate::web::entities::{dates, poll};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::{Number, Params};
+use crate::web::response::json;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+/// Clients recognise these errors by Mastodon's wording.
+const ALREADY_VOTED: &str = "You have already voted on this poll";
+const NO_SUCH_OPTION: &str = "The chosen vote option does not exist";
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/api/v1/polls/{id}", get(read)).route("/api/v1/polls/{id}/votes", post(vote))
+}
+
+/// The `poll` parameter of a new or edited status.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct PollParams {
+    poll: Fields,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Fields {
+    options: Vec<String>,
+    expires_in: Number,
+    multiple: Option<bool>,
+    hide_totals: Option<bool>,
+}
+
+impl PollParams {
+    /// The poll of a new post. Only options make a poll: some apps send its other fields with every post.
+    pub(super) fn for_new(&self) -> ApiResult<Option<Box<Poll>>> {
+        let Some(poll) = self.requested() else { return Ok(None) };
+        let seconds = self.seconds().ok_or_else(missing_duration)?;
+        Ok(Some(Box::new(Poll { seconds, ..poll })))
+    }
+
+    /// What an edit does to the poll of a post; `None` keeps it. As in Mastodon, an edit without options removes it, and
+    /// `expires_in` counts from the edit.
+    pub(super) fn for_edit(&self, post: &PostView) -> ApiResult<Option<Box<Poll>>> {
+        let (before, now) = (post.details.poll.as_deref(), dates::now());
+        let Some(mut poll) = self.requested() else { return Ok(before.map(|_| Box::default())) };
+        if before.is_some_and(|view| view.has_ended(now) && view.poll.fingerprint() == poll.fingerprint()) {
+            return Ok(None);
+        }
+        let elapsed = now.0.saturating_sub(post.details.created.wall().0).div_ceil(1_000_000);
+        let restarted =
+            self.seconds().map(|seconds| seconds.saturating_add(u32::try_from(elapsed).unwrap_or(u32::MAX)));
+        poll.seconds = restarted.or(before.map(|view| view.poll.seconds)).ok_or_else(missing_duration)?;
+        // Apps cannot read this flag, so an edit that omits it must not reveal the counts.
+        poll.hide_totals = self.poll.hide_totals.unwrap_or(before.is_some_and(|view| view.poll.hide_totals));
+        Ok(Some(Box::new(poll)))
+    }
+
+    fn requested(&self) -> Option<Poll> {
+        let Fields { options, multiple, hide_totals, .. } = &self.poll;
+        let (multiple, hide_totals) = (multiple.unwrap_or(false), hide_totals.unwrap_or(false));
+        Some(Poll { multiple, hide_totals, ..Poll::new(options, 0) }).filter(|poll| !poll.options.is_empty())
+    }
+
+    fn seconds(&self) -> Option<u32> {
+        self.poll.expires_in.0.filter(|seconds| *seconds > 0).map(|seconds| u32::try_from(seconds).unwrap_or(u32::MAX))
+    }
+}
+
+fn missing_duration() -> ApiError {
+    ApiError::invalid("A poll needs poll[expires_in], a positive number of seconds")
+}
+
+async fn poll_response(caller: &Caller, post: &PostView) -> ApiResult {
+    let accounts = caller.accounts([post.author.clone()].into()).await?;
+    let poll = named(&accounts, &post.author).and_then(|author| poll::of_post(post, &author.site, &caller.base));
+    json(&poll.ok_or_else(ApiError::not_found)?)
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    poll_response(&caller, &find(&caller.client, &id).await?).await
+}
+
+#[derive(Deserialize)]
+struct VoteParams {
+    #[serde(default)]
+    choices: Vec<String>,
+}
+
+async fn vote(User(caller): User, Path(id): Path<String>, Params(params): Params<VoteParams>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
+    let view = post.details.poll.as_deref().ok_or_else(ApiError::not_found)?;
+    let choices: Result<Vec<u32>, _> = params.choices.iter().map(|choice| choice.parse()).collect();
+    let choices = choices.map_err(|_| ApiError::invalid("Each of choices must be the index of an option"))?;
+    if choices.iter().any(|choice| to_usize(*choice) >= view.poll.options.len()) {
+        return Err(ApiError::invalid(NO_SUCH_OPTION));
+    }
+    // Mastodon takes each choice for a vote, so it reports the second one as a repeat.
+    if !view.poll.multiple && choices.iter().any(|choice| *choice != choices[0]) {
+        let message = format!("{ALREADY_VOTED} in the same request, and it allows only one choice. No vote was stored");
+        return Err(ApiError::invalid(message));
+    }
+    if toggle(&caller.client, Operation::vote(post.post_id(), &view.poll, choices)).await?.is_none() {
+        return Err(ApiError::invalid(ALREADY_VOTED));
+    }
+    poll_response(&caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
+}

@@ -1,0 +1,102 @@
+//! Quotes: who may quote a status, the list of its quotes, and revoking one.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post, put};
+use serde::Deserialize;
+
+use crate::client::v2::{Collection, Operation, PostId, PostView, QuotePolicy, Timeline, Value, Visibility};
+use crate::web::api::common::paging::PageParams;
+use crate::web::api::common::posts::{at, find, status_response, timeline_response};
+use crate::web::api::common::writes::toggle;
+use crate::web::entities::account::Preferences;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::params::Params;
+use crate::web::response::empty_list;
+use crate::web::server::caller::{Caller, User};
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/statuses/{id}/interaction_policy", put(change_policy))
+        .route("/api/v1/statuses/{id}/quotes", get(list))
+        .route("/api/v1/statuses/{id}/quotes/{quote}/revoke", post(revoke))
+}
+
+/// The parameters of a new or edited status that concern quotes.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct QuoteParams {
+    quoted_status_id: Option<String>,
+    /// The name that other servers use.
+    quote_id: Option<String>,
+    quote_approval_policy: Option<QuotePolicy>,
+}
+
+impl QuoteParams {
+    /// The post to quote.
+    pub(super) async fn quoted(&self, caller: &Caller) -> ApiResult<Option<PostId>> {
+        let Some(id) = self.quoted_status_id.as_ref().or(self.quote_id.as_ref()) else { return Ok(None) };
+        Ok(Some(find(&caller.client, id).await?.post_id()))
+    }
+
+    /// The policy to store with a new post. Apps send one with every post, so it is omitted where it restricts nothing.
+    pub(super) fn policy(&self, caller: &Caller, visibility: Option<Visibility>) -> ApiResult<Option<QuotePolicy>> {
+        let usual = Preferences::of(caller.me()?).quote_policy.unwrap_or_default();
+        let is_open = |policy: &QuotePolicy| [*policy, usual] == [QuotePolicy::Public; 2];
+        let is_restricted = visibility.is_some_and(Visibility::is_restricted);
+        Ok(self.quote_approval_policy.filter(|policy| !is_restricted && !is_open(policy)))
+    }
+
+    /// Applies the requested policy to an existing post. Nobody else can quote a restricted one, whatever its policy.
+    pub(super) async fn apply(&self, caller: &Caller, post: &PostView) -> ApiResult<()> {
+        let current = post.details.quote_policy.unwrap_or(QuotePolicy::Nobody);
+        let wanted =
+            self.quote_approval_policy.filter(|wanted| *wanted != current && !post.visibility().is_restricted());
+        if let Some(wanted) = wanted {
+            caller
+                .client
+                .write(Operation::set_post(Collection::QuotePolicy, post.post_id(), Value::of(&wanted)))
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+/// One of the caller's own posts.
+async fn own(caller: &Caller, id: &str) -> ApiResult<PostView> {
+    let post = find(&caller.client, id).await?;
+    caller.check_read_scope(&post)?;
+    if post.details.user == caller.me()?.user { Ok(post) } else { Err(ApiError::not_found()) }
+}
+
+async fn updated(caller: &Caller, post: &PostView) -> ApiResult {
+    status_response(caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
+}
+
+async fn change_policy(User(caller): User, Path(id): Path<String>, Params(params): Params<QuoteParams>) -> ApiResult {
+    let post = own(&caller, &id).await?;
+    params.quote_approval_policy.ok_or_else(|| ApiError::unprocessable("quote_approval_policy is missing"))?;
+    params.apply(&caller, &post).await?;
+    updated(&caller, &post).await
+}
+
+async fn list(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    // The cluster has no quotes yet, and its older processes do not know the list.
+    if post.details.quote_policy.is_none() {
+        return Ok(empty_list());
+    }
+    timeline_response(&caller, &uri, &page, &[Timeline::Quotes(post.post_id())], |quote| quote.quoted().is_some()).await
+}
+
+/// Withdraws the caller's post from a post that quotes it, and responds with that post.
+async fn revoke(User(caller): User, Path((id, quote)): Path<(String, String)>) -> ApiResult {
+    let (post, quote) = (own(&caller, &id).await?, find(&caller.client, &quote).await?);
+    caller.check_read_scope(&quote)?;
+    if quote.quoted().is_some_and(|quoted| quoted.post_id() != post.post_id()) {
+        return Err(ApiError::not_found());
+    }
+    toggle(&caller.client, Operation::set_post(Collection::QuoteRevocation, quote.post_id(), Value::On)).await?;
+    updated(&caller, &quote).await
+}

@@ -1,0 +1,26 @@
+//! The `Poll` entity. A poll has the id of its status.
+
+use serde_json::{Value, json};
+
+use crate::client::v2::{PostView, SitePictures};
+use crate::time::Hlc;
+use crate::web::entities::{dates, emoji};
+use crate::web::ids;
+
+/// The poll of a post. As in Mastodon, its author counts as having voted, so that apps show the results.
+pub(crate) fn of_post(post: &PostView, site: &SitePictures, base: &str) -> Option<Value> {
+    let view = post.details.poll.as_deref()?;
+    let option = |(index, title): (usize, &String)| json!({"title": title, "votes_count": view.counts.as_ref().and_then(|counts| counts.get(index))});
+    Some(json!({
+        "id": ids::of_timestamp(post.details.created),
+        "expires_at": dates::time(Hlc::at(view.ends)),
+        "expired": view.has_ended(dates::now()),
+        "multiple": view.poll.multiple,
+        "votes_count": view.votes,
+        "voters_count": view.voters,
+        "options": view.poll.options.iter().enumerate().map(option).collect::<Vec<_>>(),
+        "emojis": emoji::used_in(view.poll.options.iter().map(String::as_str), site, base),
+        "voted": view.is_own || !view.own_choices.is_empty(),
+        "own_votes": view.own_choices,
+    }))
+}

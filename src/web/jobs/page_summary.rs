@@ -1,0 +1,126 @@
+//! Reads the title and description of an HTML page.
+
+use std::collections::BTreeMap;
+
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use html5gum::{DefaultEmitter, Token, Tokenizer};
+
+use crate::client::v2::LinkPreview;
+use crate::convert;
+
+/// The most bytes of a title, a description and a site's name.
+const BYTES_MAX: [usize; 3] = [400, 800, 200];
+/// The key of the `title` element among those of `meta` elements.
+const TITLE: &str = "<title>";
+
+/// The preview without its URL; `None` if the page has no title. `content_type` is the lowercase header.
+///
+/// As in a browser, a byte order mark overrides the header's encoding, and that overrides the page's own declaration.
+pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
+    let declared = || {
+        let fields = fields(&String::from_utf8_lossy(body));
+        let label = fields.get("charset").and_then(|label| Encoding::for_label(label.as_bytes()));
+        let encoding = label.or_else(|| charset(&fields.get("content-type")?.to_ascii_lowercase()));
+        // A page whose declaration could be read as ASCII is not in UTF-16.
+        encoding.map(Encoding::output_encoding)
+    };
+    // The limit on the size may have cut the last character.
+    let is_utf_8 = || std::str::from_utf8(body).err().is_none_or(|error| error.error_len().is_none());
+    let encoding =
+        charset(content_type).or_else(declared).unwrap_or_else(|| if is_utf_8() { UTF_8 } else { WINDOWS_1252 });
+    let fields = fields(&encoding.decode(body).0);
+    let first = |names: &[&str], max: usize| {
+        let mut found = names.iter().filter_map(|name| fields.get(*name)).map(|text| one_line(text, max));
+        found.find(|text| !text.is_empty()).unwrap_or_default()
+    };
+    let preview = LinkPreview {
+        url: String::new(),
+        title: first(&["og:title", "twitter:title", TITLE], BYTES_MAX[0]),
+        description: first(&["og:description", "twitter:description", "description"], BYTES_MAX[1]),
+        site: first(&["og:site_name"], BYTES_MAX[2]),
+    };
+    (!preview.title.is_empty()).then_some(preview)
+}
+
+/// The encoding that a lowercase media type names.
+fn charset(content_type: &str) -> Option<&'static Encoding> {
+    let label = content_type.split_once("charset=")?.1.split(';').next()?;
+    Encoding::for_label(label.trim_matches(['"', '\'', ' ']).as_bytes())
+}
+
+/// The title, and the content of each `meta` element by its lowercase name. The first of each counts.
+fn fields(html: &str) -> BTreeMap<String, String> {
+    let mut emitter = DefaultEmitter::default();
+    // Otherwise the text of a script would be read as markup.
+    emitter.naively_switch_states(true);
+    let (mut fields, mut is_in_title) = (BTreeMap::new(), false);
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
+        match token {
+            Token::StartTag(tag) if tag.name == b"meta" => {
+                let attribute = |name: &str| tag.attributes.get(name.as_bytes()).map(|value| text(value));
+                let name = ["property", "name", "http-equiv"].into_iter().find_map(attribute);
+                let charset = attribute("charset").map(|label| ("charset".to_owned(), label));
+                if let Some((name, content)) = name.zip(attribute("content")).or(charset) {
+                    fields.entry(name.to_ascii_lowercase()).or_insert(content);
+                }
+            }
+            Token::StartTag(tag) => is_in_title = tag.name == b"title" && !fields.contains_key(TITLE),
+            Token::String(part) if is_in_title => fields.entry(TITLE.to_owned()).or_default().push_str(&text(&part)),
+            Token::EndTag(_) => is_in_title = false,
+            Token::String(_)
+            | Token::Comment(_)
+            | Token::Doctype(_)
+            | Token::ProcessingInstruction(_)
+            | Token::Error(_) => {}
+        }
+    }
+    fields
+}
+
+/// A text on one line, without invisible characters, and cut to about so many bytes.
+fn one_line(text: &str, max: usize) -> String {
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut line = words.replace(convert::is_unseen, "");
+    if line.len() > max {
+        line.truncate(line.floor_char_boundary(max));
+        line.push('…');
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn title(body: &[u8], content_type: &str) -> Option<String> {
+        read(body, content_type).map(|preview| preview.title)
+    }
+
+    #[test]
+    fn a_page_is_read_in_its_encoding() {
+        for (body, content_type, expected) in [
+            (&b"<title>caf\xe9</title>"[..], "text/html", "caf\u{e9}"),
+            (b"<title>caf\xc3\xa9</title>\xc3", "text/html", "caf\u{e9}"),
+            (b"<meta charset=utf-8><title>\xe4\xe0</title>", "text/html; charset=\"windows-1251\"", "\u{434}\u{430}"),
+            (b"<title>\x92\x83</title><meta charset=Shift_JIS>", "text/html", "\u{8336}"),
+            (
+                b"<meta http-equiv=Content-Type content='text/html; Charset=KOI8-R'><title>\xc4\xc1</title>",
+                "text/html",
+                "\u{434}\u{430}",
+            ),
+            (b"\xef\xbb\xbf<title>\xc3\xa9</title>", "text/html; charset=iso-8859-1", "\u{e9}"),
+        ] {
+            assert_eq!(title(body, content_type).as_deref(), Some(expected), "{body:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_pages_own_markup_counts() {
+        let page = b"<script>'<meta property=og:title content=no>'</script><!-- <title>no</title> -->\
+                     <title> a &amp;\n<b> \x1b</title><svg><title>no</title></svg>";
+        assert_eq!(title(page, "").unwrap().trim(), "a & <b>");
+        assert_eq!(title(b"<p>no title", ""), None);
+        assert_eq!(title(format!("<title>{}", "\u{8336}".repeat(999)).as_bytes(), "").unwrap().len(), 402);
+    }
+}

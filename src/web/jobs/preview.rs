@@ -1,0 +1,54 @@
+//! Fetches the preview of a link. A page that cannot be fetched gets none, and is not asked again.
+
+use axum::http::header::CONTENT_TYPE;
+use url::Url;
+
+use super::page_summary;
+use crate::client::v2::{Collection, LinkPreview, Operation, PostId, Value};
+use crate::client::{ClientError, ErrorCode};
+use crate::id::RequestId;
+use crate::web::server::state::Gateway;
+
+/// How much of a page is read.
+const PAGE_BYTES_MAX: usize = 1 << 20;
+/// The names that are reserved for examples and tests (RFC 2606), with all their subdomains.
+const RESERVED: [&str; 6] = ["example", "invalid", "test", "example.com", "example.net", "example.org"];
+
+pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: RequestId) -> Result<(), ClientError> {
+    let Some(preview) = fetch(gateway, link).await else { return Ok(()) };
+    let op = Operation::set_post(Collection::LinkPreview, post.clone(), Value::of(&preview));
+    match gateway.client().write(op).id(id).await {
+        Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::IdReused | ErrorCode::UnknownPost) => {
+            Ok(())
+        }
+        result => result.map(drop),
+    }
+}
+
+async fn fetch(gateway: &Gateway, link: &str) -> Option<LinkPreview> {
+    let url = Url::parse(link).ok().filter(|url| gateway.has_link_previews && !is_reserved(url))?;
+    let page = gateway.outbound.get(&url, "text/html", PAGE_BYTES_MAX).await.ok()?;
+    let kind = page.headers.get(CONTENT_TYPE)?.to_str().ok()?.to_ascii_lowercase();
+    if !page.status.is_success() || !["text/html", "application/xhtml+xml"].iter().any(|html| kind.starts_with(html)) {
+        return None;
+    }
+    let parse = move || page_summary::read(&page.body, &kind);
+    Some(LinkPreview { url: link.to_owned(), ..tokio::task::spawn_blocking(parse).await.ok()?? })
+}
+
+fn is_reserved(url: &Url) -> bool {
+    let host = url.domain().unwrap_or_default().trim_end_matches('.');
+    RESERVED.iter().any(|name| host.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_labels_are_reserved() {
+        let hosts = ["example.org", "a.Example.com.", "b.test", "myexample.org", "contest", "127.0.0.1"];
+        let reserved = hosts.map(|host| is_reserved(&format!("https://{host}/").parse().unwrap()));
+        assert_eq!(reserved, [true, true, true, false, false, false]);
+    }
+}
