@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::time::Wall;
+use crate::time::{Hlc, Wall};
 
 /// The monotonic clock.
 #[expect(clippy::disallowed_methods, reason = "measures and waits in real time, outside the state machines")]
@@ -19,6 +19,12 @@ pub(super) fn unix_time() -> Duration {
 /// Formats a time as RFC 3339 in UTC, with microseconds.
 pub(crate) fn rfc3339(wall: Wall) -> String {
     format!("{:.6}", timestamp(wall))
+}
+
+/// The inverse of [`rfc3339`], for times that a timestamp can hold.
+pub(crate) fn parse_rfc3339(text: &str) -> Option<Wall> {
+    let wall = Wall(text.parse::<jiff::Timestamp>().ok()?.as_microsecond().try_into().ok()?);
+    (wall <= Hlc(u64::MAX).wall()).then_some(wall)
 }
 
 /// Converts a time for formatting. A time after the year 9999 comes from a broken clock, and is clamped.

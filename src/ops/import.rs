@@ -40,6 +40,8 @@ pub(crate) struct Summary {
     pub(crate) absent_files: u64,
     /// Media files that fewer hosts stored than the cluster asks for.
     pub(crate) under_replicated_files: u64,
+    /// Whether the cluster is too old to keep the times of posts.
+    pub(crate) lost_times: bool,
     /// Why the last skipped line was skipped.
     pub(crate) skipped: Option<ErrorCode>,
     /// The invalid line that ended the import early. All lines before it were processed.
@@ -86,7 +88,10 @@ impl Importer<'_> {
             let blocks =
                 |sent: &InFlight, next: &Request| sent.request.version > accepted || conflict(&sent.request, next);
             let is_free = |next: &Request| !in_flight.iter().any(|sent| blocks(sent, next));
-            if let Some((number, request)) = next.take_if(|(_, request)| is_free(request)) {
+            if let Some((number, mut request)) = next.take_if(|(_, request)| is_free(request)) {
+                if summary.lost_times {
+                    drop_time(&mut request);
+                }
                 in_flight.push_back(self.send(number, request));
             }
             tokio::select! {
@@ -162,12 +167,17 @@ impl Importer<'_> {
     /// overtaken a line that it depends on.
     async fn finish(
         &self,
-        InFlight { number, request, .. }: InFlight,
+        InFlight { number, mut request, .. }: InFlight,
         mut response: Result<Outcome, ClientError>,
         summary: &mut Summary,
     ) -> Result<(), Error> {
         if !matches!(response, Ok(Outcome::Imported | Outcome::UnderReplicated)) {
+            // An older cluster rejects a post with its time.
+            let is_too_old = |code| matches!(code, ErrorCode::NeedsUpgrade | ErrorCode::BadRequest);
+            let is_undated = matches!(&response, Err(ClientError::Refused(error)) if is_too_old(error.code))
+                && drop_time(&mut request);
             response = self.send(number, request).response.await?;
+            summary.lost_times |= is_undated && response.is_ok();
         }
         match response {
             Ok(Outcome::Imported) => summary.imported += 1,
@@ -185,6 +195,11 @@ impl Importer<'_> {
         }
         Ok(())
     }
+}
+
+/// Removes the original time of a post. Returns whether the request had one.
+fn drop_time(request: &mut Request) -> bool {
+    if let Operation::Post(post) = &mut request.op { post.created.take().is_some() } else { false }
 }
 
 /// Whether the result depends on the order of two requests.

@@ -88,5 +88,6 @@ pub(crate) fn content<P: Payload>(payload: &P) -> [u8; 8] {
 
 /// An entry as the carrier of its request.
 pub(crate) fn carrier<P: Payload>(entry: &Entry<P>) -> Carrier {
-    Carrier { hlc: entry.hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload) }
+    let hlc = entry.payload.backdated().unwrap_or(entry.hlc);
+    Carrier { hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload) }
 }

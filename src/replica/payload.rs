@@ -44,6 +44,8 @@ pub(crate) trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     /// The cluster version since which every process understands this payload.
     fn since(&self) -> u16;
 
+    /// The timestamp of its effect, if that is earlier than its entry's. No other effect of its kind may have it.
+    fn backdated(&self) -> Option<Hlc>;
     /// The kind of its effect.
     fn kind(&self) -> Self::Kind;
     /// What its effect is about, besides its user. The request row keeps this after the effect is gone.
@@ -109,6 +111,7 @@ pub(crate) type Known<'a, P> = (&'a [Carrier], &'a [KnownRevision<<P as Payload>
 /// An entry that carries a request. Carriers sort by timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Carrier {
+    /// The timestamp of the entry, unless its payload is [backdated](Payload::backdated).
     pub(crate) hlc: Hlc,
     pub(crate) origin: Origin,
     pub(crate) seq: Seq,

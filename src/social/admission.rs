@@ -24,6 +24,7 @@ use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::{NewPost, PostId};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, operator_id};
+use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
 use crate::social::{graph, moderation, records};
@@ -124,7 +125,8 @@ pub(crate) fn admit(
     if needs_account(op, rules.source) && names::registration(rows, caller).is_none() {
         return Err(devices::not_registered());
     }
-    let payload = payload(cx, op)?;
+    let hlc = host.hlc.tick_at(host.wall, host.next.origin);
+    let payload = placed(cx, op, NextEntry { hlc, origin: host.next.origin, trim: host.trim })?;
     if rules.in_debt.contains(&caller) && !op.revokes() {
         let message =
             "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
@@ -133,7 +135,7 @@ pub(crate) fn admit(
     if payload.since() > host.version {
         return Err(needs_upgrade());
     }
-    let (hlc, after) = (host.hlc.tick_at(host.wall, host.next.origin), VersionVector::new());
+    let after = VersionVector::new();
     Ok(Admitted::New(Box::new(Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload }), caller))
 }
 
@@ -165,6 +167,15 @@ fn needs_account(op: &Operation, source: Source) -> bool {
         Operation::Record(record) => records::needs_account(record, source),
         Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) => true,
     }
+}
+
+/// [`payload`], with the timestamp that an imported post gets.
+fn placed(cx: Context<'_>, op: &Operation, entry: NextEntry) -> Result<Payload, Refusal> {
+    let mut payload = payload(cx, op)?;
+    if let Payload::Post(post) = &mut payload {
+        backdate::place(cx, entry, post)?;
+    }
+    Ok(payload)
 }
 
 /// What the entry will hold, or why the request is rejected.
@@ -207,7 +218,10 @@ fn concerns(rows: &dyn Rows, caller: UserId, owner: UserId, payload: &Payload) -
 fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Operation) -> Result<Accepted, Refusal> {
     let candidates: Vec<Payload> = match op {
         Operation::Register(login) => vec![Payload::Register(Register { key: cx.key, name: login.name.clone() })],
-        Operation::Post(post) => publish::earlier(cx, post, &row.subject).into_iter().map(Payload::Post).collect(),
+        Operation::Post(post) => {
+            let posts = publish::earlier(cx, post, &row.subject).into_iter();
+            posts.flat_map(|post| backdate::as_stored(post, &row.entries)).map(Payload::Post).collect()
+        }
         Operation::Record(record) => {
             records::earlier(cx, record, &row.subject).into_iter().map(Payload::Record).collect()
         }

@@ -77,6 +77,11 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
     let mut timeline = other.command(&["timeline", "--all", "--json", "--as", "ann"]);
     let shown = cli::run(timeline.env("GAGGLE_HOME", cluster.path("home")), "").await;
     assert_eq!(texts(&lines(&shown.out)), ["one", "two", "three"]);
+    let times = |lines: &[Value]| -> Vec<Value> {
+        lines.iter().filter(|line| line["kind"] == "post").map(|line| line["at"].clone()).collect()
+    };
+    other.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
+    assert_eq!(times(&lines(&other.gaggle(&["export"]).await.out)), times(&followed));
     let wrong = all.replace(r#""text":"two""#, r#""text":2"#);
     std::fs::write(other.path("wrong.jsonl"), wrong).unwrap();
     let refused = other.gaggle(&["import", "wrong.jsonl"]).await;

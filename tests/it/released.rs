@@ -221,6 +221,8 @@ async fn an_export_of_the_release_is_imported_whole() {
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
     check_content(&cluster).await;
+    let times = json!([["2026-12-27T09:46:36.184399Z"], ["2026-12-27T09:46:36.525092Z"]]);
+    assert_eq!(read(&cluster, "timeline --user bob", &["at"]).await, times);
 }
 
 /// Checks what the scenario `version-4` wrote: every post has the audience that it had.

@@ -66,6 +66,12 @@ fn print(output: Output, summary: &Summary) -> Result<(), Failure> {
         let next = "export them with --media FOLDER, and import again with the same option";
         output.notice("missing-media", &format!("{absent_files} media files were not imported: {next}"));
     }
+    if summary.lost_times {
+        output.notice(
+            "times-not-kept",
+            "the posts have the time of the import, because some processes run an older release",
+        );
+    }
     let next = "keep the file, and import it again when `gaggle status` reports healthy";
     if *under_replicated_files > 0 {
         output.notice("few-copies", &format!("{under_replicated_files} media files had too few copies: {next}"));

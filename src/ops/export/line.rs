@@ -3,19 +3,22 @@
 //!
 //! Each line has its own version: the lowest that can express it. A version 1 importer ignores unknown keys, and would
 //! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
-//! Likewise a line with attachments has version 3, because an older importer would drop them.
+//! Likewise a line with attachments has version 3, because an older importer would drop them, and a line that needs
+//! cluster version 6 has version 4.
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::client::v2::{
-    Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostId, Presentation, Record,
-    RecordKey, Revision, Value, Visibility,
+    Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostExtension, PostId,
+    Presentation, Record, RecordKey, Revision, Value, Visibility,
 };
 use crate::client::v2::{Poll, QuotePolicy};
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
-use crate::ops::clock::rfc3339;
+use crate::limits;
+use crate::ops::clock::{parse_rfc3339, rfc3339};
+use crate::time::Hlc;
 
 /// The version of lines about accounts, public and unlisted posts, and the collections of the first release.
 const VERSION_1: u8 = 1;
@@ -23,6 +26,8 @@ const VERSION_1: u8 = 1;
 const VERSION_2: u8 = 2;
 /// The version of lines with attachments, or with a text or hashtag that needs cluster version 5.
 const VERSION_3: u8 = 3;
+/// The version of lines with a collection or a post field of cluster version 6.
+const VERSION_4: u8 = 4;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
 
@@ -32,7 +37,7 @@ pub(crate) struct Line {
     v: u8,
     /// The idempotency key.
     id: RequestId,
-    /// The time of the event. An import does not preserve it.
+    /// The time of the event. An import preserves that of a post.
     #[serde(default)]
     pub(crate) at: String,
     /// The acting account, or `None` for an action by operators.
@@ -101,7 +106,7 @@ pub(crate) enum Event {
     },
     /// The author deleted a post.
     Delete { post: String },
-    /// A record changed. Its subject is another account, a post, a hashtag or, if none is given, the acting account.
+    /// A record changed. Its subject is another account, a post, a hashtag, an id or, if none is given, the acting account.
     Set {
         setting: Collection,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -112,6 +117,9 @@ pub(crate) enum Event {
         post: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tag: Option<Hashtag>,
+        /// The id of something that the account owns, such as a list.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        item: Option<String>,
         value: RecordValue,
     },
 }
@@ -161,7 +169,7 @@ pub(crate) struct Request {
     pub(crate) key: Option<PublicKey>,
     pub(crate) id: RequestId,
     pub(crate) op: Operation,
-    /// The version of the line.
+    /// The lowest line version whose cluster accepts the write.
     pub(crate) version: u8,
 }
 
@@ -255,15 +263,18 @@ impl Line {
                 Payload::Record(record) => record.exceeds_version_4(),
                 Payload::Register(_) | Payload::Trim(_) => false,
             };
+        let is_version_4 = is_version_4(&item.payload);
         let visibility = match &item.payload {
-            Payload::Post(post) if is_version_3 => Some(post.visibility()),
+            Payload::Post(post) if is_version_3 || is_version_4 => Some(post.visibility()),
             Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {
                 item.restricted
             }
         };
         let is_new_collection =
             matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
-        let v = if is_version_3 {
+        let v = if is_version_4 {
+            VERSION_4
+        } else if is_version_3 {
             VERSION_3
         } else if visibility.is_some() || is_new_collection {
             VERSION_2
@@ -280,8 +291,8 @@ impl Line {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let line: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         match line.v {
-            VERSION_1..=VERSION_3 => Ok(line),
-            other => Err(format!("unsupported format version {other}, expected {VERSION_1} to {VERSION_3}")),
+            VERSION_1..=VERSION_4 => Ok(line),
+            other => Err(format!("unsupported format version {other}, expected {VERSION_1} to {VERSION_4}")),
         }
     }
 
@@ -306,6 +317,7 @@ impl Line {
                 let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
                 Operation::Post(NewPost {
                     text,
+                    created: parse_rfc3339(&self.at).map(Hlc::at),
                     reply_to,
                     presentation,
                     visibility: Some(visibility),
@@ -330,32 +342,49 @@ impl Line {
             Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
                 Operation::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
             }
-            Event::Set { setting, person, post, tag, value, .. } => {
-                let key = match (person, post, tag) {
-                    (Some(person), None, None) => RecordKey::Account(format!("~{person}")),
-                    (None, Some(post), None) => RecordKey::Post(parse_post(&post)?),
-                    (None, None, Some(tag)) => RecordKey::Tag(tag),
-                    (None, None, None) => RecordKey::Own,
-                    (_, _, _) => return Err("only one of `person`, `post` and `tag` may be set".into()),
+            Event::Set { setting, person, post, tag, item, value, .. } => {
+                let key = match (person, post, tag, item) {
+                    (Some(person), None, None, None) => RecordKey::Account(format!("~{person}")),
+                    (None, Some(post), None, None) => RecordKey::Post(parse_post(&post)?),
+                    (None, None, Some(tag), None) => RecordKey::Tag(tag),
+                    (None, None, None, Some(id)) => {
+                        RecordKey::Id(id.parse().map_err(|_| "`item` must have 32 hexadecimal digits")?)
+                    }
+                    (None, None, None, None) => RecordKey::Own,
+                    (_, _, _, _) => return Err("only one of `person`, `post`, `tag` and `item` may be set".into()),
                 };
                 Operation::set(setting, key, value.try_into()?)
             }
         };
-        Ok(Request { key, id: self.id, op, version: self.v })
+        let version = if matches!(op, Operation::Post(NewPost { created: Some(_), .. })) { VERSION_4 } else { self.v };
+        Ok(Request { key, id: self.id, op, version })
     }
+}
+
+/// Whether the line of a payload needs cluster version 6. The original time of a post does not count: every line has a time.
+fn is_version_4(payload: &Payload) -> bool {
+    let since = match payload {
+        Payload::Post(post) => PostExtension { created: None, ..post.extension.clone() }.since(),
+        Payload::Revision(revision) => revision.change.since(),
+        Payload::Record(record) => record.collection.schema().since,
+        Payload::Register(_) | Payload::Trim(_) => 0,
+    };
+    since >= limits::VERSION_6
 }
 
 impl Event {
     /// The event for a record. `about` is the name of its subject.
     fn of_record(Record { collection, key, value }: &Record, about: &str) -> Self {
         let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
+        let mut item = None;
         match key {
             RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
             RecordKey::Post(id) => post = Some(post_text(id)),
             RecordKey::Tag(name) => tag = Some(name.clone()),
+            RecordKey::Id(id) if collection.schema().since >= limits::VERSION_6 => item = Some(id.to_string()),
             RecordKey::Own | RecordKey::Id(_) => {}
         }
-        Self::Set { setting: *collection, person, person_name, post, tag, value: value.into() }
+        Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }
     }
 }
 
@@ -391,7 +420,7 @@ mod tests {
             (2, r#","visibility":"direct","recipients":["bob"]"#, "an account id must be"),
             (3, "", "needs `visibility`"),
             (3, r#","visibility":"public","attachments":[{"cbor":"00"}]"#, "an attachment is invalid"),
-            (4, r#","visibility":"direct""#, "unsupported format version 4"),
+            (5, r#","visibility":"direct""#, "unsupported format version 5"),
         ] {
             assert!(imported(version, fields).unwrap_err().contains(error), "{fields}");
         }

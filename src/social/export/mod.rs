@@ -11,6 +11,7 @@ use crate::id::{RequestId, UserId, VersionVector};
 use crate::limits;
 use crate::replica::entry;
 use crate::replica::log::{self, LogReader};
+use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
 use crate::social::model::collection::Collection;
@@ -172,7 +173,12 @@ impl Page<'_> {
             let new = entry::decode(&record.bytes).ok().filter(|entry| self.is_new(entry, &cursor.held));
             cursor.held.raise(record.id.origin, record.id.seq);
             if let Some(entry) = new {
-                self.push(entry.hlc, entry.user, (entry.request, entry.payload), cursor);
+                self.push(
+                    entry.payload.backdated().unwrap_or(entry.hlc),
+                    entry.user,
+                    (entry.request, entry.payload),
+                    cursor,
+                );
             }
             if self.is_full() {
                 return;

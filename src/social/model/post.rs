@@ -15,6 +15,7 @@ use super::tagged::{self, positional};
 use super::text::Syntax;
 use crate::id::{Language, PostText, RequestId, UserId, is_word};
 use crate::limits;
+use crate::time::Hlc;
 
 /// The cluster version that introduced audiences, locked accounts and typed records.
 pub(crate) const AUDIENCES_SINCE: u16 = 4;
@@ -221,6 +222,9 @@ pub struct NewPost {
     /// Who may read it. `None` means the account's default, or the parent's visibility if that is narrower.
     #[n(3)]
     pub visibility: Option<Visibility>,
+    /// The original time of an imported post. Its mentions add no recipients, and no stream delivers it.
+    #[n(90)]
+    pub(crate) created: Option<Hlc>,
     /// The names of recipients besides the accounts that the text mentions. Only restricted posts have recipients.
     #[n(4)]
     pub to: Vec<String>,
@@ -244,6 +248,7 @@ impl NewPost {
     pub fn new(text: PostText) -> Self {
         Self {
             text,
+            created: None,
             reply_to: None,
             presentation: None,
             visibility: None,
@@ -293,6 +298,9 @@ pub struct PostExtension {
     /// Its pictures, or its video or audio file. Never an empty list.
     #[n(2)]
     pub attachments: Option<Vec<Attachment>>,
+    /// The timestamp of an imported post, which replaces that of its entry.
+    #[n(90)]
+    pub(crate) created: Option<Hlc>,
     /// The files that edits have dropped, which the edit history still shows. No entry has this field.
     #[n(3)]
     pub replaced: Option<Vec<MediaFiles>>,
@@ -318,7 +326,7 @@ impl PostExtension {
 
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
-        if self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
+        if self.created.is_some() || self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
             return limits::VERSION_6;
         }
         if self.attachments.is_some() || self.syntax.is_some() {

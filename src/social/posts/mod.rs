@@ -1,5 +1,6 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
+pub(crate) mod backdate;
 pub(crate) mod history;
 pub(crate) mod links;
 pub(crate) mod polls;

@@ -44,6 +44,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
     let mut post =
         stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
+    post.extension.created = request.created;
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post)?;
     post.check(cx.user).map_err(bad_request)?;
@@ -105,7 +106,7 @@ fn audience(
         recipients.insert(names::resolve(cx.rows, name)?);
     }
     // A mention in an imported text may name another account by now.
-    if !cx.is_import() {
+    if !cx.is_import() && request.created.is_none() {
         recipients.extend(mentioned(cx.rows, &request.text));
     }
     recipients.remove(&cx.user);

@@ -126,7 +126,7 @@ impl<'a> TableReader<'a> {
 
     fn take(&mut self, timestamp: Timestamp, seq: Seq, item: Item) {
         let id = EntryId { origin: timestamp.origin, seq };
-        if self.from.holds(id) || !self.view.upto.holds(id) {
+        if self.from.holds(id) || !self.view.upto.holds(id) || item.is_imported(self.view.rows) {
             return;
         }
         self.entries.insert(timestamp, (seq, item));

@@ -71,6 +71,7 @@ impl<'a> Walk<'a> {
         self.before = Some((origin, self.reached.get(origin)));
         self.reached.raise(origin, entry.id.seq);
         match &entry.payload {
+            Payload::Post(post) if post.extension.created.is_some() => 0,
             Payload::Post(_) => self.pass_item(entry),
             Payload::Record(record) => self.pass_record(entry, record),
             Payload::Revision(Revision { post, change }) => match posts::request(self.view.rows, post) {

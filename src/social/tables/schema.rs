@@ -64,6 +64,7 @@ impl payload::Payload for Payload {
 
     fn check(&self, user: UserId, hlc: Hlc) -> Result<(), &'static str> {
         let require = |holds: bool, reason| if holds { Ok(()) } else { Err(reason) };
+        require(self.backdated() <= Some(hlc), "a post that is dated after its entry")?;
         match self {
             Self::Register(register) => {
                 require(UserId::of(&register.key) == user, "a registration for another account's key")
@@ -88,6 +89,10 @@ impl payload::Payload for Payload {
             Self::Trim(_) => 1,
             Self::Revision(revision) => revision.change.since(),
         }
+    }
+
+    fn backdated(&self) -> Option<Hlc> {
+        if let Self::Post(post) = self { post.extension.created } else { None }
     }
 
     fn kind(&self) -> Kind {

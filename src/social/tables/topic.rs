@@ -11,11 +11,16 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{ConversationId, PostId};
 
+/// The first byte of the keys of all [`Topic::Imported`].
+pub(crate) const IMPORTED: u8 = 90;
+
 /// Identifies a list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {
     /// An account's posts and boosts.
     By(UserId),
+    /// An account's posts that have kept their time in an import.
+    Imported(UserId),
     /// An account's toggles about posts in one collection, such as its bookmarks.
     Marked(UserId, Collection),
     /// What notifies an account, except mentions in the first version of an unrestricted post.
@@ -47,6 +52,7 @@ impl Topic {
     pub(crate) fn key(&self) -> Vec<u8> {
         match self {
             Self::By(user) => [&[0][..], &user.0].concat(),
+            Self::Imported(user) => [&[IMPORTED][..], &user.0].concat(),
             Self::Marked(user, collection) => [&[1][..], &user.0, &[*collection as u8]].concat(),
             Self::Inbox(user) => [&[2][..], &user.0].concat(),
             Self::RepliesTo(post) => [&[3][..], &post.key()].concat(),

@@ -8,7 +8,7 @@ use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::replica::keys;
 use crate::replica::log;
 use crate::replica::requests::RequestRow;
-use crate::replica::rows::Walk;
+use crate::replica::rows::{Table, Walk};
 use crate::social::accounts;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
@@ -17,7 +17,7 @@ use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
-use crate::social::tables::topic::Topic;
+use crate::social::tables::topic::{IMPORTED, Topic};
 use crate::social::tables::view::View;
 use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
@@ -73,9 +73,13 @@ fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
     let (view, user) = (viewer.view, viewer.user);
     let follows = Follows::new(view);
     let followees = follows.followees(user).filter(|(author, _)| *author != user && !viewer.is_blocked_by(*author));
-    let followees = followees.map(|(author, since)| Source {
-        topic: Some(Topic::By(author)),
-        after: (filter != Filter::HomeWithHistory).then_some(since),
+    // An import keeps the times of posts but not those of follows, so imported posts do not start at the follow.
+    let adds_imported =
+        filter != Filter::HomeWithHistory && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
+    let followees = followees.flat_map(|(author, since)| {
+        let posts =
+            Source { topic: Some(Topic::By(author)), after: (filter != Filter::HomeWithHistory).then_some(since) };
+        std::iter::once(posts).chain(adds_imported.then(|| Source::all(Topic::Imported(author))))
     });
     let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {
         let RecordKey::Tag(tag) = key else { return None };

@@ -4,6 +4,7 @@
 //! backwards, each item lowers the cursor below every entry that carries its request. That is exact, because within an
 //! origin sequence numbers and timestamps rise together. In one case a cursor repeats an item, but it never skips one:
 //! if two hosts accepted a post and only the later entry is visible yet, the cursor cannot hold the earlier one.
+//! Imported posts are in pages by time, but never after a cursor.
 
 use std::collections::BTreeSet;
 
@@ -81,6 +82,7 @@ pub(super) fn newest(
         // Earlier pages have delivered the items from there on.
         let later = Merged::rising(view, sources, before.hlc).filter(|item| item.timestamp >= before);
         let later = later.take(limits::ANSWER_EFFECTS_MAX).filter(|item| reader.viewer.may_know_item(item));
+        let later = later.filter(|item| !item.is_imported(view.rows));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
     newest_of(reader, Merged::new(view, sources, before), cursor, limit)
@@ -173,8 +175,8 @@ pub(super) fn after_cursor(
 ) -> QueryResponse {
     let (viewer, view) = (reader.viewer, reader.viewer.view);
     let new = Merged::rising(view, sources, log::first_clock_after::<Payload>(view.rows, since));
-    let mut new =
-        new.filter(|item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item)).peekable();
+    let new = new.filter(|item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item));
+    let mut new = new.filter(|item| !item.is_imported(view.rows)).peekable();
     let (mut capacity, mut more) = (Capacity::new(query.limit), false);
     let (mut passed, mut count) = (Vec::new(), 0);
     while count < query.limit

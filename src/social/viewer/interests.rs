@@ -103,7 +103,14 @@ impl<'a> Interests<'a> {
         };
         let id = boost.post_id();
         let created = posts::find(rows, &id).map(|(at, _)| at);
-        if created.is_some_and(|at| is_near(at) && self.includes(id.author, at)) && self.wants_reply(boost.details()) {
+        // An operator's import keeps the time of a post, and dates its boosts and its author's registration today.
+        let is_imported_with_it = || {
+            self.is_own_or_followed(id.author)
+                && self.view.registration(id.author).is_some_and(|(at, _)| is_near(at))
+                && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
+        };
+        let is_recent = created.is_some_and(|at| is_near(at) && self.includes(id.author, at)) || is_imported_with_it();
+        if is_recent && self.wants_reply(boost.details()) {
             return true;
         }
         let (key, mut found) = (RecordKey::Post(id), false);

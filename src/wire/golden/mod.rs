@@ -3,6 +3,7 @@
 //! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
 //! released and never changes: a new message gets a new version and a file of its own.
 
+mod imports;
 mod tagged;
 mod v5;
 mod v6;

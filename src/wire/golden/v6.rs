@@ -26,6 +26,7 @@ fn every_version_6_message_is_read_from_its_bytes() {
         super::v6_personal::samples(),
         super::v6_admin::samples(),
         super::v6_polls::samples(),
+        super::imports::samples(),
     ];
     for sample in samples.into_iter().flatten() {
         assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);

@@ -2,6 +2,7 @@
 
 mod conversations;
 mod follows;
+mod imported;
 mod leaks;
 mod publishing;
 mod texts;

@@ -95,6 +95,7 @@ impl Operation {
     pub(crate) fn into_v1(self) -> Option<WriteOp> {
         match self {
             Self::Register(login) => Some(WriteOp::Register(login)),
+            Self::Post(NewPost { created: Some(_), .. }) => None,
             Self::Post(post) => {
                 let visibility = post.visibility.unwrap_or_default();
                 let presentation = post.presentation_for(visibility);
@@ -106,6 +107,7 @@ impl Operation {
                     poll,
                     quote,
                     quote_policy,
+                    created: _,
                     presentation: _,
                     visibility: _,
                 } = post;

@@ -1,0 +1,76 @@
+//! Imported posts, which keep their original time.
+//!
+//! The entry of such a post has the timestamp of the import, so logs and cursors advance as usual. Its effect has the
+//! original time, which orders it in every list, is its id in the API, and decides when retention removes it.
+
+use std::iter::successors;
+
+use crate::error::Refusal;
+use crate::id::Origin;
+use crate::replica::keys;
+use crate::replica::payload::Carrier;
+use crate::replica::rows::Rows;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::post::Post;
+use crate::social::tables::lists::Source;
+use crate::social::tables::topic::Topic;
+use crate::time::{Hlc, Wall};
+
+/// The start of 1990. The API takes much smaller ids for dates in Mastodon's format.
+const EARLIEST: Hlc = Hlc::at(Wall(631_152_000_000_000));
+/// The timestamps that are tried for one original time.
+const ATTEMPTS_MAX: usize = 256;
+
+/// The entry that a post is about to become.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NextEntry {
+    pub(crate) hlc: Hlc,
+    pub(crate) origin: Origin,
+    /// Posts before this timestamp are not kept.
+    pub(crate) trim: Hlc,
+}
+
+/// Turns the requested time of a post into a timestamp that no other post or boost has. It is in this host's lane, so no
+/// other host can choose it.
+///
+/// An operator's import loses no post: one whose time cannot be kept gets that of the import.
+pub(crate) fn place(cx: Context<'_>, entry: NextEntry, post: &mut Post) -> Result<(), Refusal> {
+    let Some(requested) = post.extension.created else { return Ok(()) };
+    let found = free_timestamp(cx.rows, entry, requested.wall());
+    if cx.is_import() {
+        post.extension.created = found.ok();
+        return Ok(());
+    }
+    if post.reply_to.as_ref().is_some_and(|parent| parent.author != cx.user) {
+        return Err(bad_request("an imported post can only reply to your own posts"));
+    }
+    post.extension.created = Some(found.map_err(bad_request)?);
+    Ok(())
+}
+
+fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> Result<Hlc, &'static str> {
+    let next = |hlc: &Hlc| Some(hlc.tick_at(time, entry.origin));
+    let is_free = |hlc: &Hlc| {
+        [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place).all(|(table, list)| {
+            let prefix = [&list[..], &keys::timestamp_of(*hlc)].concat();
+            !rows.has_any(table, &prefix, &keys::end(&prefix))
+        })
+    };
+    match successors(next(&Hlc::ZERO), next).take(ATTEMPTS_MAX).find(is_free) {
+        None => Err("too many posts have exactly its date"),
+        Some(hlc) if hlc < EARLIEST => Err("its date is before 1990"),
+        Some(hlc) if hlc >= entry.hlc => Err("its date is in the future"),
+        Some(hlc) if hlc < entry.trim => Err("it is older than the posts that this site keeps"),
+        Some(hlc) => Ok(hlc),
+    }
+}
+
+/// What these earlier entries may hold, if they were this post: each may have kept its time or not.
+pub(crate) fn as_stored(post: Post, entries: &[Carrier]) -> impl Iterator<Item = Post> {
+    let times = entries.iter().map(|entry| Some(entry.hlc));
+    [None].into_iter().chain(times).map(move |created| {
+        let mut post = post.clone();
+        post.extension.created = created;
+        post
+    })
+}
