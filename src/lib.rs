@@ -29,6 +29,7 @@
 //!
 //! A program written against a release keeps compiling and working with every later release.
 
+mod archive;
 pub mod budget;
 pub mod cli;
 pub mod client;

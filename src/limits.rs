@@ -17,6 +17,14 @@ pub(crate) const VERSION_6: u16 = 6;
 
 /// Bytes of a topology, profile, certificate or other configuration file: 25 times the largest topology. More is rejected unread.
 pub(crate) const CONFIGURATION_BYTES_MAX: usize = 1 << 20;
+/// Bytes that a user's archive may have, and expand to: three times the default media quota. More is rejected.
+pub(crate) const ARCHIVE_BYTES_MAX: u64 = 16 << 30;
+/// Files and posts in an archive. An import holds an index of each in memory. More is rejected.
+pub(crate) const ARCHIVE_FILES_MAX: usize = 100_000;
+pub(crate) const ARCHIVE_POSTS_MAX: u64 = 500_000;
+/// Bytes and rows of a CSV list: several times the accounts that a user may follow. More is rejected.
+pub(crate) const LIST_FILE_BYTES_MAX: usize = 4 << 20;
+pub(crate) const LIST_FILE_ROWS_MAX: usize = 20_000;
 
 // The cluster.
 

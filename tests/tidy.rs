@@ -40,9 +40,10 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
     ("client", &["replica", "social", "service", "wire", "net"]),
     ("media", &[]),
-    ("web", &["jobs", "files", "client", "media"]),
+    ("archive", &["client"]),
+    ("web", &["archive", "jobs", "files", "client", "media"]),
     ("ops", &["files", "client", "runtime", "web"]),
-    ("cli", &["media", "client", "ops", "runtime", "web"]),
+    ("cli", &["archive", "media", "client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
 

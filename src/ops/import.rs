@@ -124,7 +124,7 @@ impl Importer<'_> {
     ) -> Result<Request, Error> {
         let hint = match number {
             1 => {
-                "the file must come from `gaggle export`, with one JSON object per line; for data from Mastodon, see docs/how-to/export.md"
+                "the file must come from `gaggle export`, with one JSON object per line; for data from Mastodon, see docs/how-to/move.md"
             }
             _ => "fix the line and import the file again",
         };

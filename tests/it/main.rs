@@ -13,6 +13,7 @@ mod alarms;
 mod api;
 mod api_routes;
 mod api_visibility;
+mod archives;
 mod backups;
 mod bench;
 mod browser;

@@ -142,8 +142,9 @@ async fn an_early_backup_is_migrated() {
     check_early(&cluster, &early_posts()[..2]).await;
 }
 
-/// Checks what the scenario `version-3` wrote, as far as an export contains it.
-async fn check_content(cluster: &Cluster) {
+/// Checks what the scenario `version-3` wrote, as far as an export contains it. `first` are the kinds of bob's first
+/// notifications.
+async fn check_content(cluster: &Cluster, first: [&str; 2]) {
     login(cluster, &["eve", "bob", "ann"]).await;
     let keys = ["id", "author", "text", "reply_to", "likes", "boosts", "replies", "warning"];
     let home = json!([
@@ -158,7 +159,7 @@ async fn check_content(cluster: &Cluster) {
     assert_eq!(lists, json!([[["ann", "bob", "dan", "eve"], ["bob"], ["bob"], ["eve"]]]));
     assert_eq!(read(cluster, "profile", &["display_name", "about"]).await, json!([["Ann B.", "I like geese"]]));
     let notifications = read(cluster, "notifications --all --as bob", &["kind", "by"]).await;
-    let expected = json!([["join", "ann"], ["reply", "ann"], ["like", "ann"], ["boost", "ann"]]);
+    let expected = json!([[first[0], "ann"], [first[1], "ann"], ["like", "ann"], ["boost", "ann"]]);
     assert_eq!(notifications, expected);
     assert_eq!(read(cluster, "suspend", &["name"]).await, json!([["sam"]]));
     assert!(login_with(cluster, "home", "sam", "sam").await.err.contains(r#""error":"suspended""#));
@@ -199,7 +200,7 @@ async fn check_release_times(cluster: &Cluster) {
 async fn a_data_folder_of_the_release_opens_whole() {
     let mut cluster = unpack("host-2f6f3f83.txt");
     start(&mut cluster).await;
-    check_content(&cluster).await;
+    check_content(&cluster, ["join", "reply"]).await;
     check_release_times(&cluster).await;
     check_credentials(&cluster).await;
 }
@@ -209,7 +210,7 @@ async fn a_backup_of_the_release_is_restored_whole() {
     let mut cluster = without_store(unpack("host-2f6f3f83.txt"));
     restore(&cluster).await;
     start(&mut cluster).await;
-    check_content(&cluster).await;
+    check_content(&cluster, ["join", "reply"]).await;
     check_release_times(&cluster).await;
     check_credentials(&cluster).await;
 }
@@ -220,7 +221,8 @@ async fn an_export_of_the_release_is_imported_whole() {
     start(&mut cluster).await;
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
-    check_content(&cluster).await;
+    // The reply keeps its time, and the follow gets that of the import.
+    check_content(&cluster, ["reply", "join"]).await;
     let times = json!([["2026-12-27T09:46:36.184399Z"], ["2026-12-27T09:46:36.525092Z"]]);
     assert_eq!(read(&cluster, "timeline --user bob", &["at"]).await, times);
 }

@@ -1,4 +1,4 @@
-//! `import`: feeds a file to an [`Importer`], and prints the summary.
+//! `import`: feeds an export to an [`Importer`], and prints the summary. A user's own files go to [`import_own`].
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -6,21 +6,30 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 
+use super::import_own;
+use crate::archive::{ListKind, Options};
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::input;
 use crate::cli::output::{Output, read_or_not};
-use crate::cli::runner::{Verb, as_operator};
+use crate::cli::runner::{Verb, as_operator, as_person};
+use crate::client::v2::Visibility;
 use crate::ops::import::{Importer, Summary};
 
-/// Import an export into this cluster
+/// Import your Mastodon or Twitter archive, a CSV list, or a cluster's export
 #[derive(Debug, Args)]
 #[command(
-    after_help = "For operators. Importing the same lines again changes nothing.\n\nExamples:\n  gaggle import all.jsonl\n  gaggle export --topology old.toml | gaggle import -"
+    after_help = "Archives and lists go into the current profile's account. Exports are for operators. Importing a file again doubles nothing.\n\nExamples:\n  gaggle import archive.zip\n  gaggle import following_accounts.csv\n  gaggle import all.jsonl\n  gaggle export --topology old.toml | gaggle import -"
 )]
 pub(crate) struct Import {
-    /// A file written by `gaggle export`; '-' reads standard input
+    /// A zip or tar.gz archive, a CSV list, or a file written by `gaggle export`; '-' reads an export from standard input
     file: PathBuf,
+    /// What a CSV file lists, if its name and header do not say
+    #[arg(long, value_name = "KIND", ignore_case = true, conflicts_with_all = ["media", "visibility"])]
+    list: Option<ListKind>,
+    /// The widest visibility that an archive's posts get: public, unlisted, followers or direct
+    #[arg(long, conflicts_with = "media")]
+    visibility: Option<Visibility>,
     /// The folder that `gaggle export --media` filled
     #[arg(long, value_name = "FOLDER")]
     media: Option<PathBuf>,
@@ -28,10 +37,18 @@ pub(crate) struct Import {
 
 impl Verb for Import {
     fn run(self, context: &Context) -> Result<(), Failure> {
+        let unreadable = |error| Failure::usage(format!("{}: {error}", self.file.display()));
+        if self.list.is_some() || (self.media.is_none() && import_own::recognises(&self.file)) {
+            let (file, name) = (File::open(&self.file).map_err(unreadable)?, import_own::name_of(&self.file));
+            let options = Options { name, list: self.list, visibility: self.visibility, scratch: std::env::temp_dir() };
+            return as_person(context, async |session| import_own::run(session, file, options).await);
+        }
+        if self.visibility.is_some() {
+            return Err(Failure::usage(format!("--visibility needs an archive, and {} is none", self.file.display())));
+        }
         let mut lines = if self.file.as_os_str() == "-" {
             input::lines()
         } else {
-            let unreadable = |error| Failure::usage(format!("{}: {error}", self.file.display()));
             input::lines_of(File::open(&self.file).map_err(unreadable)?)
         };
         let hosts = context.target()?.file.map_or(1, |file| file.topology.hosts.len());

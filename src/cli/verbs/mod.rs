@@ -23,6 +23,7 @@ mod export;
 mod followers;
 mod host;
 mod import;
+mod import_own;
 mod init;
 mod invite;
 mod join;

@@ -2,6 +2,7 @@
 
 use super::embeds;
 use super::push;
+use crate::replica::payload::Payload as _;
 use crate::social::model::job::Job;
 use crate::social::model::payload::Entry;
 use crate::social::tables::view::View;
@@ -9,6 +10,10 @@ use crate::social::tables::view::View;
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let mut jobs = Vec::new();
+    // An imported post is not news.
+    if entry.payload.backdated().is_some() {
+        return jobs;
+    }
     jobs.extend(embeds::jobs(view, entry));
     jobs.extend(push::jobs(view, entry));
     jobs

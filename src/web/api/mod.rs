@@ -10,6 +10,7 @@ mod accounts;
 mod admin;
 mod announcements;
 mod apps;
+mod archives;
 mod cluster;
 mod common;
 mod conversations;
@@ -59,6 +60,7 @@ fn resources() -> Routes {
         .merge(admin::routes())
         .merge(announcements::routes())
         .merge(apps::routes())
+        .merge(archives::routes())
         .merge(cluster::routes())
         .merge(conversations::routes())
         .merge(credentials::routes())

@@ -257,6 +257,8 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/gaggle/access", Scope("read"), &[]),
     Route("DELETE", "/api/gaggle/access/{id}", Scope("write"), &[]),
     Route("DELETE", "/api/gaggle/account", Scope("write"), &[]),
+    Route("GET", "/api/gaggle/export/{file}", Scope("read"), &[]),
+    Route("POST", "/api/gaggle/import", Scope("write"), &[]),
     Route("POST", "/api/gaggle/password", Scope("write"), &[]),
     Route("GET", "/api/gaggle/status", Scope("read"), &[]),
 ];

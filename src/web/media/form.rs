@@ -1,5 +1,6 @@
 //! Reads a multipart form whose files stream to disk.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -9,6 +10,7 @@ use axum::extract::{FromRequest, Multipart, Request};
 use axum::http::{HeaderValue, StatusCode, header};
 use futures_util::StreamExt;
 use serde::de::DeserializeOwned;
+use tokio_util::io::ReaderStream;
 
 use crate::media::{Job, Limits, Purpose};
 use crate::web::error::{ApiError, ApiResult};
@@ -96,17 +98,35 @@ async fn receive(
     if next.as_ref().is_none_or(|chunk| chunk.is_empty()) && part.file_name().is_none_or(str::is_empty) {
         return Ok(None);
     }
-    let config = caller.gateway.files.config();
-    let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
-    let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
-    // The input and the output are on disk at the same time.
-    let space = declared.unwrap_or(u64::MAX).min(picture_bytes.max(video_bytes)).saturating_mul(2);
-    let permit = caller.gateway.upload_slots.upload(caller.me()?.user, space)?;
-    let mut job = Job::new(caller.gateway.files.scratch(permit.all_reserved())?, purpose, limits).await?;
+    let Received { mut job, permit } = begin(caller, purpose, declared).await?;
     while let Some(chunk) = next {
         unparsed.store(0, Ordering::Relaxed);
         job.write(&chunk).await?;
         next = part.chunk().await.map_err(ApiError::bad_request)?;
     }
     Ok(Some(Received { job, permit }))
+}
+
+/// Admits an upload of up to `declared` bytes, and creates its empty file.
+async fn begin(caller: &Caller, purpose: Purpose, declared: Option<u64>) -> ApiResult<Received> {
+    let config = caller.gateway.files.config();
+    let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
+    let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
+    // The input and the output are on disk at the same time.
+    let space = declared.unwrap_or(u64::MAX).min(picture_bytes.max(video_bytes)).saturating_mul(2);
+    let permit = caller.gateway.upload_slots.upload(caller.me()?.user, space)?;
+    let job = Job::new(caller.gateway.files.scratch(permit.all_reserved())?, purpose, limits).await?;
+    Ok(Received { job, permit })
+}
+
+/// Receives an attachment from a file of this machine.
+pub(crate) async fn from_file(caller: &Caller, path: &Path) -> ApiResult<Received> {
+    let file = tokio::fs::File::open(path).await.map_err(ApiError::internal)?;
+    let bytes = file.metadata().await.map_err(ApiError::internal)?.len();
+    let mut received = begin(caller, Purpose::Attachment, Some(bytes)).await?;
+    let mut chunks = ReaderStream::with_capacity(file, 128 << 10);
+    while let Some(chunk) = chunks.next().await {
+        received.job.write(&chunk.map_err(ApiError::internal)?).await?;
+    }
+    Ok(received)
 }

@@ -42,6 +42,8 @@ const UPLOAD_DROPPED_MAX: usize = 256 << 20;
 /// The starts of the paths whose handlers read multipart bodies themselves.
 const UPLOAD_PATHS: &[&str] =
     &["/api/gaggle/admin/pictures/", "/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
+/// The path whose body is a file.
+const IMPORT_PATH: &str = "/api/gaggle/import";
 
 /// The response headers that a web app at another origin may read.
 const EXPOSED_HEADERS: &str =
@@ -91,7 +93,8 @@ async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
     let sender = Principal::Address(address(&parts.extensions, &parts.headers, &gateway.topology.web));
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
-    if is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path)) {
+    let is_upload = is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path));
+    if is_upload || parts.uri.path() == IMPORT_PATH {
         return Ok(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving).await);
     }
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);

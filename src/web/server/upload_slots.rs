@@ -23,6 +23,9 @@ const DECODERS_MAX: usize = 2;
 /// The most streamed downloads, in total and per address. Each holds a file descriptor and a few chunks.
 const DOWNLOADS_MAX: usize = 1_024;
 const ADDRESS_DOWNLOADS_MAX: usize = 64;
+/// The most imports and downloads of archives, in total and per user. Each can take hours, and tens of megabytes.
+const ARCHIVES_MAX: usize = 16;
+const USER_ARCHIVES_MAX: usize = 2;
 /// A user may store this fraction of the quota in an hour. Deleted files leave the quota at once, and the disk only later.
 const QUOTA_SHARE: u64 = 5;
 
@@ -36,6 +39,7 @@ pub(crate) struct UploadSlots {
     start: Instant,
     stored: Mutex<Budget<UserId>>,
     downloads: Arc<Places<IpAddr>>,
+    archives: Arc<Places<UserId>>,
 }
 
 /// An upload in progress. It counts until it is dropped.
@@ -69,6 +73,7 @@ impl UploadSlots {
             start: Instant::now(),
             stored: Mutex::new(Budget::new(hourly, Duration::from_secs(3_600))),
             downloads: Places::new(DOWNLOADS_MAX, ADDRESS_DOWNLOADS_MAX),
+            archives: Places::new(ARCHIVES_MAX, USER_ARCHIVES_MAX),
         }
     }
 
@@ -90,6 +95,11 @@ impl UploadSlots {
         let now = crate::time::Instant::default() + self.start.elapsed();
         let taken = self.stored.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, bytes);
         taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
+    }
+
+    /// Admits the import or download of an archive, which counts until the permit is dropped.
+    pub(crate) fn archive(&self, user: UserId) -> ApiResult<Place<UserId>> {
+        self.archives.take(user).ok_or_else(|| ApiError::rate_limited(60))
     }
 
     /// Admits a streamed download, which counts until the permit is dropped.

@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, getAll, post, remove } from "./api.js";
+import { Archives } from "./archives.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { SingleKeys } from "./keys.js";
 import { leaving, logOut, me, setLeaving } from "./me.js";
@@ -303,6 +304,6 @@ export function Settings() {
     <${Silenced} title="Muted users" list="mutes" action="unmute" text="Unmute" />
     <${Silenced} title="Blocked users" list="blocks" action="unblock" text="Unblock" />
     <${Contact} />
-    ${access && html`<${Save} /><${End} hasPassword=${access.password} />`}
+    ${access && html`<${Archives} /><${Save} /><${End} hasPassword=${access.password} />`}
   `;
 }

@@ -1,5 +1,7 @@
 //! Pictures in the web UI.
 
+mod archives;
+
 use serde_json::json;
 
 use super::{Network, PASSWORD, Page, in_browser};

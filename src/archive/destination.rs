@@ -1,0 +1,34 @@
+//! What an import needs from the program that runs it.
+
+use std::path::Path;
+
+use super::report::Report;
+use crate::client::v2::Attachment;
+
+/// Stores media files, and shows progress.
+pub(crate) trait Destination: Sync {
+    /// Uploads a file as the user.
+    fn upload(&self, file: &Path) -> impl Future<Output = Result<Attachment, UploadError>> + Send;
+
+    /// Shows the state of the import. It is called for every post and row.
+    fn progress(&self, report: &Report);
+}
+
+/// Why an upload failed.
+#[derive(Debug)]
+pub(crate) enum UploadError {
+    /// The file is at fault. Its post is imported without it.
+    Rejected(String),
+    /// A rate limit or an outage, which the import waits for.
+    Later(String),
+    /// The import must stop, because a repeated import cannot add a file to an existing post.
+    Fatal(String),
+}
+
+impl UploadError {
+    /// The error for a gateway's response with the status 413 or 422, which a full quota and an old cluster also have.
+    pub(crate) fn unprocessable(message: String) -> Self {
+        let is_about_account = ["storage quota", "current release"].iter().any(|words| message.contains(words));
+        if is_about_account { Self::Fatal(message) } else { Self::Rejected(message) }
+    }
+}

@@ -1,0 +1,188 @@
+//! Parses Mastodon's CSV lists, also as a spreadsheet saves them.
+
+use std::fs::File;
+use std::io::Seek;
+
+use csv::{ReaderBuilder, Trim};
+use unicode_normalization::UnicodeNormalization;
+
+use super::options::{ListKind, Options};
+use super::report::Error;
+use crate::convert::text;
+use crate::id::UserName;
+use crate::limits;
+
+const DELIMITERS: [u8; 4] = *b",;\t|";
+/// How spreadsheets write truth values, in the languages that translate them.
+const TRUE: [&str; 11] =
+    ["true", "1", "yes", "wahr", "vrai", "verdadero", "vero", "verdadeiro", "waar", "sant", "prawda"];
+const FALSE: [&str; 9] = ["false", "0", "no", "falsch", "faux", "falso", "onwaar", "falskt", "fałsz"];
+
+/// One row of a list.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Row {
+    /// The name of an account without its domain, or the URL of a bookmark.
+    pub(super) target: String,
+    /// The list that the account is in.
+    pub(super) title: String,
+    pub(super) show_boosts: Option<bool>,
+    pub(super) notify: Option<bool>,
+    pub(super) hide_notifications: Option<bool>,
+    pub(super) languages: Vec<String>,
+}
+
+/// A parsed list.
+#[derive(Debug)]
+pub(super) struct ListFile {
+    pub(super) kind: ListKind,
+    /// How each row is named in the report, and the row or what is wrong with it.
+    pub(super) rows: Vec<(String, Result<Row, &'static str>)>,
+}
+
+/// The cells of each line that has any, with its number.
+type Table = Vec<(u64, Vec<String>)>;
+
+/// Reads a list.
+pub(super) fn read(mut file: File, options: &Options) -> Result<ListFile, Error> {
+    let content = file.rewind().and_then(|()| text::read(file, limits::LIST_FILE_BYTES_MAX));
+    let content =
+        content.map_err(|error| Error::Invalid(format!("this is neither an archive nor a CSV list: {error}")))?;
+    parse(&content, &options.name, options.list)
+}
+
+fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, Error> {
+    if kind.is_none() && name.to_lowercase().contains("domain") {
+        return Err(Error::Invalid(
+            "blocked domains cannot be imported, because this site does not federate".to_owned(),
+        ));
+    }
+    if content.trim().is_empty() {
+        return Err(Error::Invalid("the file is empty".to_owned()));
+    }
+    let useful = |delimiter: &u8| {
+        let is_useful = |cell: &String| is_address_title(cell) || is_url(cell) || account(cell).is_some();
+        records(content, *delimiter).filter(|(_, cells)| cells.iter().any(is_useful)).count()
+    };
+    // Of equally good delimiters, the last one wins.
+    let delimiter = DELIMITERS.into_iter().rev().max_by_key(useful).unwrap_or(b',');
+    let mut table: Table = records(content, delimiter).take(limits::LIST_FILE_ROWS_MAX + 1).collect();
+    if table.len() > limits::LIST_FILE_ROWS_MAX {
+        return Err(Error::Invalid(format!("the list has more than the limit of {} rows", limits::LIST_FILE_ROWS_MAX)));
+    }
+    let header_at = table.iter().position(|(_, cells)| cells.iter().any(|cell| is_address_title(cell)));
+    let header: Vec<String> = header_at.map_or(Vec::new(), |at| table[at].1.iter().map(|cell| title(cell)).collect());
+    table.drain(..header_at.map_or(0, |at| at + 1));
+    table.retain(|(_, cells)| !cells.iter().any(|cell| is_address_title(cell)));
+    let has = |column: &str| header.iter().any(|title| title == column);
+    let kind = kind
+        .or(has("showboosts").then_some(ListKind::Follows))
+        .or(has("hidenotifications").then_some(ListKind::Mutes))
+        .or_else(|| ListKind::of_file(name));
+    let unknown =
+        "the name of the file does not say whether it lists follows, blocks, mutes, lists or bookmarks: choose one";
+    let kind = kind.ok_or_else(|| Error::Invalid(unknown.to_owned()))?;
+    let describe = |number, cells: &[String]| format!("line {number}: {}", cells.join(" ").trim());
+    let rows = table.iter().map(|(number, cells)| (describe(number, cells), row(kind, &header, cells))).collect();
+    Ok(ListFile { kind, rows })
+}
+
+fn records(content: &str, delimiter: u8) -> impl Iterator<Item = (u64, Vec<String>)> {
+    let mut reader = ReaderBuilder::new();
+    reader.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
+    let records = reader.from_reader(content.as_bytes()).into_records().flatten();
+    let records = records.filter(|record| record.iter().any(|cell| !cell.is_empty()) && !record[0].starts_with("sep="));
+    records.map(|record| {
+        // A space after a delimiter keeps the parser from seeing quotes.
+        let cell =
+            |cell: &str| cell.strip_prefix('"').and_then(|cell| cell.strip_suffix('"')).unwrap_or(cell).to_owned();
+        (record.position().map_or(0, csv::Position::line), record.iter().take(16).map(cell).collect())
+    })
+}
+
+fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'static str> {
+    let column = |name: &str| cells.get(header.iter().position(|title| title == name)?).map(String::as_str);
+    let flag = |name: &str| match column(name).map(str::to_lowercase).as_deref() {
+        None | Some("") => Ok(None),
+        Some(word) if TRUE.contains(&word) || FALSE.contains(&word) => Ok(Some(TRUE.contains(&word))),
+        Some(_) => Err("an option is neither true nor false"),
+    };
+    let has_domain = |cell: &&str| cell.trim_start_matches(['\'', '@']).contains('@') && account(cell).is_some();
+    let address = column("accountaddress").or_else(|| cells.iter().map(String::as_str).rfind(has_domain));
+    let mut others = cells.iter().map(String::as_str).filter(|cell| !cell.is_empty() && Some(*cell) != address);
+    let title = if kind == ListKind::Lists { others.next().unwrap_or_default() } else { "" };
+    let target = address.or_else(|| others.next()).unwrap_or_default();
+    let target = match kind {
+        ListKind::Bookmarks => is_url(target).then_some(target).ok_or("not the URL of a post")?,
+        ListKind::Follows | ListKind::Blocks | ListKind::Mutes | ListKind::Lists => {
+            account(target).ok_or("not the address of an account")?
+        }
+    };
+    let languages = column("languages").unwrap_or_default().split([',', ';', ' ']).filter(|code| !code.is_empty());
+    Ok(Row {
+        target: target.to_owned(),
+        title: title.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect(),
+        show_boosts: flag("showboosts")?,
+        notify: flag("notifyonnewposts")?,
+        hide_notifications: flag("hidenotifications")?,
+        languages: languages.map(str::to_lowercase).collect(),
+    })
+}
+
+/// A column's title without case, spaces and punctuation.
+fn title(cell: &str) -> String {
+    cell.chars().filter(char::is_ascii_alphabetic).map(|letter| letter.to_ascii_lowercase()).collect()
+}
+
+fn is_address_title(cell: &str) -> bool {
+    !cell.contains('@') && title(cell) == "accountaddress"
+}
+
+fn is_url(cell: &str) -> bool {
+    (cell.starts_with("https://") || cell.starts_with("http://")) && !cell.contains([',', ';', '\t', '|', ' '])
+}
+
+/// The name in `ann`, `@ann` or `ann@social.example`. Spreadsheets put an apostrophe before `@`.
+fn account(cell: &str) -> Option<&str> {
+    let address = cell.trim_start_matches(['\'', '@']);
+    let (name, domain) = address.split_once('@').unwrap_or((address, ""));
+    let is_domain = domain.chars().all(|char| char.is_alphanumeric() || ".-:".contains(char));
+    (is_domain && UserName::of_shown(name).is_ok()).then_some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rows(content: &str, name: &str) -> (ListKind, Vec<Result<Row, &'static str>>) {
+        let file = parse(content, name, None).unwrap();
+        (file.kind, file.rows.into_iter().map(|(_, row)| row).collect())
+    }
+
+    #[test]
+    fn follows_are_the_same_as_any_spreadsheet_saves_them() {
+        let languages = vec!["en".to_owned(), "de".to_owned()];
+        let ben =
+            Row { target: "ben".into(), show_boosts: Some(false), notify: Some(true), languages, ..Row::default() };
+        let expected = (ListKind::Follows, vec![Ok(ben)]);
+        for content in [
+            "Account address,Show boosts,Notify on new posts,Languages\nben@old.example,false,true,\"en, de\"\n",
+            "sep=;\nAccount address;Show boosts;Notify on new posts;Languages\nben@old.example;FALSCH;WAHR;en, de\n;;;\n",
+            "My follows\n\nLanguages\tSHOW BOOSTS\tNotify on new posts\t\"Account address\"\nen, de\t0\t1\t'@ben@old.example\n",
+        ] {
+            assert_eq!(rows(content, "a.csv"), expected, "{content}");
+        }
+    }
+
+    #[test]
+    fn a_list_without_a_header_is_known_by_its_name() {
+        let member = Row { target: "ben".into(), title: "Near, dear".into(), ..Row::default() };
+        let expected = (ListKind::Lists, vec![Ok(member), Err("not the address of an account")]);
+        assert_eq!(rows("Near, dear;ben@old.example\nFar;\n", "lists.csv"), expected);
+        assert_eq!(rows("ben@old.example\tNear,\u{a0}dear\nFar\n", "lists.csv"), expected);
+        assert!(parse("\n", "lists.csv", None).is_err());
+        assert_eq!(rows("ben@old.example\n", "blocked_accounts (1).csv").0, ListKind::Blocks);
+        for name in ["people.csv", "follows and blocks.csv", "followers.csv", "blocked_domains.csv"] {
+            assert!(parse("ben@old.example\n", name, None).is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! The options of an import.
+
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+use crate::client::v2::Visibility;
+
+/// What the user says about a file.
+#[derive(Debug, Clone)]
+pub(crate) struct Options {
+    /// The name of the file, which can identify a list.
+    pub(crate) name: String,
+    /// What a CSV file lists, if its name and header do not say.
+    pub(crate) list: Option<ListKind>,
+    /// The widest visibility that a post gets.
+    pub(crate) visibility: Option<Visibility>,
+    /// The folder for temporary files.
+    pub(crate) scratch: PathBuf,
+}
+
+/// What a CSV file lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ListKind {
+    Follows,
+    Blocks,
+    Mutes,
+    Lists,
+    Bookmarks,
+}
+
+impl ListKind {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Follows => "follows",
+            Self::Blocks => "blocks",
+            Self::Mutes => "mutes",
+            Self::Lists => "lists",
+            Self::Bookmarks => "bookmarks",
+        }
+    }
+
+    /// The kind that the name of a file implies. Mastodon's list of blocks has no header, and looks like any list of names.
+    pub(crate) fn of_file(name: &str) -> Option<Self> {
+        let name = name.to_lowercase();
+        let words = [("following", Self::Follows), ("follows", Self::Follows), ("block", Self::Blocks)];
+        let words =
+            words.into_iter().chain([("mute", Self::Mutes), ("bookmark", Self::Bookmarks), ("lists", Self::Lists)]);
+        let kinds: Vec<Self> = words.filter(|(word, _)| name.contains(word)).map(|(_, kind)| kind).collect();
+        kinds.first().copied().filter(|first| kinds.iter().all(|kind| kind == first))
+    }
+}

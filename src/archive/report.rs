@@ -1,0 +1,107 @@
+//! The progress and result of an import.
+
+use std::io;
+
+use serde::Serialize;
+
+use crate::client::ClientError;
+
+/// The different reasons that a report lists, and the examples of each.
+const NOTES_MAX: usize = 50;
+const EXAMPLES_MAX: usize = 3;
+const EXAMPLE_CHARS_MAX: usize = 200;
+
+/// Why an import stopped.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    /// The file is damaged, too large, or of another kind.
+    #[error("{0}")]
+    Invalid(String),
+    /// This machine or an upload failed.
+    #[error("{0}")]
+    Failed(String),
+    /// A request to the cluster failed.
+    #[error(transparent)]
+    Client(#[from] ClientError),
+}
+
+impl Error {
+    pub(super) fn damaged(reason: impl std::fmt::Display) -> Self {
+        Self::Invalid(format!("the archive is damaged or incomplete ({reason}): download it again"))
+    }
+
+    pub(super) fn scratch(error: impl std::fmt::Display) -> Self {
+        Self::Failed(format!("cannot use a temporary file: {error}"))
+    }
+
+    /// The error of a copy from the archive to a temporary file.
+    pub(super) fn of_copy(error: io::Error) -> Self {
+        if error.kind() == io::ErrorKind::StorageFull { Self::scratch(error) } else { Self::damaged(error) }
+    }
+}
+
+/// What an import has done so far. Its JSON form is part of the CLI's output and of the API.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct Report {
+    /// What is imported: `posts`, or the name of a list. Empty while the file is being read.
+    pub(crate) kind: &'static str,
+    /// The posts or rows in the file.
+    pub(crate) total: u64,
+    pub(crate) imported: u64,
+    /// Those that were here already.
+    pub(crate) existing: u64,
+    pub(crate) skipped: u64,
+    /// What was skipped or changed, and why.
+    pub(crate) notes: Vec<Note>,
+    /// Why the import is waiting, if it is.
+    pub(crate) waiting: Option<String>,
+}
+
+/// One reason, and how often it applied.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct Note {
+    pub(crate) reason: String,
+    pub(crate) count: u64,
+    /// The first posts or rows that it applied to.
+    pub(crate) examples: Vec<String>,
+}
+
+/// What became of one post or row.
+#[derive(Debug)]
+pub(super) enum Outcome {
+    Imported,
+    Existing,
+    Skipped(String),
+}
+
+impl Report {
+    /// The posts or rows that have been dealt with.
+    pub(crate) fn done(&self) -> u64 {
+        self.imported + self.existing + self.skipped
+    }
+
+    pub(super) fn count(&mut self, outcome: Outcome, example: &str) {
+        match outcome {
+            Outcome::Imported => self.imported += 1,
+            Outcome::Existing => self.existing += 1,
+            Outcome::Skipped(reason) => {
+                self.skipped += 1;
+                self.note(&format!("skipped: {reason}"), example);
+            }
+        }
+    }
+
+    pub(super) fn note(&mut self, reason: &str, example: &str) {
+        let find = |reason: &str| self.notes.iter().position(|note| note.reason == reason);
+        let reason = if find(reason).is_none() && self.notes.len() >= NOTES_MAX { "other problems" } else { reason };
+        let at = find(reason).unwrap_or(self.notes.len());
+        if at == self.notes.len() {
+            self.notes.push(Note { reason: reason.to_owned(), count: 0, examples: Vec::new() });
+        }
+        let note = &mut self.notes[at];
+        note.count += 1;
+        if note.examples.len() < EXAMPLES_MAX {
+            note.examples.push(example.chars().take(EXAMPLE_CHARS_MAX).collect());
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! `import` of a user's own file: an archive or a list from another site.
+
+use std::fs::File;
+use std::path::Path;
+
+use serde_json::json;
+use tokio::sync::OnceCell;
+
+use crate::archive::{self, Destination, Error, ListKind, Options, Report, UploadError};
+use crate::cli::escape::escape;
+use crate::cli::failure::{Failure, Kind};
+use crate::cli::output::Output;
+use crate::cli::session::Session;
+use crate::cli::upload::Uploader;
+use crate::client::v2::Attachment;
+use crate::convert::text::Lines;
+use crate::error::ErrorCode;
+
+/// The bytes of a line that are read to recognise a file.
+const LINE_BYTES_MAX: usize = 64 << 10;
+
+/// Whether a file is an archive or a CSV list, as opposed to an export. A pipe is not read.
+pub(super) fn recognises(path: &Path) -> bool {
+    let Some(file) = path.is_file().then(|| File::open(path).ok()).flatten() else { return false };
+    if archive::is_archive(&file) {
+        return true;
+    }
+    let mut lines = Lines::new(file, LINE_BYTES_MAX);
+    let first = std::iter::from_fn(|| lines.next_line().ok()??.ok()).find(|line| !line.trim().is_empty());
+    let (first, name) = (first.unwrap_or_default().to_lowercase(), name_of(path).to_lowercase());
+    let is_table = name.ends_with(".csv") || name.ends_with(".tsv") || ListKind::of_file(&name).is_some();
+    !first.trim_start().starts_with('{') && (is_table || first.contains("account address"))
+}
+
+pub(super) fn name_of(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Imports a file, and prints the report, also after a failure.
+pub(super) async fn run(session: &Session, file: File, options: Options) -> Result<(), Failure> {
+    let (destination, mut report) = (ThroughGateway { session, uploader: OnceCell::new() }, Report::default());
+    session.output().progress("reading the file");
+    let result = archive::import(session.client(), &destination, (file, options), &mut report).await;
+    session.output().progress("");
+    let printed = if report.kind.is_empty() { Ok(()) } else { print(session.output(), &report) };
+    let again = "run the same command again to continue";
+    let result = printed.and(result.map_err(|error| match error {
+        Error::Invalid(message) => Failure::usage(message).hint("see `gaggle import --help`"),
+        Error::Failed(message) => Failure::failed(message).hint(again),
+        Error::Client(error) => Failure::from(error).hint(again),
+    }));
+    match destination.uploader.into_inner() {
+        Some(uploader) => uploader.close(result).await,
+        None => result,
+    }
+}
+
+fn print(output: Output, report: &Report) -> Result<(), Failure> {
+    let Report { kind, total, imported, existing, skipped, notes, .. } = report;
+    let mut lines = vec![format!("{kind}: {imported} of {total} imported, {existing} already here, {skipped} skipped")];
+    for note in notes {
+        lines.push(format!("{} ({})", escape(&note.reason), note.count));
+        lines.extend(note.examples.iter().map(|example| format!("  {}", escape(example))));
+    }
+    let fields = json!({
+        "kind": kind, "total": total, "imported": imported, "existing": existing, "skipped": skipped, "notes": notes,
+    });
+    output.print(fields, &lines.join("\n"))
+}
+
+/// Logs in at a gateway for the first media file, so that a file without media needs none.
+struct ThroughGateway<'a> {
+    session: &'a Session,
+    uploader: OnceCell<Uploader<'a>>,
+}
+
+impl Destination for ThroughGateway<'_> {
+    async fn upload(&self, file: &Path) -> Result<Attachment, UploadError> {
+        let uploader = self.uploader.get_or_try_init(|| Uploader::open(self.session, &[])).await;
+        let uploader = uploader.map_err(|failure| UploadError::Fatal(failure.message))?;
+        uploader.attachment(file).await.map_err(|Failure { kind, message, .. }| {
+            // The name of a temporary file means nothing to the user.
+            let message = message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
+            if kind == Kind::Refused(ErrorCode::BadRequest) {
+                UploadError::unprocessable(message)
+            } else if kind == Kind::Unreachable {
+                UploadError::Later(message)
+            } else {
+                UploadError::Fatal(message)
+            }
+        })
+    }
+
+    fn progress(&self, report: &Report) {
+        let output = self.session.output();
+        if let Some(reason) = &report.waiting {
+            output.notice("waiting", &format!("waiting to upload a file: {reason}"));
+        }
+        output.progress(&format!("{}: {} of {}", report.kind, report.done(), report.total));
+    }
+}

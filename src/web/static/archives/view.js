@@ -1,0 +1,171 @@
+// The sections of Settings for moving in and out. They load with that page.
+
+import { html, useState } from "../vendor/preact-htm.js";
+import { account, pause, query, sleep } from "../api.js";
+import { forgetLists } from "../lists.js";
+import { Signal, useSignal } from "../signal.js";
+
+/**
+ * A line of the server's response.
+ * @typedef {object} Report
+ * @property {string} kind Empty while the file is being read.
+ * @property {number} total
+ * @property {number} imported
+ * @property {number} existing
+ * @property {number} skipped
+ * @property {{ reason: string, count: number, examples: string[] }[]} notes
+ * @property {string | null} waiting
+ * @property {boolean} finished
+ * @property {string | null} error
+ */
+
+/** @typedef {Partial<Report> & { owner?: string, sent?: number }} State `sent` is from 0 to 1. */
+
+/** The current import. It outlives the view, so the user can read posts meanwhile. */
+const current = new Signal(null);
+
+const ATTEMPTS = 5;
+/** How long a connection may be silent. The server reports twice a second. */
+const STALL = 30_000;
+const INTERRUPTED = "The connection was lost. Import the file again to continue; nothing is imported twice.";
+
+const DOWNLOADS = [
+  ["archive.zip", "Posts and media"],
+  ["following_accounts.csv", "Follows"],
+  ["lists.csv", "Lists"],
+  ["blocked_accounts.csv", "Blocks"],
+  ["muted_accounts.csv", "Mutes"],
+  ["bookmarks.csv", "Bookmarks"],
+];
+
+/**
+ * Sends a file once. `fetch` reports no upload progress.
+ * @param {string} path
+ * @param {File} file
+ * @param {string} owner
+ * @returns {Promise<State | null>} The final state, or null if another attempt may succeed.
+ */
+function send(path, file, owner) {
+  const request = new XMLHttpRequest();
+  let timer = 0;
+  /** @param {State} state */
+  const show = (state) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => request.abort(), STALL);
+    current.set({ ...state, owner });
+  };
+  /** @returns {State} The last complete line, or the body of an error. */
+  const last = () => {
+    try {
+      const text = request.responseText;
+      const end = request.status === 200 ? text.lastIndexOf("\n") : text.length;
+      return JSON.parse(text.slice(text.lastIndexOf("\n", end - 1) + 1, end));
+    } catch {
+      return {};
+    }
+  };
+  return new Promise((resolve) => {
+    request.upload.onprogress = ({ loaded, total }) => show({ sent: loaded / total });
+    request.onprogress = () => request.status === 200 && show(last());
+    request.onloadend = () => {
+      clearTimeout(timer);
+      if (request.status === 200) resolve(last().finished ? last() : null);
+      else if ([0, 408, 502, 503, 504].includes(request.status)) resolve(null);
+      else resolve({ finished: true, error: last().error ?? `The server rejected the file (status ${request.status}).` });
+    };
+    request.open("POST", path);
+    request.setRequestHeader("X-Account", owner);
+    request.setRequestHeader("Content-Type", "application/octet-stream");
+    request.send(file);
+    show({ sent: 0 });
+  });
+}
+
+/** @param {SubmitEvent & { target: HTMLFormElement }} event */
+async function start(event) {
+  event.preventDefault();
+  const { file, list, visibility } = Object.fromEntries(new FormData(event.target));
+  const [path, owner] = [`/api/gaggle/import?${query({ name: file.name, list, visibility })}`, account];
+  let result = await send(path, file, owner);
+  for (let attempt = 1; !result && attempt < ATTEMPTS; attempt++) {
+    await sleep(pause(attempt + 2));
+    result = await send(path, file, owner);
+  }
+  forgetLists();
+  current.set({ ...(result ?? { finished: true, error: INTERRUPTED }), owner });
+}
+
+/** @param {string} text */
+const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
+
+/** @param {{ state: State }} props */
+function Progress({ state: { sent, kind, total, imported, existing, skipped, notes, waiting, finished, error } }) {
+  const counts = kind && `${capitalized(kind)}: ${imported} of ${total} imported, ${existing} already here, ${skipped} skipped.`;
+  const value = sent ?? (total ? (imported + existing + skipped) / total : 0);
+  return html`
+    ${!finished && html`<progress aria-label="Import" value=${value}></progress>`}
+    <p role="status" aria-busy=${!finished}>
+      ${counts || (!finished && (sent === undefined ? "Reading the file…" : "Uploading…"))} ${waiting && `Waiting: ${waiting}`}
+    </p>
+    ${error && html`<p role="alert">${capitalized(error)}</p>`}
+    ${notes?.map(
+      ({ reason, count, examples }) => html`<details key=${reason}>
+        <summary>${capitalized(reason)} (${count})</summary>
+        ${examples.map((example) => html`<p class="hint">${example}</p>`)}
+      </details>`,
+    )}
+  `;
+}
+
+export function Archives() {
+  const latest = useSignal(current);
+  const state = latest?.owner === account ? latest : null;
+  const [name, setName] = useState("");
+  const isArchive = /\.(zip|gz|tgz)$/i.test(name);
+  return html`<section class="settings" data-about="import">
+      <h2>Import</h2>
+      <p>
+        Bring your Mastodon or Twitter archive, or one of Mastodon's CSV lists. Posts keep their dates and notify nobody. An address in a list
+        stands for the account with the same name here.
+      </p>
+      <form class="form" onSubmit=${start}>
+        <label>
+          File
+          <input type="file" name="file" required accept=".zip,.gz,.tgz,.csv,.tsv,.txt" onChange=${({ target }) => setName(target.value)} />
+        </label>
+        ${
+          isArchive &&
+          html`<label>
+            Visibility of the posts
+            <select name="visibility">
+              <option value="">As in the archive</option>
+              <option value="public">Up to public</option>
+              <option value="unlisted">At most unlisted</option>
+              <option value="private">At most followers</option>
+              <option value="direct">Only me</option>
+            </select>
+          </label>`
+        }
+        ${
+          name &&
+          !isArchive &&
+          html`<label>
+            The file lists
+            <select name="list">
+              <option value="">Detect from its name</option>
+              ${["follows", "lists", "blocks", "mutes", "bookmarks"].map((kind) => html`<option value=${kind}>${capitalized(kind)}</option>`)}
+            </select>
+          </label>`
+        }
+        <div class="choices"><button class="button" data-action="import" disabled=${state && !state.finished}>Import</button></div>
+      </form>
+      ${state && html`<${Progress} state=${state} />`}
+    </section>
+    <section class="settings" data-about="archive">
+      <h2>Download your archive</h2>
+      <p>The files are in Mastodon's formats. The posts include your private ones.</p>
+      <p class="choices">
+        ${DOWNLOADS.map(([file, label]) => html`<a class="quiet-button" href="/api/gaggle/export/${file}" target="_self" download>${label}</a>`)}
+      </p>
+    </section>`;
+}

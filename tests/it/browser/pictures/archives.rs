@@ -1,0 +1,28 @@
+//! Importing an archive in Settings.
+
+use crate::archives::samples;
+use crate::browser::{PASSWORD, Page, in_browser};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_archive_is_imported_in_settings_and_downloaded_again() {
+    in_browser(|driver, door| {
+        let (folder, ann) = (tempfile::tempdir().unwrap(), Page::register(driver, door, "ann", PASSWORD));
+        ann.open(&format!("{door}/settings"));
+        let import = |name: &str, bytes: &[u8], expected: &str| {
+            let path = folder.path().join(name);
+            std::fs::write(&path, bytes).unwrap();
+            ann.write("[data-about=import] [type=file]", path.to_str().unwrap());
+            ann.click("[data-action=import]");
+            ann.wait_until(&format!("document.querySelector('[data-about=import]').innerText.includes('{expected}')"));
+        };
+        import("people.csv", b"ben@old.example\n", "does not say");
+        import("archive.zip", &samples::zip(&samples::mastodon()), "5 of 7 imported, 0 already here, 2 skipped");
+        ann.ask("document.querySelector('[data-about=import] summary').click()");
+        ann.wait_until("document.querySelector('[data-about=import] details[open]').innerText.includes('statuses/7')");
+        ann.ask("fetch(document.querySelector('[data-about=archive] a').href).then((r) => r.text()).then((t) => (window.zip = t))");
+        ann.wait_until("window.zip?.startsWith('PK') && zip.includes('media_attachments/')");
+        ann.open(&format!("{door}/@ann"));
+        ann.wait_until("document.querySelector('main .gallery') && document.body.innerText.includes('first & best')");
+    })
+    .await;
+}
