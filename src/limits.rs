@@ -185,6 +185,14 @@ pub const CODES_MAX: u64 = 300;
 pub const CODES_PERIOD: Duration = Duration::from_secs(300);
 /// Days for which an invite may hold.
 pub const INVITE_DAYS_MAX: u64 = 365;
+/// Accounts that may register with one invite.
+pub(crate) const INVITE_USES_MAX: u32 = 1_000;
+/// Sign-ups that await approval.
+pub(crate) const SIGN_UPS_MAX: usize = 500;
+/// Characters in the reason for a sign-up.
+pub(crate) const REASON_CHARS_MAX: usize = 420;
+/// Two-factor codes that one host accepts for one account in an hour.
+pub(crate) const SECOND_FACTORS_PER_HOUR: u64 = 20;
 /// Handshakes at a time. Above this, clients must prove their address first (QUIC Retry).
 pub const HANDSHAKES_MAX: usize = 64;
 /// Bidirectional streams of a connection. A hundred cost 38 kB of memory for each connection, 4,096 cost 370 kB. The

@@ -51,6 +51,8 @@ pub(crate) struct Sessions {
     names: Budget<IpAddr>,
     /// Passwords and codes shown, by address.
     codes: Budget<IpAddr>,
+    /// Two-factor codes shown, by the hash of the password that came with them.
+    second_factors: Budget<UserId>,
     /// The epoch under which they were last told that this process serves.
     told: Option<Epoch>,
 }
@@ -60,7 +62,8 @@ impl Sessions {
     pub(crate) fn new(budgets: Budgets) -> Self {
         let names = Budget::new(budgets.registrations_per_hour, HOUR);
         let codes = Budget::new(limits::CODES_MAX, limits::CODES_PERIOD);
-        Self { clients: BTreeMap::new(), names, codes, told: None }
+        let second_factors = Budget::new(limits::SECOND_FACTORS_PER_HOUR, HOUR);
+        Self { clients: BTreeMap::new(), names, codes, second_factors, told: None }
     }
 
     /// A client has connected.
@@ -135,6 +138,14 @@ impl Sessions {
         self.codes.take(now, client.addr, 1).map_err(|wait| {
             let wait = wait.as_secs() + 1;
             let message = format!("too many passwords and codes were tried from your address: try again in {wait} s");
+            Refusal::new(ErrorCode::OverBudget, message)
+        })
+    }
+
+    /// Counts a two-factor code, from whichever address or gateway it comes: six digits could be guessed from many.
+    pub(crate) fn show_second_factor(&mut self, now: Instant, password: UserId) -> Result<(), Refusal> {
+        self.second_factors.take(now, password, 1).map_err(|wait| {
+            let message = format!("too many two-factor codes were tried: try again in {} s", wait.as_secs() + 1);
             Refusal::new(ErrorCode::OverBudget, message)
         })
     }

@@ -9,7 +9,7 @@ use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
 use crate::social::accounts::{self, directory, profile, ranking, suggestions};
 use crate::social::admission::needs_upgrade;
-use crate::social::auth::devices;
+use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
 use crate::social::model::collection::Collection;
 use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
@@ -80,6 +80,9 @@ impl QueryRequest {
             Query::FollowedTagsByTime(range) => graph::lists::followed_tags(viewer, *range),
             Query::Directory { order, offset, limit } => ranking::read(viewer, *order, *offset, *limit),
             Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
+            Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
+            Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
+            Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(Collection::Password, _) => {
                 QueryResponse::Value(devices::password(rows, user).map_or(Value::Off, Value::Text))

@@ -22,6 +22,9 @@ pub(crate) fn expand_paths(parsed: (Topology, Settings), file: &Path) -> (Topolo
     for typed in [&mut topology.data, &mut topology.certs].into_iter().chain(tls).chain(ca).chain(credentials) {
         *typed = path::as_meant(typed, base);
     }
+    if let Some((_, password)) = settings.email.as_mut().and_then(|email| email.login.as_mut()) {
+        *password = base.join(path::as_meant(password, base));
+    }
     (topology, settings)
 }
 

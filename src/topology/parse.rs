@@ -13,6 +13,7 @@ use toml::Spanned;
 use super::acme::RawAcme;
 use super::address::{LOCALHOST, name_and_port, origin, socket_addr, unresolved};
 use super::dns::RawDns;
+use super::email::RawEmail;
 use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::Settings;
@@ -52,6 +53,7 @@ struct RawTopology {
     outbound: RawOutbound,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
+    email: Option<RawEmail>,
     #[serde(default)]
     host: Vec<RawHost>,
 }
@@ -289,6 +291,7 @@ impl Checker<'_> {
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
+            email: raw.email.as_ref().map(|table| table.check(source)).transpose()?,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
             allows_private_outbound: raw.outbound.allow_private,

@@ -7,6 +7,7 @@ use super::acme::Acme;
 use super::address::{LOCALHOST, unresolved};
 use super::bucket::BucketConfig;
 use super::dns::Dns;
+use super::email::Email;
 use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
 use crate::id::{HostId, ProcessId};
@@ -21,6 +22,8 @@ pub(crate) struct Settings {
     pub(crate) acme: Option<Acme>,
     /// The cluster's own DNS service.
     pub(crate) dns: Option<Dns>,
+    /// The SMTP server for invites and password resets.
+    pub(crate) email: Option<Email>,
     /// The address that keepalived moves to a machine whose gateway is ready.
     pub(crate) floating_address: Option<IpAddr>,
     /// The limits and the maintenance of media files.

@@ -4,9 +4,9 @@
 //! `KIND` is `p` for a browser session. For an app it holds the top-level scopes, which apply if `SCOPES` is missing, as in
 //! the tokens of release 2f6f3f83. A gateway of that release ignores `SCOPES`.
 
-use data_encoding::BASE64URL_NOPAD;
+use data_encoding::{BASE32_NOPAD, BASE64URL_NOPAD};
 
-use crate::client::{random_bytes, token_key};
+use crate::client::{random_bytes, read_code, token_key};
 use crate::id::{PublicKey, UserId};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::scopes::Scopes;
@@ -103,6 +103,11 @@ pub(crate) fn app_of_secret(secret: &str) -> UserId {
 /// 32 random bytes as text.
 pub(crate) fn secret() -> ApiResult<String> {
     Ok(BASE64URL_NOPAD.encode(&random_bytes::<32>().map_err(ApiError::internal)?))
+}
+
+/// 80 random bits in the form of an invite or a login code.
+pub(crate) fn typed_code() -> ApiResult<String> {
+    Ok(read_code(&BASE32_NOPAD.encode(&random_bytes::<10>().map_err(ApiError::internal)?))?.into())
 }
 
 #[cfg(test)]

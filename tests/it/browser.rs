@@ -19,6 +19,7 @@ mod admin;
 mod axe;
 mod drafts;
 mod driver;
+mod first_day;
 mod jobs;
 mod late;
 mod length;
@@ -56,8 +57,8 @@ impl Page {
         page
     }
 
-    /// Opens the page at a door and registers the name.
-    fn sign_up(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
+    /// Starts a browser.
+    fn new(driver: &Driver, name: &'static str) -> Self {
         let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
         let mut page = Self { agent, session: driver.address.clone(), name };
         // What moves would slip away from under a click.
@@ -68,6 +69,12 @@ impl Page {
         let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}});
         let id = page.send("", &wanted)["sessionId"].as_str().unwrap().to_owned();
         page.session = format!("{}/{id}", driver.address);
+        page
+    }
+
+    /// Opens the page at a door and registers the name.
+    fn sign_up(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
+        let page = Self::new(driver, name);
         page.open(&format!("{door}/signup"));
         page.write("[name=username]", name);
         page.write("[name=password]", password);

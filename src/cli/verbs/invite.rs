@@ -12,16 +12,17 @@ use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::verbs::device::{login_link, new_code};
 use crate::client::v2::Operation;
+use crate::client::v2::access::InviteTerms;
 use crate::client::{AckLevel, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
 use crate::topology::Registration;
 
-/// Create a single-use invite, or recover a user's account (operators only)
+/// Create an invite, or recover a user's account (operators only)
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle invite\n  gaggle invite --days 30\n  gaggle invite --back bob\n  gaggle invite --undo k3v7-x2mq-6hda-b4ce"
+    after_help = "Examples:\n  gaggle invite\n  gaggle invite --days 30 --uses 20\n  gaggle invite --back bob\n  gaggle invite --undo k3v7-x2mq-6hda-b4ce"
 )]
 pub(crate) struct Invite {
     /// Recover a lost or stolen account: revoke its password, devices and apps, and print a new login code
@@ -30,6 +31,9 @@ pub(crate) struct Invite {
     /// Days until the invite or code expires
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=crate::limits::INVITE_DAYS_MAX))]
     days: u64,
+    /// How many users may register with the invite
+    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["back", "undo"], value_parser = clap::value_parser!(u32).range(1..=i64::from(crate::limits::INVITE_USES_MAX)))]
+    uses: u32,
     /// Revoke this invite; with --back, revoke this login code
     #[arg(long, value_name = "TEXT", conflicts_with = "days")]
     undo: Option<String>,
@@ -43,7 +47,7 @@ impl Verb for Invite {
             match (&self.undo, &self.back) {
                 (Some(text), back) => end(session, back.as_ref(), text).await,
                 (None, Some(name)) => invite_back(context, session, name, (until, &span)).await,
-                (None, None) => invite(context, session, (until, &span)).await,
+                (None, None) => invite(context, session, self.uses, (until, &span)).await,
             }
         })
     }
@@ -114,17 +118,24 @@ async fn invite_back(
     invited.print(context.output, json!({"code": code, "url": url, "until": rfc3339(until)}), &words)
 }
 
-async fn invite(context: &Context, session: &Session, (until, span): (Wall, &str)) -> Result<(), Failure> {
+async fn invite(context: &Context, session: &Session, uses: u32, (until, span): (Wall, &str)) -> Result<(), Failure> {
     if context.topology()?.topology.registration == Registration::Closed {
         return Err(Failure::usage("registration is closed on this cluster, even with an invite")
             .hint("set registration = \"invite\" under [people] in the topology file, then run `gaggle restart`"));
     }
     let text = new_code(4)?;
     let op = Operation::invite(&text, until).map_err(invalid)?;
+    let terms = Operation::invite_terms(&text, &InviteTerms { max_uses: uses, note: String::new() });
+    match session.write_anew(terms, None).await.map(drop) {
+        // A cluster before version 6 has only single-use invites, and does not list them.
+        Err(Failure { kind: Kind::Refused(ErrorCode::NeedsUpgrade | ErrorCode::BadRequest), .. }) if uses == 1 => {}
+        written => written?,
+    }
     // Whoever is invited may ask any host.
     session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
-    let words = format!("one user can register within {span}:\n{link}  gaggle login NAME --invite {text}");
+    let users = if uses == 1 { "one user".to_owned() } else { format!("{uses} users") };
+    let words = format!("{users} can register within {span}:\n{link}  gaggle login NAME --invite {text}");
     context.output.print(json!({"invite": text, "url": url, "until": rfc3339(until)}), &words)
 }

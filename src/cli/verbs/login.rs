@@ -1,5 +1,6 @@
 //! `login`: the profile is complete only when the cluster has accepted the name.
 
+use std::io::{IsTerminal, stdin};
 use std::str::FromStr;
 
 use clap::Args;
@@ -9,8 +10,8 @@ use crate::cli::failure::{Failure, Kind};
 use crate::cli::profile::{Profile, ProfileFile};
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::cli::session::{Account, Credentials, Session};
-use crate::cli::verbs::password::read;
-use crate::client::v2::Operation;
+use crate::cli::verbs::password::{Password, read};
+use crate::client::v2::{Operation, needs_second_factor};
 use crate::client::{Identity, read_code, stretch_password};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId, UserName};
@@ -29,6 +30,9 @@ pub(crate) struct Login {
     /// Log in to an existing account with its password (prompts for it)
     #[arg(long, conflicts_with = "code")]
     password: bool,
+    /// With --password: a two-factor code or recovery code (prompted for on a terminal)
+    #[arg(long, value_name = "CODE", requires = "password")]
+    otp: Option<String>,
     /// Register with an invite from an operator, if the cluster requires one
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["code", "password"])]
     invite: Option<String>,
@@ -61,7 +65,15 @@ impl Verb for Login {
         // GAGGLE_AS may name the profile that is about to be made.
         let mut context = context.clone();
         context.options.profile.take_if(|name| name.folded() == self.name.registered.folded());
-        on_one_thread(interruptible(login(&context, &self)))
+        on_one_thread(interruptible(login(&context, &self)))?;
+        if self.invite.is_some() && stdin().is_terminal() && !context.output.is_json() {
+            context.options.profile = context.profiles.current()?;
+            context.output.aside(
+                "Choose a password to log in on other devices, or press Ctrl-C and run `gaggle password` later.",
+            );
+            return Password {}.run(&context);
+        }
+        Ok(())
     }
 }
 
@@ -72,7 +84,7 @@ impl Login {
         if self.password {
             for password in read("Password: ")?.spellings() {
                 let proof = stretch_password(&target.cluster, &self.name.registered, &password)?;
-                attempts.push(Operation::add_device_by_password(name, proof));
+                attempts.push(with_second_factor(Operation::add_device_by_password(name, proof), self.otp.as_deref())?);
             }
         }
         if let Some(code) = &self.code {
@@ -80,6 +92,14 @@ impl Login {
         }
         Ok(attempts)
     }
+}
+
+fn with_second_factor(login: Operation, typed: Option<&str>) -> Result<Operation, Failure> {
+    login.with_second_factor(typed.unwrap_or_default()).map_err(|error| Failure::usage(error.to_string()))
+}
+
+fn lacks_second_factor(logged_in: &Result<Account, Failure>) -> bool {
+    matches!(logged_in, Err(Failure { kind: Kind::Refused(code), message, .. }) if needs_second_factor(*code, message))
 }
 
 async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
@@ -164,7 +184,7 @@ async fn log_in(
     context: &Context,
     target: &Target,
     profile: &Profile,
-    Login { name, invite, .. }: &Login,
+    Login { name, invite, otp, .. }: &Login,
     device: &[Operation],
 ) -> Result<(Session, Result<Account, Failure>), Failure> {
     let identity = Identity::load_or_make(&profile.key_path())?;
@@ -174,10 +194,19 @@ async fn log_in(
         Some(op) => session.login_as_device(&name.shown, op.clone()).await,
         None => session.login(&name.registered, invite.as_deref()).await,
     };
+    let mut tried = device.first();
     for op in device.iter().skip(1) {
-        if logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::WrongCode)) {
-            logged_in = session.login_as_device(&name.shown, op.clone()).await;
+        let is_wrong = logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::WrongCode));
+        if is_wrong && !lacks_second_factor(&logged_in) {
+            (logged_in, tried) = (session.login_as_device(&name.shown, op.clone()).await, Some(op));
         }
+    }
+    if let Some(op) = tried.filter(|_| otp.is_none() && lacks_second_factor(&logged_in)) {
+        if !stdin().is_terminal() {
+            return Ok((session, logged_in.map_err(|failure| failure.hint("add --otp CODE"))));
+        }
+        let code = read("Two-factor code: ")?.text;
+        logged_in = session.login_as_device(&name.shown, with_second_factor(op.clone(), Some(&code))?).await;
     }
     Ok((session, logged_in))
 }

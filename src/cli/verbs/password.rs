@@ -72,7 +72,7 @@ fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failur
 
 /// A password that was typed or piped.
 pub(super) struct Entered {
-    text: String,
+    pub(super) text: String,
     /// The undecoded bytes before the first LF, which earlier releases took as the password.
     undecoded: Option<String>,
 }

@@ -28,6 +28,7 @@
 //! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
 //! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
 
+mod access_calls;
 mod admin;
 mod cluster;
 mod handle;
@@ -75,9 +76,11 @@ pub use crate::social::model::trend::{Activity, Trend, TrendKind};
 pub use crate::wire::client::Written;
 
 // For the gateway.
+pub(crate) use crate::social::auth::totp::needs_second_factor;
+pub(crate) use crate::social::model::access;
 pub(crate) use crate::social::model::acme;
 pub(crate) use crate::social::model::admin::Role;
-pub(crate) use crate::social::model::record::{key_of, operator_id};
+pub(crate) use crate::social::model::record::{Stored, key_of, operator_id};
 pub(crate) use crate::social::model::site::{SitePictures, shortcode};
 
 /// The types of administration, for the gateway and the command line.

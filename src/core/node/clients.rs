@@ -102,6 +102,7 @@ impl Node {
             };
         let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
+        let guess = op.as_deref().and_then(Operation::second_factor_guess);
         // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
         let needs_all = op.is_some_and(|op| !op.tolerates_lag()) || query.is_some_and(Query::reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
@@ -115,6 +116,7 @@ impl Node {
         if presents_code {
             self.sessions.show_code(now.mono, client)?;
         }
+        guess.map_or(Ok(()), |password| self.sessions.show_second_factor(now.mono, password))?;
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
         Ok(())
     }

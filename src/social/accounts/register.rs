@@ -4,7 +4,7 @@
 //! partition, is shown with a suffix. An account has one name: that of the earliest registration of its key.
 
 use crate::error::{ErrorCode, Refusal};
-use crate::id::EntryId;
+use crate::id::{EntryId, UserName};
 use crate::social::auth::invites;
 use crate::social::context::{Context, Source};
 use crate::social::model::account::{Login, Register};
@@ -29,6 +29,13 @@ const RESERVED: [&str; 14] = [
     "system",
 ];
 
+impl UserName {
+    /// Whether no account of this cluster may take it.
+    pub(crate) fn is_reserved_in(&self, cluster: &str) -> bool {
+        RESERVED.contains(&self.folded().as_str()) || self.as_str().eq_ignore_ascii_case(cluster)
+    }
+}
+
 /// The held registration that a login only confirms, whatever its request id was.
 pub(crate) fn done_before(cx: Context<'_>, login: &Login) -> Option<(EntryId, Hlc)> {
     let (at, row) = names::registration(cx.rows, cx.user)?;
@@ -51,7 +58,7 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
         return Err(Refusal::new(ErrorCode::OtherName, message));
     }
     let taken = |message: String| Err(Refusal::new(ErrorCode::NameTaken, message));
-    if RESERVED.contains(&folded.as_str()) || folded == cx.rules.cluster.to_ascii_lowercase() {
+    if name.is_reserved_in(&cx.rules.cluster) {
         return taken(format!("the name {name} is reserved: choose another name"));
     }
     // An export may have names from before these rules, and two accounts that took the same name.

@@ -4,6 +4,7 @@
 //! content, and is rejected. During a partition, each side may accept one use.
 
 use crate::id::{InvalidName, PostText, PublicKey, RequestId, UserId};
+use crate::social::model::access::InviteTerms;
 use crate::social::model::account::Login;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
@@ -42,6 +43,19 @@ pub(super) fn code_id(code: UserId) -> RequestId {
 /// The id of the one request that uses an invite.
 pub(super) fn invite_id(invite: UserId) -> RequestId {
     derived_id("invite", invite)
+}
+
+/// The id of the one login that uses a two-factor code.
+pub(super) fn second_factor_id(code: &str) -> RequestId {
+    derived_id("factor", code_key(code))
+}
+
+/// What separates the stretched password from the two-factor code in a login.
+const SECOND_FACTOR: &str = "+totp:";
+
+/// The stretched password and the two-factor code of a login.
+pub(super) fn factors(text: &str) -> (&str, Option<&str>) {
+    text.split_once(SECOND_FACTOR).map_or((text, None), |(proof, code)| (proof, Some(code)))
 }
 
 /// A request id that is derived from a hash.
@@ -93,6 +107,27 @@ impl Operation {
         Self::set_account(Collection::Password, name, Value::Text(code))
     }
 
+    /// Adds a two-factor code, as the user typed it, to a login by password.
+    pub(crate) fn with_second_factor(mut self, typed: &str) -> Result<Self, InvalidName> {
+        let code: String = typed.chars().filter(char::is_ascii_alphanumeric).take(32).collect();
+        if let Self::Record(Record { collection: Collection::Password, value: Value::Text(proof), .. }) = &mut self
+            && !code.is_empty()
+        {
+            *proof = format!("{}{SECOND_FACTOR}{}", proof.as_str(), code.to_lowercase()).parse()?;
+        }
+        Ok(self)
+    }
+
+    /// The hash of the password, if this login presents a two-factor code. Guesses are counted under it, so only somebody
+    /// who knows the password can use up an account's attempts.
+    pub(crate) fn second_factor_guess(&self) -> Option<UserId> {
+        let Self::Record(Record { collection: Collection::Password, value: Value::Text(text), .. }) = self else {
+            return None;
+        };
+        let (proof, code) = factors(text.as_str());
+        code.map(|_| code_key(proof))
+    }
+
     /// Revokes one of the caller's devices.
     pub fn revoke_device(key: UserId) -> Self {
         Self::set(Collection::Device, RecordKey::Id(key), Value::Off)
@@ -101,6 +136,11 @@ impl Operation {
     /// Lets one user register with this text, until the given time. Only for operators.
     pub fn invite(text: &str, until: Wall) -> Result<Self, InvalidName> {
         Ok(Self::set(Collection::Invite, RecordKey::Id(invite_key(text)), expiry(until)?))
+    }
+
+    /// Gives an invite several uses or a note. It is written before the invite.
+    pub(crate) fn invite_terms(text: &str, terms: &InviteTerms) -> Self {
+        Self::set(Collection::InviteTerms, RecordKey::Id(invite_key(text)), Value::of(terms))
     }
 
     /// Revokes every key, code and password that an account has now. Only for operators.
@@ -125,6 +165,9 @@ impl Operation {
         match self {
             Self::Record(Record { collection: Collection::Device, value: Value::Text(code), .. }) => {
                 Some(code_id(code_key(code.as_str())))
+            }
+            Self::Record(Record { collection: Collection::Password, value: Value::Text(text), .. }) => {
+                factors(text.as_str()).1.map(second_factor_id)
             }
             Self::Register(Login { invite, .. }) => invite.as_ref().map(|text| invite_id(invite_key(text.as_str()))),
             Self::Record(_) | Self::Post(_) | Self::Revision(_) | Self::RemoveFollower(_) => None,

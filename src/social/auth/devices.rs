@@ -4,8 +4,9 @@
 //! device too. The account of a key is looked up in the transaction that admits a write or answers a query, so a
 //! revocation takes effect as soon as a host has it.
 
-use super::credentials::{GRANT, code_id, code_key};
+use super::credentials::{GRANT, code_id, code_key, factors};
 use super::invites::{self, last_lockout};
+use super::totp;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{PostText, PublicKey, UserId};
 use crate::limits;
@@ -146,8 +147,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if request.collection != Collection::Password {
                 return if is_offered(cx, user, code) { Ok(added(cx)) } else { Err(wrong_code()) };
             }
-            match password(cx.rows, user).is_some_and(|stored| stored.as_str() == code_key(code).to_string()) {
-                true => Ok(added(cx)),
+            let (proof, second_factor) = factors(code);
+            match password(cx.rows, user).is_some_and(|stored| stored.as_str() == code_key(proof).to_string()) {
+                true => totp::check(cx, user, second_factor).map(|()| added(cx)),
                 false => reject(ErrorCode::WrongCode, "this name or password is wrong"),
             }
         }
@@ -168,8 +170,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 
 /// The stored hash of an account's password, unless a lockout has revoked it.
 pub(crate) fn password(rows: &dyn Rows, user: UserId) -> Option<PostText> {
-    let last = records::last(rows, user, Collection::Password, &RecordKey::Own);
-    last.filter(|(at, _)| at.hlc > last_lockout(rows, user))?.1.record.value.into_text()
+    invites::credential(rows, user, Collection::Password).into_text()
 }
 
 /// Whether the account or an operator has offered this code, and it is still valid. The request id makes it single-use.

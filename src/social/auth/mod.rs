@@ -3,3 +3,5 @@
 pub(crate) mod credentials;
 pub(crate) mod devices;
 pub(crate) mod invites;
+pub(crate) mod recovery;
+pub(crate) mod totp;

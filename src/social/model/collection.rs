@@ -6,6 +6,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use super::access;
 use super::acme;
 use super::admin;
 use super::host;
@@ -310,6 +311,16 @@ collections! {
     LinkPreview: Post, typed::<LinkPreview>(), Operators, Local, ("preview", "previewed"), limits::VERSION_6;
     /// An account that is not suggested to the owner.
     SuggestionDismissal: Account, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_6;
+    /// The number of uses and the note of the invite with this hash.
+    InviteTerms: Id, typed::<access::InviteTerms>(), Operators, Cluster, ("invite", "invited"), limits::VERSION_6;
+    /// While it is on, a sign-up without an invite awaits approval.
+    SignUpApproval: Own, Toggle, Operators, Local, ("require approval by", "required approval by"), limits::VERSION_6;
+    /// A sign-up that awaits approval.
+    SignUp: Id, typed::<access::SignUp>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    /// The secret of two-factor authentication.
+    Totp: Own, typed::<access::Totp>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_6;
+    /// The address for password resets. It lets somebody in, so it is not exported.
+    EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Local, ("set", "set"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -321,6 +332,10 @@ positional!(Collection);
 pub(crate) trait OperatorRecord: Encode<()> + for<'a> Decode<'a, ()> {
     /// The collection that holds values of this type.
     const COLLECTION: Collection;
+}
+
+impl OperatorRecord for access::SignUp {
+    const COLLECTION: Collection = Collection::SignUp;
 }
 
 impl OperatorRecord for acme::Account {

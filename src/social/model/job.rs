@@ -2,6 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
+use super::access::Mail;
 use super::files::MediaId;
 use super::post::{NewPost, PostId};
 use super::tagged;
@@ -30,6 +31,9 @@ pub(crate) enum Task {
     /// Sends an account's subscription, by the key of its record, the notification with this timestamp.
     #[n(41)]
     Push(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc),
+    /// Sends an e-mail whose link starts with this base URL.
+    #[n(70)]
+    Mail(#[n(0)] String, #[n(1)] Mail),
 }
 
 impl Task {
@@ -55,10 +59,8 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub(crate) fn is_perishable(&self) -> bool {
         match self {
-            Self::EndPoll(..) => false,
-            Self::Preview(..) => true,
-            Self::Publish(..) => false,
-            Self::Push(..) => true,
+            Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) => false,
+            Self::Push(..) | Self::Preview(..) => true,
         }
     }
 

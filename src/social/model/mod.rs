@@ -3,6 +3,7 @@
 //! Nothing here reads a table. These types may gain fields and variants, because they travel with tagged optional
 //! fields ([`tagged`]). The frozen types of the version 1 protocol are in `wire::v1` and convert to and from these.
 
+pub(crate) mod access;
 pub(crate) mod account;
 pub(crate) mod acme;
 pub(crate) mod admin;

@@ -469,6 +469,15 @@ pub enum Query {
     /// A record of any account, as a page of at most one. Only for gateways.
     #[n(41)]
     AccountRecord(#[n(0)] UserId, #[n(1)] Collection, #[n(2)] RecordKey),
+    /// The invites that can be used at a time, as a value. Only for gateways and operators.
+    #[n(70)]
+    Invites(#[n(0)] Wall),
+    /// The accounts with a confirmed e-mail address that have this name or address, as a value. Only for gateways.
+    #[n(71)]
+    Mailboxes(#[n(0)] String),
+    /// The state of the caller's two-factor authentication and e-mail address, as a value.
+    #[n(72)]
+    Security,
     /// The site's icon and custom emoji, as a value. Only for gateways and operators.
     #[n(22)]
     SitePictures,
@@ -520,6 +529,8 @@ impl Query {
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
+            Self::Invites(_) | Self::Mailboxes(_) => true,
+            Self::Security => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
             Self::ClusterRecords(..) | Self::Records(..) => false,
@@ -538,6 +549,7 @@ impl Query {
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
         matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
+            || matches!(self, Self::Invites(_) | Self::Mailboxes(_))
             || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
     }
 }

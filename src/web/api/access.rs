@@ -7,6 +7,7 @@ use axum::routing::{delete, get, post};
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::client::v2::access::Security;
 use crate::client::v2::{Collection, Operation, Value};
 use crate::client::{AckLevel, password_spellings};
 use crate::convert::to_usize;
@@ -29,18 +30,18 @@ pub(super) fn routes() -> Routes {
 }
 
 #[derive(Deserialize)]
-struct Passwords {
+pub(super) struct Passwords {
     current_password: Option<String>,
     password: Option<String>,
 }
 
 /// The caller's token, which must be that of a browser session.
-fn session_token(caller: &Caller) -> ApiResult<&Token> {
+pub(super) fn session_token(caller: &Caller) -> ApiResult<&Token> {
     let error = || ApiError::new(StatusCode::FORBIDDEN, "Log in to the web UI again to do this");
     caller.token.as_ref().filter(|token| token.is_session()).ok_or_else(error)
 }
 
-/// Lists the user's devices, and says whether a password is set.
+/// Lists the user's devices, and says what protects the account.
 async fn read(caller: Caller) -> ApiResult {
     let mine = UserId::of(&session_token(&caller)?.key());
     let has_password = !caller.client.own_text(Collection::Password).await?.is_empty();
@@ -48,7 +49,14 @@ async fn read(caller: Caller) -> ApiResult {
         let (id, added) = (device.key.to_string(), time(device.added));
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
     });
-    json(&json!({"password": has_password, "devices": devices.collect::<Vec<_>>()}))
+    let Security { recovery_codes, email } = caller.client.security().await?;
+    json(&json!({
+        "password": has_password,
+        "devices": devices.collect::<Vec<_>>(),
+        "totp": recovery_codes.map(|left| json!({"recovery_codes": left})),
+        "email": email.map(|email| json!({"address": email.address, "confirmed": email.confirmation.is_none()})),
+        "can_send_email": caller.gateway.email.is_some(),
+    }))
 }
 
 async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
@@ -62,7 +70,7 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
 }
 
 /// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
-async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
+pub(super) async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
     caller.gateway.rate_limits.new_password(token.key())?;
     let current = caller.client.own_text(Collection::Password).await?;
     if current.is_empty() {

@@ -16,7 +16,7 @@ use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, de
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::{form, uploads};
 use crate::web::oauth::apps::{App, find_app};
-use crate::web::oauth::login::{Credentials, name_device, sign_up};
+use crate::web::oauth::login::{Credentials, SignedUp, name_device, sign_up};
 use crate::web::oauth::tokens::token_response;
 use crate::web::params::{Params, Records, Verbatim, required};
 use crate::web::response::json;
@@ -53,8 +53,9 @@ async fn register(visitor: Visitor, Params(credentials): Params<Credentials>) ->
         None => ("", App { scopes: "read write follow push profile".to_owned(), ..App::default() }),
     };
     let token = Token::new(Scopes::of(&app.scopes), id)?;
-    sign_up(&visitor, &credentials, &token).await?;
-    name_device(&visitor.gateway, &token, &app.name).await?;
+    if sign_up(&visitor, &credentials, &token, &app.name).await? == SignedUp::Registered {
+        name_device(&visitor.gateway, &token, &app.name).await?;
+    }
     token_response(token.text(), token.scopes)
 }
 

@@ -12,6 +12,7 @@ use crate::web::entities::attachment::original_url;
 use crate::web::entities::{emoji, site};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::login::registration_notice;
+use crate::web::oauth::sign_ups::is_approval_required;
 use crate::web::response::json;
 use crate::web::server::caller::Visitor;
 use crate::web::server::state::Routes;
@@ -150,6 +151,7 @@ async fn custom_emojis(visitor: Visitor) -> ApiResult {
 async fn version_1(visitor: Visitor) -> ApiResult {
     let ((users, posts), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
+    let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, _) = icon(&visitor).await;
     let info = visitor.gateway.info().await;
     let contact_account = contact_account(&visitor, &info).await?;
@@ -164,8 +166,8 @@ async fn version_1(visitor: Visitor) -> ApiResult {
         "stats": {"user_count": users, "status_count": posts, "domain_count": 1},
         "thumbnail": icon,
         "languages": ["en"],
-        "registrations": registration == Registration::Open,
-        "approval_required": false,
+        "registrations": registration == Registration::Open || needs_approval,
+        "approval_required": needs_approval,
         "invites_enabled": registration == Registration::Invite,
         "configuration": configuration(&visitor, &info).await,
         "contact_account": contact_account,
@@ -176,6 +178,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
 async fn version_2(visitor: Visitor) -> ApiResult {
     let ((users, _), base) = (totals(&visitor).await?, &*visitor.base);
     let registration = visitor.gateway.topology.registration;
+    let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, icon_description) = icon(&visitor).await;
     let info = visitor.gateway.info().await;
     let contact_account = contact_account(&visitor, &info).await?;
@@ -192,11 +195,12 @@ async fn version_2(visitor: Visitor) -> ApiResult {
         "languages": ["en"],
         "configuration": configuration(&visitor, &info).await,
         "registrations": {
-            "enabled": registration == Registration::Open,
+            "enabled": registration == Registration::Open || needs_approval,
             "invites_enabled": registration == Registration::Invite,
-            "approval_required": false,
+            "approval_required": needs_approval,
             "reason_required": null,
-            "message": registration_notice(registration),
+            "message": registration_notice(registration).filter(|_| !needs_approval),
+            "email_enabled": visitor.gateway.email.is_some(),
             "min_age": null,
             "url": null,
         },

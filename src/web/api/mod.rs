@@ -16,11 +16,13 @@ mod common;
 mod conversations;
 mod credentials;
 mod discovery;
+mod email;
 mod featured;
 mod filters;
 mod follow_requests;
 mod instance;
 mod interactions;
+mod invites;
 mod lists;
 mod markers;
 mod media;
@@ -43,6 +45,7 @@ mod tags;
 mod threads;
 mod timelines;
 mod trends;
+mod totp;
 mod unsupported;
 
 use crate::web::server::state::Routes;
@@ -65,11 +68,13 @@ fn resources() -> Routes {
         .merge(conversations::routes())
         .merge(credentials::routes())
         .merge(discovery::routes())
+        .merge(email::routes())
         .merge(featured::routes())
         .merge(filters::routes())
         .merge(follow_requests::routes())
         .merge(instance::routes())
         .merge(interactions::routes())
+        .merge(invites::routes())
         .merge(lists::routes())
         .merge(markers::routes())
         .merge(media::routes())
@@ -80,6 +85,7 @@ fn resources() -> Routes {
         .merge(preferences::routes())
         .merge(push::routes())
         .merge(quotes::routes())
+        .merge(crate::web::ui::previews::api_routes())
         .merge(relationships::routes())
         .merge(reports::routes())
         .merge(scheduled::routes())
@@ -91,5 +97,6 @@ fn resources() -> Routes {
         .merge(threads::routes())
         .merge(timelines::routes())
         .merge(trends::routes())
+        .merge(totp::routes())
         .merge(unsupported::routes())
 }

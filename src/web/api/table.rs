@@ -251,15 +251,28 @@ const ROUTES: &[Route] = &[
     Route("GET", "/.well-known/oauth-authorization-server", NO_USER, &[]),
     Route("GET", "/.well-known/webfinger", Public("read:accounts"), &[]),
     Route("GET", "/api/gaggle/site", NO_USER, &[]),
+    Route("GET", "/api/oembed", NO_USER, &[]),
     Route("GET", "/health", NO_USER, &[]),
     Route("GET", "/nodeinfo/2.0", NO_USER, &[]),
+    // Invites, sign-ups and reset links
+    Route("POST", "/api/v1/admin/accounts/{id}/approve", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/v1/admin/accounts/{id}/reject", Scope("admin:write:accounts"), &[]),
+    Route("POST", "/api/gaggle/admin/accounts/{id}/reset_link", Scope("admin:write:accounts"), &[]),
+    Route("PUT", "/api/gaggle/admin/approval", Scope("admin:write:accounts"), &[]),
+    Route("GET", "/api/gaggle/admin/invites", Scope("admin:read:accounts"), &[]),
+    Route("POST", "/api/gaggle/admin/invites", Scope("admin:write:accounts"), &[]),
+    Route("DELETE", "/api/gaggle/admin/invites/{id}", Scope("admin:write:accounts"), &[]),
     // Gaggle's own. The handlers of all but the status require a browser session.
     Route("GET", "/api/gaggle/access", Scope("read"), &[]),
     Route("DELETE", "/api/gaggle/access/{id}", Scope("write"), &[]),
     Route("DELETE", "/api/gaggle/account", Scope("write"), &[]),
     Route("GET", "/api/gaggle/export/{file}", Scope("read"), &[]),
     Route("POST", "/api/gaggle/import", Scope("write"), &[]),
+    Route("PUT DELETE", "/api/gaggle/email", Scope("write"), &[]),
+    Route("POST", "/api/gaggle/email/confirm", Scope("write"), &[]),
     Route("POST", "/api/gaggle/password", Scope("write"), &[]),
+    Route("POST DELETE", "/api/gaggle/totp", Scope("write"), &[]),
+    Route("POST", "/api/gaggle/totp/secret", Scope("write"), &[]),
     Route("GET", "/api/gaggle/status", Scope("read"), &[]),
 ];
 

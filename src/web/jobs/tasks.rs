@@ -7,6 +7,7 @@ use super::{publish, push};
 use crate::client::ClientError;
 use crate::jobs::{Retry, Task};
 use crate::web::error::ApiError;
+use crate::web::oauth::mail;
 use crate::web::outbound::OutboundError;
 use crate::web::server::state::Gateway;
 
@@ -18,6 +19,7 @@ pub(super) async fn perform(gateway: &Arc<Gateway>, task: &Task) -> Result<(), R
         }
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
+        Task::Mail(base, message) => mail::send(gateway, task.key(), base, message).await,
         Task::Push(owner, key, at) => push::run(gateway, *owner, *key, *at).await,
     }
 }

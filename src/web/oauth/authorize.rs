@@ -16,7 +16,7 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::apps::{App, find_app};
 use crate::web::oauth::codes::{device_code, new_code};
 use crate::web::oauth::error::{Values, check_unambiguous, oauth_error};
-use crate::web::oauth::login::{Credentials, log_in, session_user};
+use crate::web::oauth::login::{Credentials, MFA_REQUIRED, log_in, session_user};
 use crate::web::oauth::pages::{self, Authorization};
 use crate::web::oauth::redirects::{self, OUT_OF_BAND};
 use crate::web::params::{Params, required};
@@ -104,7 +104,7 @@ impl<'a> Request<'a> {
     }
 
     /// The authorization page.
-    fn page(&self, scopes: Scopes, me: Option<&str>, error: Option<&str>) -> Response {
+    fn page(&self, scopes: Scopes, me: Option<&str>, error: Option<&ApiError>) -> Response {
         let params = self.params;
         let request = [
             ("response_type", &params.response_type),
@@ -127,7 +127,8 @@ impl<'a> Request<'a> {
             request: request.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?))).collect(),
             me,
             username: params.username.as_deref(),
-            error,
+            error: error.map(ApiError::message),
+            needs_second_factor: error.is_some_and(|error| error.has_code(MFA_REQUIRED)),
         };
         page.into_response()
     }
@@ -176,7 +177,7 @@ async fn grant(
         Some(caller) => caller,
         None => match log_in(&visitor, &credentials, Token::of_browser()?).await {
             Ok(caller) => caller,
-            Err(error) => return Ok(request.page(scopes, None, Some(error.message()))),
+            Err(error) => return Ok(request.page(scopes, None, Some(&error))),
         },
     };
     let code = new_code(caller.me()?.user, scopes)?;

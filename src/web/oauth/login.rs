@@ -4,13 +4,17 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use crate::client::v2::Operation;
+use crate::client::v2::access::SignUp;
+use crate::client::v2::{Operation, needs_second_factor};
 use crate::client::{ClientError, ErrorCode, password_spellings, read_code};
-use crate::convert::is_unseen;
+use crate::convert::{is_unseen, plain};
 use crate::id::{UserId, UserName};
+use crate::limits::REASON_CHARS_MAX;
 use crate::topology::Registration;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::error::oauth_error;
+use crate::web::oauth::mail::{self, read_address};
+use crate::web::oauth::sign_ups;
 use crate::web::params::required;
 use crate::web::server::browser::{cookie, is_loopback, is_same_origin};
 use crate::web::server::caller::{Caller, Visitor};
@@ -20,6 +24,9 @@ use crate::web::server::staff;
 use crate::web::server::state::Gateway;
 use crate::web::token::Token;
 
+/// The error code of a login that has the right password, and no valid two-factor code.
+pub(super) const MFA_REQUIRED: &str = "mfa_required";
+
 /// The parameters of a login or a sign-up.
 #[derive(Deserialize)]
 pub(crate) struct Credentials {
@@ -27,7 +34,12 @@ pub(crate) struct Credentials {
     pub(crate) password: Option<String>,
     /// A code from `gaggle device add`, in place of the password.
     pub(super) code: Option<String>,
+    /// A code from the authenticator app, or a recovery code.
+    otp_attempt: Option<String>,
     invite_code: Option<String>,
+    /// What a sign-up tells those who approve it.
+    reason: Option<String>,
+    email: Option<String>,
 }
 
 /// The user who is logged in with this browser, if any.
@@ -55,7 +67,9 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
     }
     for password in password_spellings(password) {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name, &password).await?;
-        match add_device(visitor, token.clone(), Operation::add_device_by_password(name, proof), wrong).await {
+        let second_factor = credentials.otp_attempt.as_deref().unwrap_or_default();
+        let op = Operation::add_device_by_password(name, proof).with_second_factor(second_factor);
+        match add_device(visitor, token.clone(), op.map_err(ApiError::bad_request)?, wrong).await {
             Err(error) if error.has_code("invalid_grant") => {}
             result => return result,
         }
@@ -67,6 +81,10 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
 pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, wrong: &str) -> ApiResult<Caller> {
     let Visitor { gateway, base, .. } = visitor;
     gateway.client().on_behalf_of(token.key()).write(op).await.map_err(|error| {
+        if matches!(&error, ClientError::Refused(error) if needs_second_factor(error.code, &error.message)) {
+            let message = "Enter a current code from your authenticator app, or a recovery code. Each works once";
+            return oauth_error(MFA_REQUIRED, message);
+        }
         let is = |code| matches!(&error, ClientError::Refused(error) if error.code == code);
         let is_right = is(ErrorCode::Suspended) || is(ErrorCode::OverBudget);
         let error = ApiError::from(gateway.with_contact(error));
@@ -75,10 +93,13 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
     Caller::of_token(Arc::clone(gateway), Arc::clone(base), token).await
 }
 
+fn device_name(name: &str) -> String {
+    name.chars().filter(|char| !is_unseen(*char)).take(100).collect()
+}
+
 /// Names a token in the user's list of devices.
 pub(crate) async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
-    let name: String = name.chars().filter(|char| !is_unseen(*char)).take(100).collect();
-    if let Ok(name) = name.parse() {
+    if let Ok(name) = device_name(name).parse() {
         let key = token.key();
         gateway.client().on_behalf_of(key).write(Operation::name_device(UserId::of(&key), name)).await?;
     }
@@ -103,32 +124,70 @@ pub(crate) fn registration_notice(registration: Registration) -> Option<&'static
     }
 }
 
-/// Creates an account with `token` as its first device.
-pub(crate) async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token) -> ApiResult<()> {
+/// What became of a sign-up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SignedUp {
+    Registered,
+    AwaitsApproval,
+}
+
+/// Creates an account with `token` as its first device, or asks for one. The caller names the device of a new account.
+pub(crate) async fn sign_up(
+    visitor: &Visitor,
+    credentials: &Credentials,
+    token: &Token,
+    device: &str,
+) -> ApiResult<SignedUp> {
     let Visitor { gateway, addr, .. } = visitor;
     let name = required(credentials.username.as_ref(), "username")?;
     let name: UserName = name.trim().parse().map_err(ApiError::invalid)?;
     let password = credentials.password.as_deref();
-    // On a loopback address the password is optional, because the browser keeps the token.
-    if password.is_some() || !is_loopback(&visitor.base) {
+    let invite = credentials.invite_code.as_deref().map(read_code).transpose()?;
+    let awaits_approval = invite.is_none() && sign_ups::is_approval_required(gateway).await?;
+    // The password is optional only for those who try Gaggle on their own machine: the browser keeps the token.
+    if password.is_some() || invite.is_some() || awaits_approval || !is_loopback(&visitor.base) {
         check_length(password.unwrap_or_default())?;
     }
-    let invite = credentials.invite_code.as_deref().map(read_code).transpose()?;
     // The cluster would reject this too, but its message is written for the command line.
-    if let Some(reason) = registration_notice(gateway.topology.registration).filter(|_| invite.is_none()) {
+    let notice = registration_notice(gateway.topology.registration);
+    if let Some(reason) = notice.filter(|_| invite.is_none() && !awaits_approval) {
         return Err(ApiError::unprocessable(reason));
     }
+    // Apps always send an address. A site that sends no e-mail has no use for it.
+    let email = credentials.email.as_deref().filter(|_| gateway.email.is_some()).map(read_address).transpose()?;
     gateway.rate_limits.registration(*addr)?;
+    let application = awaits_approval.then(|| application(credentials, token, &name, device)).transpose()?;
+    if let Some(application) = &application {
+        sign_ups::check(gateway, application).await?;
+    }
     let client = gateway.client().on_behalf_of(token.key());
     // Store the password first, so that the owner of the name can log in whichever later step fails.
     if let Some(password) = password {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
         client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
     }
+    if let Some(application) = application {
+        gateway.client().put_record(UserId::of(&application.key), &application).await?;
+        return Ok(SignedUp::AwaitsApproval);
+    }
     let is_first = staff::is_new_site(gateway).await;
     let registered = client.write(Operation::register_with(name, invite)).await?;
     if is_first {
         staff::offer_admin(gateway, registered.accepted.user).await;
     }
-    Ok(())
+    if let Some(address) = email
+        && let Err(error) = mail::set_address(gateway, &visitor.base, &client, address).await
+    {
+        tracing::warn!(error = error.message(), "cannot store the e-mail address of a new account");
+    }
+    Ok(SignedUp::Registered)
+}
+
+fn application(credentials: &Credentials, token: &Token, name: &UserName, device: &str) -> ApiResult<SignUp> {
+    let reason = plain(credentials.reason.as_deref().unwrap_or_default().trim());
+    if reason.chars().count() > REASON_CHARS_MAX {
+        return Err(ApiError::invalid(format!("Reason is too long (maximum is {REASON_CHARS_MAX} characters)")));
+    }
+    let email = credentials.email.as_deref().map(read_address).transpose()?;
+    Ok(SignUp { key: token.key(), name: name.clone(), reason, email, device: device_name(device) })
 }

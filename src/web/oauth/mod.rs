@@ -9,14 +9,17 @@ mod authorize;
 mod codes;
 mod error;
 pub(crate) mod login;
+pub(crate) mod mail;
 mod pages;
 pub(crate) mod redirects;
+mod reset;
 mod session;
+pub(crate) mod sign_ups;
 pub(crate) mod tokens;
 
 use crate::web::server::state::Routes;
 
 /// The routes under `/oauth`, and those of browser sessions.
 pub(crate) fn routes() -> Routes {
-    authorize::routes().merge(tokens::routes()).merge(session::routes())
+    authorize::routes().merge(tokens::routes()).merge(session::routes()).merge(reset::routes())
 }

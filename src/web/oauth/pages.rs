@@ -19,6 +19,8 @@ pub(super) struct Authorization<'a> {
     /// The name and the error of a failed attempt.
     pub(super) username: Option<&'a str>,
     pub(super) error: Option<&'a str>,
+    /// Whether that attempt lacked only a two-factor code.
+    pub(super) needs_second_factor: bool,
 }
 
 impl IntoResponse for Authorization<'_> {
@@ -39,7 +41,7 @@ impl IntoResponse for Authorization<'_> {
                         a href={ "/oauth/authorize?" (query) "&force_login=true" } { "Use another account" }
                     }
                 } @else {
-                    (credentials(self.username.unwrap_or_default()))
+                    (credentials(&self))
                 }
                 button { "Allow" }
                 button name="refused" value="true" formnovalidate { "Cancel" }
@@ -49,7 +51,8 @@ impl IntoResponse for Authorization<'_> {
     }
 }
 
-fn credentials(username: &str) -> Markup {
+fn credentials(page: &Authorization<'_>) -> Markup {
+    let username = page.username.unwrap_or_default();
     html! {
         label {
             "Username "
@@ -57,6 +60,10 @@ fn credentials(username: &str) -> Markup {
                 required autofocus;
         }
         label { "Password " input name="password" type="password" autocomplete="current-password"; }
+        @if page.needs_second_factor {
+            label { "Two-factor code " input name="otp_attempt" autocomplete="one-time-code" autocapitalize="none" required; }
+        }
+        p { a href="/forgot" { "Forgot password?" } }
         details {
             summary { "Log in with a code" }
             label { "Code from " code { "gaggle device add" } " " input name="code" autocomplete="one-time-code"; }
@@ -90,7 +97,7 @@ pub(super) fn message(title: &str, text: &str) -> Response {
     page(title, &html! { p { (text) } })
 }
 
-fn page(title: &str, body: &Markup) -> Response {
+pub(super) fn page(title: &str, body: &Markup) -> Response {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -117,7 +124,16 @@ mod tests {
         for me in [None, Some(text)] {
             let (destination, username, error) = (Some(text), Some(text), Some(text));
             let request = vec![("state", text)];
-            let page = Authorization { app: text, destination, permissions: "read", request, me, username, error };
+            let page = Authorization {
+                app: text,
+                destination,
+                permissions: "read",
+                request,
+                me,
+                username,
+                error,
+                needs_second_factor: true,
+            };
             let body = axum::body::to_bytes(page.into_response().into_body(), usize::MAX).await.unwrap();
             let body = String::from_utf8_lossy(&body);
             assert!(!body.contains("<script") && body.contains("value=\"&quot;&gt;&lt;script&gt;\""), "{body}");

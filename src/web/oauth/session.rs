@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::id::UserName;
 use crate::web::entities::account::handle;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::login::{self, Credentials, name_device, session_user};
+use crate::web::oauth::login::{self, Credentials, SignedUp, name_device, session_user};
 use crate::web::oauth::pages;
 use crate::web::params::Params;
 use crate::web::response::empty_object;
@@ -72,8 +72,13 @@ async fn sign_up(visitor: Visitor, Params((params, credentials)): Params<(SignUp
         Some(attempt) => Token::of_sign_up(&attempt, credentials.password.as_deref().unwrap_or_default()),
         None => Token::of_browser()?,
     };
-    login::sign_up(&visitor, &credentials, &token).await?;
-    Ok(start(&visitor, &token, empty_object()).await)
+    let mut response = empty_object();
+    match login::sign_up(&visitor, &credentials, &token, &browser_name(&visitor.headers)).await? {
+        SignedUp::Registered => response = start(&visitor, &token, response).await,
+        // The token becomes valid with the approval.
+        SignedUp::AwaitsApproval => set_cookie(&mut response, &visitor.headers, &visitor.base, Some(&token)),
+    }
+    Ok(response)
 }
 
 fn check_origin(visitor: &Visitor) -> ApiResult<()> {

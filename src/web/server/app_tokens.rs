@@ -46,7 +46,7 @@ impl<'a> AppToken<'a> {
     /// Fails unless the token is valid. The lookup counts against the address.
     pub(crate) async fn authenticate(&self, gateway: &Gateway, addr: IpAddr) -> ApiResult<()> {
         let _lookup = gateway.rate_limits.in_flight(Principal::Address(addr))?;
-        if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(addr).await) }
+        if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(None, addr).await) }
     }
 
     pub(crate) async fn revoke(&self, gateway: &Gateway) -> ApiResult<()> {

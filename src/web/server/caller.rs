@@ -109,7 +109,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
                 None => Some(Token::parse(&text).ok_or_else(|| gateway.reject_token(addr))?),
             },
         };
-        let no_anonymous = why_not_anonymous(gateway, parts, &base);
+        let no_anonymous = why_not_anonymous(gateway, &parts.headers, &base);
         let by_method = Access::Scope(if parts.method.is_safe() { "read" } else { "write" });
         let token = match (token, parts.extensions.get::<Access>().copied().unwrap_or(by_method)) {
             (Some(token), Access::Public(scope)) if !token.scopes.allows(scope) && no_anonymous.is_none() => None,
@@ -124,19 +124,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
             if let Some(message) = no_anonymous {
                 return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
             }
-            // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
-            // address gives each its own limits on streams and searches.
-            let nobody = token_key(&format!("nobody at {addr}"));
-            let client = gateway.client().on_behalf_of(nobody);
-            let caller = Self {
-                gateway: Arc::clone(gateway),
-                base,
-                client,
-                token: None,
-                principal: anonymous,
-                me: None,
-                _permits: None,
-            };
+            let caller = Self::nobody(gateway, base, addr);
             return Ok(caller.with_permits(place, &parts.method).await);
         };
         // Until the cluster has identified the user, the lookup counts against the address.
@@ -155,6 +143,22 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
 }
 
 impl Caller {
+    fn nobody(gateway: &Arc<Gateway>, base: Arc<str>, addr: IpAddr) -> Self {
+        // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
+        // address gives each its own limits on streams and searches.
+        let client = gateway.client().on_behalf_of(token_key(&format!("nobody at {addr}")));
+        let (gateway, principal) = (Arc::clone(gateway), Principal::Address(addr));
+        Self { gateway, base, client, token: None, principal, me: None, _permits: None }
+    }
+
+    /// A visitor as an anonymous reader, whatever credentials it has sent. Where those may not read, nothing is found.
+    pub(crate) fn anonymous(Visitor { gateway, base, addr, headers, .. }: &Visitor) -> ApiResult<Self> {
+        match why_not_anonymous(gateway, headers, base) {
+            None => Ok(Self::nobody(gateway, Arc::clone(base), *addr)),
+            Some(_) => Err(ApiError::not_found()),
+        }
+    }
+
     /// Waits until the request may run. Writes are not queued, because they spend most of their time waiting for replication.
     async fn with_permits(self, _in_flight: Place<Principal>, method: &Method) -> Self {
         let _read = if method.is_safe() { self.gateway.rate_limits.read_permit(self.principal).await } else { None };
@@ -173,8 +177,9 @@ impl Caller {
         token: Token,
         addr: IpAddr,
     ) -> ApiResult<Self> {
+        let key = token.key();
         match Self::of_token(Arc::clone(&gateway), base, token).await {
-            Err(error) if error.is_unauthorized() => Err(gateway.reject_unknown_token(addr).await),
+            Err(error) if error.is_unauthorized() => Err(gateway.reject_unknown_token(Some(key), addr).await),
             caller => caller,
         }
     }
@@ -216,8 +221,8 @@ fn check_scope(token: &Token, scopes: &str) -> ApiResult<()> {
 }
 
 /// The reason why this request is not served without a token, if it is not.
-fn why_not_anonymous(gateway: &Gateway, parts: &Parts, base: &str) -> Option<&'static str> {
-    if is_loopback(base) && is_cross_origin(&parts.headers, base) {
+fn why_not_anonymous(gateway: &Gateway, headers: &HeaderMap, base: &str) -> Option<&'static str> {
+    if is_loopback(base) && is_cross_origin(headers, base) {
         return Some("Cross-origin requests to a loopback address need an access token");
     }
     (gateway.topology.readers == Readers::People).then_some("This method requires an authenticated user")

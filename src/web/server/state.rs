@@ -16,7 +16,7 @@ use crate::client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
 use crate::files::Files;
 use crate::id::{PublicKey, UserId};
-use crate::topology::{Settings, Topology};
+use crate::topology::{Email, Settings, Topology};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::outbound::Outbound;
 use crate::web::push::KeyCache;
@@ -57,6 +57,8 @@ pub(crate) struct Gateway {
     pub(crate) tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub(crate) passwords: PasswordHasher,
+    /// The SMTP server, if the site sends e-mail.
+    pub(crate) email: Option<Email>,
     pub(crate) upload_slots: UploadSlots,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
@@ -78,6 +80,7 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
+            email: settings.email.clone(),
             upload_slots: UploadSlots::new(files.config()),
             files,
             has_link_previews: settings.has_link_previews,
@@ -158,11 +161,19 @@ impl Gateway {
     }
 
     /// The error for a token that the cluster does not know. Apps discard a token after a 401, so a host that is new,
-    /// lagging or partitioned returns 503 instead.
-    pub(crate) async fn reject_unknown_token(&self, addr: IpAddr) -> ApiError {
+    /// lagging or partitioned returns 503 instead. A user's token with the key of a pending sign-up gets 403.
+    pub(crate) async fn reject_unknown_token(&self, key: Option<PublicKey>, addr: IpAddr) -> ApiError {
         let error = self.reject_token(addr);
         if !error.is_unauthorized() {
             return error;
+        }
+        if let Some(key) = key
+            && let Ok(Some(_)) = Box::pin(self.client.pending_sign_up(UserId::of(&key))).await
+        {
+            return ApiError::new(
+                StatusCode::FORBIDDEN,
+                "Your sign-up is awaiting approval. You can log in once it is approved",
+            );
         }
         let hosts = self.client.status().await.map(|status| status.hosts).unwrap_or_default();
         if know_all_tokens(&hosts, self.started.elapsed()) {

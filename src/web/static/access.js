@@ -252,6 +252,8 @@ export function Settings() {
   const [access, setAccess] = useState(null);
   const [error, setError] = useState("");
   const [isPartly, setPartly] = useState(false);
+  const [security, setSecurity] = useState(null);
+  useEffect(() => void import("./security.js").then(setSecurity, () => {}), []);
   const read = () => readAccess().then(setAccess, (refusal) => setError(refusal.message));
   useEffect(() => void read(), []);
   const onRevoke = async ({ id }) => {
@@ -281,6 +283,7 @@ export function Settings() {
           </p>
           <${PasswordForm} action=${access.password ? "Change password" : "Set password"} hasPassword=${access.password} onDone=${onPassword} />
         </section>
+        ${security && html`<${security.default} access=${access} onChange=${read} />`}
         <section class="settings">
           <h2>Sessions and apps</h2>
           <p>These browsers, apps and devices have access to your account.</p>

@@ -1,6 +1,7 @@
 // The list of accounts: suspending them, and changing their roles.
 
 import { html, useState } from "./vendor/preact-htm.js";
+import { askForResetLink } from "./admin-invites.js";
 import { Action, Listing, attempt } from "./admin-parts.js";
 import { post, put, query, remove } from "./api.js";
 import { closeDialog, openDialog, useForm } from "./dialog.js";
@@ -82,6 +83,10 @@ const actionsOf = (account, reload) => {
   return [
     html`<${SuspendButton} of=${account} onChange=${reload} />`,
     isAdmin() && account.id !== me.value.id && html`<button class="quiet-button" data-action="role" onClick=${askRole}>Change role</button>`,
+    isAdmin() &&
+      !account.suspended &&
+      rankOf(account) < rankOf(me.value) &&
+      html`<button class="quiet-button" data-action="reset-link" onClick=${() => askForResetLink(account)}>Reset link</button>`,
   ];
 };
 

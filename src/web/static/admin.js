@@ -12,6 +12,7 @@ import { Top } from "./top.js";
 const SECTIONS = {
   reports: { title: "Reports", load: () => import("./admin-reports.js") },
   accounts: { title: "Accounts", load: () => import("./admin-accounts.js") },
+  invites: { title: "Invites", load: () => import("./admin-invites.js") },
   removed: { title: "Removed posts", load: () => import("./admin-posts.js") },
   site: { title: "Site", load: () => import("./admin-site.js"), isForAdmins: true },
   announcements: { title: "Announcements", load: () => import("./admin-announcements.js"), isForAdmins: true },

@@ -21,6 +21,8 @@ export const findService = () => get("/api/v2/instance").then((found) => service
 /** Whether strangers may read here. */
 export const isPublic = (instance) => instance?.configuration.timelines_access.live_feeds.local === "public";
 
+const focus = (element) => element?.focus();
+
 /** What stands below is shown where strangers may read. */
 export function Login({ children }) {
   const invite = place.value.query.get("invite") ?? undefined;
@@ -28,10 +30,14 @@ export function Login({ children }) {
   const [isBusy, setBusy] = useState(false);
   const isOldLink = place.value.query.has("old-link");
   const [error, setError] = useState(isOldLink ? "This login link has expired or was already used. Log in below, or request a new link." : "");
+  const [needsSecondFactor, setNeedsSecondFactor] = useState(false);
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
   const rules = instance?.registrations;
-  const needsInvite = Boolean(rules?.invites_enabled);
+  const needsApproval = Boolean(rules?.approval_required) && !invite;
+  const needsInvite = Boolean(rules?.invites_enabled) && !needsApproval;
+  const isPasswordOptional = isOwnMachine && !invite && !needsInvite && !needsApproval;
+  const isDeepLink = !["/", "/signup"].includes(place.value.path);
   const canRegister = invite || rules?.enabled || needsInvite;
   // The first person of a new service has nothing to log in with.
   const isNew = chosen ?? Boolean(canRegister && instance.usage.users.active_month === 0);
@@ -43,13 +49,17 @@ export function Login({ children }) {
     setBusy(true);
     setError("");
     try {
-      if (isNew) await signUp(name, form.get("password"), form.get("invite") || invite);
-      else await logIn(name, { password: form.get("password"), code: form.get("code") || undefined });
+      if (isNew) await signUp(name, form.get("password"), form.get("invite") || invite, { email: form.get("email"), reason: form.get("reason") });
+      else await logIn(name, { password: form.get("password"), code: form.get("code") || undefined, otp_attempt: form.get("otp_attempt") });
+      // A sign-up that awaits approval stays on this page.
+      if (isNew && needsApproval) choose(false);
+      setBusy(false);
       if (place.value.path === "/signup" || isOldLink) go("/", { replace: true });
     } catch (refusal) {
       setError(refusal.message.replace(/^Validation failed: /, ""));
       setBusy(false);
-      event.target.elements[isNew ? "username" : "password"].focus();
+      if (refusal.code === "mfa_required") setNeedsSecondFactor(true);
+      else event.target.elements[isNew ? "username" : "password"].focus();
     }
   };
   const choose = (isMine) => {
@@ -64,6 +74,12 @@ export function Login({ children }) {
       <${Tagline} />
     </div>
     <form class="form" onSubmit=${submit}>
+      ${
+        instance &&
+        !isNew &&
+        (isDeepLink || !isPublic(instance)) &&
+        html`<p data-about="why">${isPublic(instance) ? "Log in to see this page." : "This site is private. Only its members can see posts and profiles."}</p>`
+      }
       ${canRegister && html`<${Choice} options=${{ "Log in": false, "Create account": true }} chosen=${isNew} onChoose=${choose} />`}
       ${isNew && !invite && rules && !rules.enabled && html`<p>${rules.message}</p>`}
       ${
@@ -76,13 +92,30 @@ export function Login({ children }) {
         <input name="username" required autocomplete="username" autocapitalize="none" spellcheck=${false} />
       </label>
       <${PasswordField}
-        label=${isNew && isOwnMachine ? "Password (optional; needed to log in on other devices)" : "Password"}
+        label=${isNew && isPasswordOptional ? "Password (optional; needed to log in on other devices)" : "Password"}
         isNew=${isNew}
-        required=${isNew && !isOwnMachine}
+        required=${isNew && !isPasswordOptional}
       />
       ${
+        isNew &&
+        (rules?.email_enabled || needsApproval) &&
+        html`<label>E-mail address (optional, not shown to other users) <input name="email" type="email" autocomplete="email" /></label>`
+      }
+      ${
+        isNew &&
+        needsApproval &&
+        html`<label>Why do you want to join? A moderator reviews each sign-up. <textarea name="reason" rows="3" maxlength="420"></textarea></label>`
+      }
+      ${isNew && instance?.rules.length > 0 && html`<p class="hint">By creating an account, you agree to the <a href="/about">rules</a>.</p>`}
+      ${
         !isNew &&
-        html`<details open=${Boolean(error) || undefined}>
+        needsSecondFactor &&
+        html`<label>Two-factor code <input name="otp_attempt" ref=${focus} required autocomplete="one-time-code" autocapitalize="none" spellcheck=${false} /></label>`
+      }
+      ${!isNew && html`<button type="button" class="link forgot" data-action="forgot" onClick=${() => location.assign("/forgot")}>Forgot password?</button>`}
+      ${
+        !isNew &&
+        html`<details open=${(Boolean(error) && !needsSecondFactor) || undefined}>
           <summary>Log in without a password</summary>
           <label>
             <span>Login code from <code>gaggle device add</code></span>

@@ -72,9 +72,9 @@ export async function logIn(name, proof) {
   await findMe();
 }
 
-export async function signUp(name, password, invite) {
+export async function signUp(name, password, invite, details) {
   try {
-    await post("/signup", { username: name, password, invite_code: invite, agreement: true, attempt: newSecret() });
+    await post("/signup", { ...details, username: name, password, invite_code: invite, agreement: true, attempt: newSecret() });
   } catch (error) {
     // If an answer was lost, the name is ours already.
     if (!(error instanceof Refusal) || error.status !== 422) throw error;

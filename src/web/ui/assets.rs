@@ -177,13 +177,18 @@ pub(super) async fn named(uri: Uri, headers: HeaderMap) -> Response {
 
 /// Serves the UI at its own paths. Any other path is a 404: as the UI's error page for browsers, otherwise as JSON.
 async fn page(method: Method, uri: Uri, headers: HeaderMap) -> Response {
+    page_with(&method, &uri, &headers, "")
+}
+
+/// [`page`] with more markup in its head.
+pub(super) fn page_with(method: &Method, uri: &Uri, headers: &HeaderMap, head: &str) -> Response {
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let wants_html = accepted.contains("text/html") && !uri.path().starts_with("/api/");
-    if !matches!(method, Method::GET | Method::HEAD) || !is_ui_path(uri.path()) && !wants_html {
+    if !matches!(*method, Method::GET | Method::HEAD) || !is_ui_path(uri.path()) && !wants_html {
         return ApiError::not_found().into_response();
     }
-    let session = if has_cookie(&headers) { "yes" } else { "no" };
-    let text = PAGE.replace(SESSION_MARK, session);
+    let session = if has_cookie(headers) { "yes" } else { "no" };
+    let text = PAGE.replace(SESSION_MARK, session).replacen("</head>", &format!("{head}</head>"), 1);
     let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
     (status, respond("index.html", text, &Cache::Never)).into_response()
 }

@@ -4,10 +4,11 @@ mod assets;
 mod avatars;
 mod icon;
 mod manifest;
+pub(crate) mod previews;
 
 use crate::web::server::state::Routes;
 
 /// The routes of the web UI, including the fallback for every unknown path.
 pub(crate) fn routes() -> Routes {
-    assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes())
+    assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes()).merge(previews::routes())
 }

@@ -4,6 +4,7 @@
 //! released and never changes: a new message gets a new version and a file of its own.
 
 mod imports;
+mod access;
 mod tagged;
 mod v5;
 mod v6;

@@ -21,6 +21,7 @@ fn records() -> Vec<Sample> {
 fn every_version_6_message_is_read_from_its_bytes() {
     let samples = [
         // One list for each feature.
+        super::access::samples(),
         records(),
         super::v6_jobs::samples(),
         super::v6_personal::samples(),

@@ -11,6 +11,7 @@ use crate::convert;
 use crate::web::api::admin::listing::{self, find_account};
 use crate::web::api::admin::reports;
 use crate::web::api::common::paging::PageParams;
+use crate::web::api::invites;
 use crate::web::entities::{admin, role};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
@@ -123,7 +124,7 @@ async fn list(
         return Ok(empty_list());
     }
     if filter.is_pending() {
-        return Ok(empty_list());
+        return invites::pending(&staff, filter.username.as_deref()).await;
     }
     // The links hold times of registration, but apps also page by the ids of accounts.
     for cursor in [&mut params.max_id, &mut params.since_id, &mut params.min_id] {

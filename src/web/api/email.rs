@@ -1,0 +1,58 @@
+//! A user's e-mail address, which receives password resets. Like the password, it is managed only by browser sessions.
+
+use axum::routing::{post, put};
+use serde::Deserialize;
+
+use crate::client::v2::access::EmailAddress;
+use crate::client::v2::{Collection, Operation, Value};
+use crate::client::{AckLevel, ErrorCode};
+use crate::web::api::access::{Passwords, check_current, session_token};
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::oauth::mail;
+use crate::web::params::Params;
+use crate::web::response::empty_object;
+use crate::web::server::caller::Caller;
+use crate::web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/api/gaggle/email", put(set).delete(remove)).route("/api/gaggle/email/confirm", post(confirm))
+}
+
+#[derive(Deserialize)]
+struct SetParams {
+    email: String,
+}
+
+/// Several accounts may share an address, so the response says nothing about other users.
+async fn set(caller: Caller, Params((params, passwords)): Params<(SetParams, Passwords)>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &passwords).await?;
+    caller.gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    mail::set_address(&caller.gateway, &caller.base, &caller.client, mail::read_address(&params.email)?).await?;
+    Ok(empty_object())
+}
+
+async fn remove(caller: Caller, Params(passwords): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &passwords).await?;
+    caller.client.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::EmailAddress, Value::Off)).await?;
+    Ok(empty_object())
+}
+
+#[derive(Deserialize)]
+struct ConfirmParams {
+    code: String,
+}
+
+async fn confirm(caller: Caller, Params(ConfirmParams { code }): Params<ConfirmParams>) -> ApiResult {
+    caller.gateway.rate_limits.new_password(session_token(&caller)?.key())?;
+    match caller.client.security().await?.email {
+        Some(EmailAddress { confirmation: None, .. }) => {}
+        Some(EmailAddress { address, confirmation }) if confirmation.as_ref() == Some(&code) => {
+            let value = Value::of(&EmailAddress { address, confirmation: None });
+            caller.client.write(Operation::set_own(Collection::EmailAddress, value)).ack(AckLevel::All).await?;
+        }
+        Some(_) | None => {
+            return Err(ApiError::unprocessable("This link is for another account or an earlier address"));
+        }
+    }
+    Ok(empty_object())
+}

@@ -1,0 +1,153 @@
+//! E-mail: invites, password resets and confirmations of addresses. Each is a job, which creates its link when it runs.
+
+use std::time::Duration;
+
+use lettre::message::header::ContentType;
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
+
+use crate::client::v2::access::{EmailAddress, InviteTerms, Mail};
+use crate::client::v2::{Client, Collection, Operation, RecordKey, Value};
+use crate::client::{AckLevel, GRANT};
+use crate::convert::text;
+use crate::id::UserId;
+use crate::jobs::{Retry, Task};
+use crate::topology::{Email, SmtpSecurity};
+use crate::web::entities::account::handle;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::state::Gateway;
+use crate::web::token::typed_code;
+
+const RESET_LIFETIME: Duration = Duration::from_hours(1);
+/// How long the server may take for each step.
+const SMTP_TIMEOUT: Duration = Duration::from_secs(15);
+const PASSWORD_FILE_BYTES_MAX: usize = 4_096;
+
+/// Validates an address that a user has typed.
+pub(crate) fn read_address(typed: &str) -> ApiResult<String> {
+    let address = Some(typed.trim()).filter(|text| text.len() <= 254 && text.parse::<lettre::Address>().is_ok());
+    address.map(str::to_owned).ok_or_else(|| ApiError::invalid("E-mail address is invalid"))
+}
+
+/// The login code behind a reset link. Nobody can type it, and only a gateway may present it, so the link sets a password
+/// and cannot log in. Otherwise it would be a way around two-factor authentication.
+pub(super) fn reset_code(code: &str) -> String {
+    format!("{GRANT}reset {code}")
+}
+
+/// Queues an e-mail whose link leads to the site's URL, or else to `base`.
+pub(crate) async fn enqueue(gateway: &Gateway, base: &str, mail: Mail) -> ApiResult<()> {
+    gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    let base = gateway.topology.web.url.as_deref().unwrap_or(base).to_owned();
+    Ok(gateway.client().enqueue(Task::Mail(base, mail)).await?)
+}
+
+/// Stores the address of the account that `client` acts for, and asks its owner to confirm it.
+pub(crate) async fn set_address(gateway: &Gateway, base: &str, client: &Client, address: String) -> ApiResult<()> {
+    let value = Value::of(&EmailAddress { address, confirmation: Some(typed_code()?) });
+    client.write(Operation::set_own(Collection::EmailAddress, value)).await?;
+    let profile = client.profile(None).await?;
+    enqueue(gateway, base, Mail::Confirmation(profile.user, profile.name, client.time())).await
+}
+
+fn new_code() -> Result<String, Retry> {
+    typed_code().map_err(|error| Retry::of(error.message()))
+}
+
+/// Runs the job of an e-mail. `id` is the same in every attempt.
+pub(crate) async fn send(gateway: &Gateway, id: UserId, base: &str, mail: &Mail) -> Result<(), Retry> {
+    let config = gateway.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
+    let (client, info) = (gateway.client(), gateway.info().await);
+    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id });
+    match mail {
+        Mail::Invite(to, days, _) => {
+            let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
+            client.write(Operation::invite_terms(&code, &InviteTerms { max_uses: 1, note: to.clone() })).await?;
+            client.write(Operation::invite(&code, until).map_err(Retry::of)?).ack(AckLevel::All).await?;
+            let span = if *days == 1 { "a day".to_owned() } else { format!("{days} days") };
+            let body = format!(
+                "You are invited to {site}. Create your account within {span}:\n\n{base}/signup?invite={code}\n"
+            );
+            let sent = sender.send(to, &format!("You are invited to {site}"), body).await;
+            if !matches!(sent, Ok(Outcome::Sent)) {
+                client.write(Operation::end_invite(None, &code)).await?;
+            }
+            sent.map(drop)
+        }
+        Mail::Reset(user, _) => {
+            let Some(mailbox) = client.mailboxes(format!("~{user}")).await?.pop() else { return Ok(()) };
+            let (code, name) = (new_code()?, handle(&mailbox.name));
+            let op = Operation::invite_back(*user, &reset_code(&code), client.time_in(RESET_LIFETIME));
+            client.write(op.map_err(Retry::of)?).ack(AckLevel::All).await?;
+            let body = format!(
+                "Choose a new password for @{name} within an hour:\n\n{base}/reset?username={name}&code={code}\n\n\
+                 If you did not ask for this, ignore it. Your password stays as it is.\n"
+            );
+            sender.send(&mailbox.address, &format!("Reset your password at {site}"), body).await.map(drop)
+        }
+        Mail::Confirmation(user, name, _) => {
+            let stored = client.account_record(*user, Collection::EmailAddress, RecordKey::Own).await?;
+            let Some(EmailAddress { address, confirmation: Some(code) }) = stored.get() else { return Ok(()) };
+            let body = format!(
+                "Confirm that this address may receive password resets for @{}:\n\n{base}/settings?confirm={code}\n\n\
+                 If this is not your account, ignore this message.\n",
+                handle(name)
+            );
+            sender.send(&address, &format!("Confirm your address at {site}"), body).await.map(drop)
+        }
+    }
+}
+
+enum Outcome {
+    Sent,
+    /// The server has refused it for good.
+    Rejected,
+}
+
+/// One message's way to the SMTP server.
+struct Sender<'a> {
+    config: &'a Email,
+    id: UserId,
+}
+
+impl Sender<'_> {
+    async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
+        let message = Message::builder()
+            .from(self.config.from.clone())
+            .to(to.parse::<lettre::Address>().map_err(Retry::of)?.into())
+            .subject(subject)
+            .message_id(Some(format!("<{}@{}>", self.id, self.config.from.email.domain())))
+            .header(ContentType::TEXT_PLAIN)
+            .body(body)
+            .map_err(Retry::of)?;
+        // A server's response may quote the address, which must not reach a log.
+        match self.transport()?.send(message).await.map_err(|error| (error.status().map(u16::from), error)) {
+            Ok(_) => Ok(Outcome::Sent),
+            // Other permanent errors, such as a wrong password, are the operator's to correct.
+            Err((Some(status @ 550..=554), _)) => {
+                tracing::warn!(status, "the SMTP server has rejected an e-mail");
+                Ok(Outcome::Rejected)
+            }
+            Err((Some(status), _)) => Err(Retry::of(format!("the SMTP server responded with {status}"))),
+            Err((None, error)) => Err(Retry::of(format!("SMTP: {error}"))),
+        }
+    }
+
+    fn transport(&self) -> Result<AsyncSmtpTransport<Tokio1Executor>, Retry> {
+        type Transport = AsyncSmtpTransport<Tokio1Executor>;
+        let Email { host, port, security, login, .. } = self.config;
+        let builder = match security {
+            SmtpSecurity::Tls => Transport::relay(host),
+            SmtpSecurity::StartTls => Transport::starttls_relay(host),
+            SmtpSecurity::Plain => Ok(Transport::builder_dangerous(host)),
+        };
+        let mut builder = builder.map_err(Retry::of)?.port(*port).timeout(Some(SMTP_TIMEOUT));
+        if let Some((name, file)) = login {
+            let password = text::read_file(file, PASSWORD_FILE_BYTES_MAX)
+                .map_err(|error| Retry::of(format!("cannot read {}: {error}", file.display())))?;
+            builder = builder
+                .credentials(Credentials::new(name.clone(), password.lines().next().unwrap_or_default().to_owned()));
+        }
+        Ok(builder.build())
+    }
+}

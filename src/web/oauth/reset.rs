@@ -1,0 +1,152 @@
+//! "Forgot password?", and the page behind a reset link that was sent by e-mail.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use maud::html;
+use serde::Deserialize;
+
+use crate::client::v2::Operation;
+use crate::client::v2::access::Mail;
+use crate::client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
+use crate::id::UserId;
+use crate::time::micros;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::oauth::login::add_device;
+use crate::web::oauth::mail;
+use crate::web::oauth::pages::page;
+use crate::web::params::Params;
+use crate::web::server::browser::is_cross_origin;
+use crate::web::server::caller::Visitor;
+use crate::web::server::passwords::check_length;
+use crate::web::server::rate_limits::Principal;
+use crate::web::server::state::{Gateway, Routes};
+use crate::web::token::Token;
+
+/// An account gets one e-mail in each such period, however often somebody asks.
+const PERIOD: Duration = Duration::from_mins(15);
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/forgot", get(ask).post(request)).route("/reset", get(show).post(reset))
+}
+
+/// `GET /forgot`
+async fn ask(Visitor { gateway, .. }: Visitor) -> Response {
+    let body = html! {
+        @if gateway.email.is_some() {
+            form method="post" action="/forgot" {
+                label {
+                    "Username or e-mail address "
+                    input name="account" autocomplete="username" autocapitalize="none" spellcheck="false" maxlength="254" required;
+                }
+                button { "Send a reset link" }
+            }
+        }
+        p {
+            "An administrator can give you a reset link, also if you have lost your authenticator app."
+            @if let Some(contact) = &gateway.topology.web.contact { " Contact " (contact) "." }
+        }
+        p { a href="/" { "Back to the login page" } }
+    };
+    page("Forgot password?", &body)
+}
+
+#[derive(Deserialize)]
+struct RequestParams {
+    account: String,
+}
+
+/// `POST /forgot`. The account is looked up after the response, so that not even its timing says whether one was found.
+async fn request(visitor: Visitor, Params(RequestParams { account }): Params<RequestParams>) -> ApiResult {
+    check_origin(&visitor)?;
+    let Visitor { gateway, base, addr, .. } = visitor;
+    gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    if let Err(error) = gateway.rate_limits.new_password(token_key(&format!("resets from {addr}"))) {
+        return Ok((StatusCode::TOO_MANY_REQUESTS, page("Too many attempts", &html! { p { (error.message()) } }))
+            .into_response());
+    }
+    let (sender, account) = (Arc::clone(&gateway), account.chars().take(300).collect());
+    gateway.tasks.spawn(async move {
+        if let Err(error) = send_links(&sender, &base, account).await {
+            tracing::warn!(error = error.message(), "cannot queue a password reset");
+        }
+    });
+    let body = html! {
+        p { "If that account has a confirmed e-mail address, a link is on its way. At most one is sent every 15 minutes." }
+        p { a href="/" { "Back to the login page" } }
+    };
+    Ok(page("Check your e-mail", &body))
+}
+
+async fn send_links(gateway: &Gateway, base: &str, account: String) -> ApiResult<()> {
+    let client = gateway.client();
+    for mailbox in client.mailboxes(account).await? {
+        mail::enqueue(gateway, base, Mail::Reset(mailbox.user, client.time().0 / micros(PERIOD))).await?;
+    }
+    Ok(())
+}
+
+fn check_origin(visitor: &Visitor) -> ApiResult<()> {
+    if is_cross_origin(&visitor.headers, &visitor.base) { Err(ApiError::cross_origin(&visitor.base)) } else { Ok(()) }
+}
+
+#[derive(Deserialize)]
+struct ResetParams {
+    username: String,
+    code: String,
+    password: Option<String>,
+}
+
+/// `GET /reset`. It changes nothing, because mail scanners fetch links too.
+async fn show(Params(params): Params<ResetParams>) -> Response {
+    form(&params, None)
+}
+
+fn form(params: &ResetParams, error: Option<&str>) -> Response {
+    let body = html! {
+        @if let Some(error) = error { p role="alert" { (error) } }
+        form method="post" action="/reset" {
+            input type="hidden" name="code" value=(params.code);
+            label { "Username " input name="username" value=(params.username) autocomplete="username" readonly; }
+            label {
+                "New password "
+                input name="password" type="password" autocomplete="new-password" minlength=(PASSWORD_CHARS_MIN) required;
+            }
+            button { "Change password" }
+        }
+        p { "This logs out all your browsers, apps and devices. " a href="/forgot" { "Request a new link" } }
+    };
+    page("Choose a new password", &body)
+}
+
+/// `POST /reset`
+async fn reset(visitor: Visitor, Params(params): Params<ResetParams>) -> ApiResult {
+    check_origin(&visitor)?;
+    Ok(match change_password(&visitor, &params).await {
+        Ok(()) => page("Password changed", &html! { p { a href="/" { "Log in with your new password" } } }),
+        Err(error) => (error.clone().into_response().status(), form(&params, Some(error.message()))).into_response(),
+    })
+}
+
+/// Uses the link to add a device that only this request knows, sets the password with it, and revokes all devices.
+async fn change_password(visitor: &Visitor, ResetParams { username, code, password }: &ResetParams) -> ApiResult<()> {
+    let (Visitor { gateway, addr, .. }, password) = (visitor, password.as_deref().unwrap_or_default());
+    gateway.rate_limits.login(*addr)?;
+    check_length(password)?;
+    // The name is the salt, so a link that names the account by its id fails here, before it is used up.
+    let proof = gateway.passwords.proof(Principal::Address(*addr), username, password).await?;
+    let code = mail::reset_code(read_code(code)?.as_str()).parse().map_err(ApiError::bad_request)?;
+    let (token, wrong) = (Token::of_browser()?, "This link has expired or was already used");
+    let caller = add_device(visitor, token.clone(), Operation::add_device(username, code), wrong).await?;
+    let (client, own) = (&caller.client, UserId::of(&token.key()));
+    client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).ack(AckLevel::All).await?;
+    for device in client.devices().await?.into_iter().filter(|device| device.key != own) {
+        client.write_unless(ErrorCode::NotJoined, Operation::revoke_device(device.key)).await?;
+    }
+    client.revoke_own(own).await?;
+    gateway.forget(&caller.me()?.name);
+    Ok(())
+}

@@ -1,0 +1,269 @@
+//! What other sites and feed readers get from a public site: OpenGraph tags, RSS feeds and oEmbed.
+//!
+//! All of it is read as an anonymous client, whoever asks. A private site, a restricted post and a missing one therefore
+//! get the same response.
+
+use std::time::Duration;
+
+use axum::http::{HeaderMap, Method, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{any, get};
+use jiff::fmt::rfc2822::DateTimePrinter;
+use maud::{Markup, PreEscaped, html};
+use percent_encoding::percent_decode_str;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::client::PageOf;
+use crate::client::v2::{PostView, Profile, Timeline, Visibility};
+use crate::web::entities::account::{account, handle};
+use crate::web::entities::status;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::ids::StatusId;
+use crate::web::params::Params;
+use crate::web::response::json;
+use crate::web::server::browser::has_cookie;
+use crate::web::server::caller::{Caller, Visitor};
+use crate::web::server::state::Routes;
+use crate::web::ui::assets;
+
+/// How long a page waits for its tags. The web UI must load while the cluster is unavailable.
+const WAIT: Duration = Duration::from_secs(2);
+const SUMMARY_CHARS_MAX: usize = 200;
+/// A feed has up to so many items, chosen from the newest [`FEED_POSTS_READ`] posts.
+const FEED_ITEMS_MAX: usize = 20;
+const FEED_POSTS_READ: u32 = 100;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/@{name}", any(show)).route("/@{name}/{id}", any(show))
+}
+
+/// The route that belongs to the API.
+pub(crate) fn api_routes() -> Routes {
+    Routes::new().route("/api/oembed", get(oembed))
+}
+
+/// The name and the rest of a path such as `/@ann/123`.
+fn parts(path: &str) -> Option<(String, Option<&str>)> {
+    let path = path.strip_prefix("/@")?;
+    let (name, rest) = path.split_once('/').map_or((path, None), |(name, rest)| (name, Some(rest)));
+    Some((percent_decode_str(name).decode_utf8().ok()?.into_owned(), rest))
+}
+
+/// Serves a feed, or the web UI with the tags of the profile or post.
+async fn show(visitor: ApiResult<Visitor>, method: Method, uri: Uri, headers: HeaderMap) -> Response {
+    let parts = parts(uri.path()).filter(|_| matches!(method, Method::GET | Method::HEAD));
+    let Some(((name, id), visitor)) = parts.zip(visitor.ok()) else {
+        return assets::page_with(&method, &uri, &headers, "");
+    };
+    if let (Some(name), None) = (name.strip_suffix(".rss"), id) {
+        return feed(&visitor, name).await.into_response();
+    }
+    // A logged-in browser has no use for the tags.
+    let tags = if has_cookie(&headers) { None } else { timeout(WAIT, tags(&visitor, name, id)).await.ok() };
+    // The service worker caches every asset path that it finds in the page, and a post may contain one.
+    let tags = tags.and_then(Result::ok).unwrap_or_default().into_string().replace("/static/", "/static&#47;");
+    assets::page_with(&method, &uri, &headers, &tags)
+}
+
+fn text<'a>(entity: &'a Value, key: &str) -> &'a str {
+    entity[key].as_str().unwrap_or_default()
+}
+
+fn title(account: &Value) -> String {
+    match (text(account, "display_name"), text(account, "acct")) {
+        ("", name) => format!("@{name}"),
+        (display_name, name) => format!("{display_name} (@{name})"),
+    }
+}
+
+/// The start of a text, on one line.
+fn summary(text: &str) -> String {
+    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    line.char_indices().nth(SUMMARY_CHARS_MAX).map_or_else(|| line.clone(), |(end, _)| format!("{}…", &line[..end]))
+}
+
+/// A post with its `Status` entity.
+struct Shown {
+    post: PostView,
+    status: Value,
+}
+
+impl Shown {
+    async fn all(caller: &Caller, posts: Vec<PostView>) -> ApiResult<Vec<Self>> {
+        let accounts = caller.accounts(status::names(&posts)).await?;
+        let show = |post: PostView| {
+            let status = serde_json::to_value(status::original(&post, &accounts, &caller.base)?).ok()?;
+            Some(Self { post, status })
+        };
+        Ok(posts.into_iter().filter_map(show).collect())
+    }
+
+    async fn find(caller: &Caller, id: &str) -> ApiResult<Self> {
+        let list = match StatusId::parse(id).ok_or_else(ApiError::not_found)? {
+            StatusId::Timestamp(timestamp) => Timeline::At(timestamp),
+            StatusId::Permanent(post) => Timeline::One(post),
+        };
+        let posts = caller.client.page(list, PageOf::Newest { before: None }, 1).await?;
+        Self::all(caller, posts).await?.pop().ok_or_else(ApiError::not_found)
+    }
+
+    fn warning(&self) -> Option<String> {
+        Some(text(&self.status, "spoiler_text"))
+            .filter(|text| !text.is_empty())
+            .map(|text| format!("Content warning: {text}"))
+    }
+
+    /// A preview cannot be folded, so it shows only the content warning if there is one.
+    fn summary(&self) -> String {
+        summary(&self.warning().unwrap_or_else(|| self.post.text.clone()))
+    }
+
+    /// The attachments that may be shown without a click.
+    fn media(&self) -> &[Value] {
+        let is_hidden = self.status["sensitive"] == true || self.warning().is_some();
+        self.status["media_attachments"].as_array().filter(|_| !is_hidden).map_or(&[], Vec::as_slice)
+    }
+}
+
+async fn site_name(caller: &Caller) -> String {
+    caller.gateway.info().await.name().unwrap_or(&caller.gateway.topology.cluster).to_owned()
+}
+
+async fn profile(caller: &Caller, name: String) -> ApiResult<(Profile, Value)> {
+    let profile = caller.client.profile(Some(name)).await?;
+    let entity = account(&profile, &caller.base, &*caller.gateway.site().await);
+    Ok((profile, entity))
+}
+
+async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Markup> {
+    let caller = Caller::anonymous(visitor)?;
+    let site = site_name(&caller).await;
+    let site = html! { meta property="og:site_name" content=(site); };
+    let Some(id) = id else {
+        let (profile, account) = profile(&caller, name).await?;
+        return Ok(
+            html! { (site) (open_graph("profile", text(&account, "url"), &account, &summary(&profile.about), None)) },
+        );
+    };
+    let shown = Shown::find(&caller, id).await?;
+    let (url, picture) = (text(&shown.status, "url"), shown.media().iter().find(|one| one["preview_url"].is_string()));
+    let query = form_urlencoded::Serializer::new(String::new()).append_pair("url", url).finish();
+    Ok(html! {
+        (site)
+        (open_graph("article", url, &shown.status["account"], &shown.summary(), picture))
+        meta property="article:published_time" content=(text(&shown.status, "created_at"));
+        link rel="alternate" type="application/json+oembed" href={ (&*caller.base) "/api/oembed?" (query) };
+    })
+}
+
+fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture: Option<&Value>) -> Markup {
+    let image = picture.map_or(text(account, "avatar"), |picture| text(picture, "preview_url"));
+    let alt = picture.map_or("", |picture| text(picture, "description"));
+    let title = title(account);
+    let properties = [
+        ("type", kind),
+        ("url", url),
+        ("title", &title),
+        ("description", description),
+        ("image", image),
+        ("image:alt", alt),
+    ];
+    html! {
+        @for (name, content) in properties {
+            @if !content.is_empty() { meta property={ "og:" (name) } content=(content); }
+        }
+        meta name="twitter:card" content=(if picture.is_some() { "summary_large_image" } else { "summary" });
+        @if account["noindex"] == true { meta name="robots" content="noindex"; }
+        link rel="alternate" type="application/rss+xml" title=(title) href={ (text(account, "url")) ".rss" };
+    }
+}
+
+/// `GET /@:name.rss`: the account's public posts, without boosts and replies to others.
+async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
+    let caller = Caller::anonymous(visitor)?;
+    let (profile, account) = profile(&caller, name.to_owned()).await?;
+    let list = Timeline::Profile(profile.name.clone());
+    let mut posts = caller.client.page(list, PageOf::Newest { before: None }, FEED_POSTS_READ).await?;
+    posts.retain(|post| {
+        let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author != profile.user);
+        post.visibility() == Visibility::Public && post.details.boosted_by.is_none() && !is_reply
+    });
+    posts.sort_by_key(|post| std::cmp::Reverse(post.timestamp.hlc));
+    posts.truncate(FEED_ITEMS_MAX);
+    let items = Shown::all(&caller, posts).await?;
+    let xml = html! {
+        (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>"))
+        rss version="2.0" {
+            channel {
+                title { (title(&account)) }
+                link { (text(&account, "url")) }
+                description { "Public posts by @" (handle(&profile.name)) }
+                @for shown in &items { (item(shown)) }
+            }
+        }
+    };
+    // XML forbids these characters.
+    let xml = xml.into_string().replace(['\u{fffe}', '\u{ffff}'], "");
+    let headers = [(header::CONTENT_TYPE, "application/rss+xml; charset=utf-8"), (header::CACHE_CONTROL, "no-cache")];
+    Ok((headers, xml).into_response())
+}
+
+fn item(shown: &Shown) -> Markup {
+    let created = text(&shown.status, "created_at").parse::<jiff::Timestamp>().unwrap_or_default();
+    let body = html! {
+        @if let Some(warning) = shown.warning() { p { strong { (warning) } } hr; }
+        (PreEscaped(text(&shown.status, "content")))
+        @for one in shown.media() {
+            @if let Some(preview) = one["preview_url"].as_str() {
+                p { a href=(text(one, "url")) { img src=(preview) alt=(text(one, "description")); } }
+            }
+        }
+    };
+    html! {
+        item {
+            guid isPermaLink="true" { (text(&shown.status, "uri")) }
+            link { (text(&shown.status, "url")) }
+            pubDate { (DateTimePrinter::new().timestamp_to_rfc9110_string(&created).unwrap_or_default()) }
+            description { (body.into_string()) }
+        }
+    }
+}
+
+#[derive(Deserialize)]
+struct OembedParams {
+    url: String,
+    maxwidth: Option<u32>,
+    maxheight: Option<u32>,
+}
+
+/// `GET /api/oembed`: a post as a quotation. The web UI may not be framed, so there is no `iframe`.
+async fn oembed(visitor: Visitor, Params(params): Params<OembedParams>) -> ApiResult {
+    let caller = Caller::anonymous(&visitor)?;
+    let url = params.url.parse::<Uri>().map_err(|_| ApiError::not_found())?;
+    let is_ours = url.authority().is_some_and(|host| caller.gateway.base_of_host(host.as_str()).is_some());
+    let id = parts(url.path()).and_then(|(_, id)| id).filter(|_| is_ours).ok_or_else(ApiError::not_found)?;
+    let shown = Shown::find(&caller, id).await?;
+    let (author, width) = (&shown.status["account"], params.maxwidth.unwrap_or(400));
+    let html = html! {
+        blockquote style={ "max-width: " (width) "px" } {
+            @if let Some(warning) = shown.warning() { p { (warning) } } @else { (PreEscaped(text(&shown.status, "content"))) }
+            a href=(text(&shown.status, "url")) { (title(author)) }
+        }
+    };
+    let site = site_name(&caller).await;
+    json(&json!({
+        "type": "rich",
+        "version": "1.0",
+        "title": shown.summary(),
+        "author_name": title(author),
+        "author_url": author["url"],
+        "provider_name": site,
+        "provider_url": format!("{}/", caller.base),
+        "cache_age": 86_400,
+        "html": html.into_string(),
+        "width": width,
+        "height": params.maxheight,
+    }))
+}

@@ -1,0 +1,89 @@
+//! Invites with several uses, and the approval of sign-ups.
+
+use serde_json::json;
+
+use super::{Browser, PASSWORD, admin, start};
+use crate::harness::App;
+use crate::harness::app::text;
+
+const INVITES: &str = "/api/gaggle/admin/invites";
+const PENDING: &str = "/api/v2/admin/accounts?status=pending";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_invite_admits_as_many_users_as_it_says_until_it_is_revoked() {
+    let single = start("[people]\nregistration = \"invite\"\n").await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    for form in
+        [json!({"days": 0}), json!({"days": 366}), json!({"max_uses": 1_001}), json!({"email": "a@example.org"})]
+    {
+        assert_eq!(ann.post(INVITES, form.clone()).status, 422, "{form}");
+    }
+    let form = json!({"invite_code": ann.post(INVITES, json!({"max_uses": 2, "note": "choir"})).ok()["code"]});
+    new()
+        .post("/signup", json!({"username": "bob", "invite_code": form["invite_code"]}))
+        .is(422, "Password is too short");
+    let mut bob = new();
+    bob.sign_up("bob", form.clone()).ok();
+    let listed = ann.get(INVITES).ok()["invites"].clone();
+    assert_eq!(
+        (listed.as_array().unwrap().len(), &listed[0]["note"], &listed[0]["uses"]),
+        (1, &json!("choir"), &json!(1))
+    );
+    assert_eq!([bob.get(INVITES).status, bob.post(INVITES, json!({})).status], [403, 403]);
+    new().sign_up("cat", form.clone()).ok();
+    new().sign_up("dan", form).is(422, "was used");
+    assert_eq!(ann.get(INVITES).ok()["invites"], json!([]));
+
+    let form = json!({"invite_code": single.gaggle(&["invite", "--uses", "5", "--json"], b"").await.json()["invite"]});
+    new().sign_up("dan", form.clone()).ok();
+    let id = text(&ann.get(INVITES).ok()["invites"][0]["id"]);
+    ann.send("DELETE", &format!("{INVITES}/{id}"), &json!({})).ok();
+    new().sign_up("eve", form).is(422, "expired");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
+    let single = start("").await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();
+    assert_eq!(new().get("/api/v2/instance").ok()["registrations"]["approval_required"], true);
+    let ended = single.gaggle(&["login", "dan"], b"").await;
+    assert!(ended.status != Some(0) && ended.err.contains("invite"), "{ended:?}");
+
+    let form =
+        json!({"username": "bob", "password": PASSWORD, "agreement": true, "reason": "tea", "email": "b@example.org"});
+    let bob = App::at(vec![single.gateway()], &text(&new().post("/api/v1/accounts", form).ok()["access_token"]));
+    let mut cat = new();
+    cat.sign_up("cat", json!({})).ok();
+    cat.me().is(403, "awaiting approval");
+    assert_eq!(bob.ask("POST", "/api/v1/statuses", r#"{"status": "early"}"#).0, 403);
+    assert_eq!(
+        [new().log_in("bob", PASSWORD, "").status, new().get("/api/v1/accounts/lookup?acct=bob").status],
+        [400, 404]
+    );
+    for name in ["Bob", "ann", "admin"] {
+        new().sign_up(name, json!({})).is(422, "not available");
+    }
+    new().sign_up("dan", json!({"reason": "x".repeat(421)})).is(422, "too long");
+    new().sign_up("dan", json!({"email": "no address"})).is(422, "invalid");
+
+    let pending = ann.get(PENDING).ok();
+    let find = |name| pending.as_array().unwrap().iter().find(|one| one["username"] == name).unwrap();
+    let (first, second) = (find("bob"), find("cat"));
+    assert_eq!(
+        json!([first["invite_request"], first["email"], first["approved"]]),
+        json!(["tea", "b@example.org", false])
+    );
+    let [first, second] = [first, second].map(|one| format!("/api/v1/admin/accounts/{}", text(&one["id"])));
+    assert_eq!(cat.post(&format!("{second}/approve"), json!({})).status, 403);
+    assert_eq!(ann.post(&format!("{first}/approve"), json!({})).ok()["approved"], true);
+    assert!(first.ends_with(&text(&bob.post("hello")["account"]["id"])));
+    new().log_in("bob", PASSWORD, "").ok();
+    ann.post(&format!("{second}/reject"), json!({})).ok();
+    assert_eq!([cat.me().status, ann.post(&format!("{second}/approve"), json!({})).status], [401, 404]);
+    assert_eq!(ann.get(PENDING).ok(), json!([]));
+
+    // An invite needs no approval.
+    cat.sign_up("cat", json!({"invite_code": ann.post(INVITES, json!({})).ok()["code"]})).ok();
+    cat.me().ok();
+}

@@ -1,0 +1,110 @@
+//! E-mail through a real SMTP server: aiosmtpd (Debian's `python3-aiosmtpd`).
+
+use std::process::Stdio;
+
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+use tokio::process::{Child, ChildStdout, Command};
+use tokio::time::timeout;
+
+use super::totp::turn_on;
+use super::{Browser, PASSWORD, admin, parameter, start};
+use crate::harness::app::text;
+use crate::harness::{PATIENCE, skip};
+
+/// Requires a login, defers the first message for `late@`, and prints its port and then each message as a line of JSON.
+const SERVER: &str = "
+import asyncio, email, email.policy, json, sys
+from aiosmtpd.smtp import SMTP, AuthResult
+class Handler:
+    has_deferred = False
+    async def handle_DATA(self, server, session, envelope):
+        if envelope.rcpt_tos[0].startswith('late@') and not self.has_deferred:
+            self.has_deferred = True
+            return '451 try again later'
+        message = email.message_from_bytes(envelope.content, policy=email.policy.default)
+        print(json.dumps({'to': envelope.rcpt_tos, 'from': envelope.mail_from, 'body': message.get_content()}), flush=True)
+        return '250 OK'
+def check(server, session, envelope, mechanism, data):
+    return AuthResult(success=(data.login, data.password) == (b'club', b'sesame'), handled=False)
+async def main():
+    loop, handler = asyncio.get_running_loop(), Handler()
+    smtp = lambda: SMTP(handler, hostname='localhost', authenticator=check, auth_required=True, auth_require_tls=False)
+    server = await loop.create_server(smtp, '127.0.0.1', 0)
+    print(server.sockets[0].getsockname()[1], flush=True)
+    await loop.run_in_executor(None, sys.stdin.read)
+asyncio.run(main())
+";
+
+/// The server ends with its standard input.
+struct Smtp {
+    _child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Smtp {
+    /// The server and its port; `None` if it is not installed.
+    async fn start() -> Option<(Self, String)> {
+        let mut command = Command::new("/usr/bin/python3");
+        command.args(["-c", SERVER]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut child = command.kill_on_drop(true).spawn().ok()?;
+        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let port = lines.next_line().await.ok()??;
+        Some((Self { _child: child, lines }, port))
+    }
+
+    /// The body of the next message, which must be for this address.
+    async fn next(&mut self, to: &str) -> String {
+        let line = timeout(PATIENCE, self.lines.next_line()).await.expect("an e-mail").unwrap().unwrap();
+        let message: Value = serde_json::from_str(&line).unwrap();
+        assert_eq!((&message["to"], &message["from"]), (&json!([to]), &json!("club@example.org")), "{message}");
+        text(&message["body"])
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let email = format!("from = \"Club <club@example.org>\"\nsmtp = \"smtp://127.0.0.1:{port}\"\nusername = \"club\"");
+    let single =
+        start(&format!("[people]\nregistration = \"invite\"\n[email]\n{email}\npassword_file = \"smtp\"\n")).await;
+    std::fs::write(single.path("smtp"), "sesame\n").unwrap();
+    let (mut ann, mut bob, new) = (admin(&single).await, Browser::at(&single), || Browser::at(&single));
+
+    ann.post("/api/gaggle/admin/invites", json!({"email": "late@example.org"})).ok();
+    let invite = parameter(&smtp.next("late@example.org").await, "invite");
+    let open = ann.get("/api/gaggle/admin/invites").ok();
+    assert_eq!(open["invites"].as_array().unwrap().len(), 1, "the deferred attempt leaves no invite: {open}");
+    bob.sign_up("bob", json!({"invite_code": invite, "email": "bob@example.org"})).ok();
+    let code = parameter(&smtp.next("bob@example.org").await, "confirm");
+    ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org"})).is(422, "password is wrong");
+    ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org", "current_password": PASSWORD})).ok();
+    smtp.next("ann@example.org").await;
+    ann.post("/api/gaggle/email/confirm", json!({"code": code})).is(422, "another account");
+    bob.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
+    let (_, recovery) = turn_on(&mut bob);
+    assert!(!ann.get("/api/v1/accounts/lookup?acct=bob").body.contains("example.org"));
+
+    // Only the last of these is confirmed, so the next message is for it.
+    let replies = ["nobody@example.org", "ann", "ann@example.org", "BOB@example.org"]
+        .map(|account| new().post("/forgot", json!({"account": account})));
+    assert!(replies.iter().all(|reply| reply.status == 200 && *reply == replies[0]), "{replies:?}");
+    let code = parameter(&smtp.next("bob@example.org").await, "code");
+    assert!(bob.is_logged_in(), "a request alone changes nothing");
+    for typed in [code.clone(), format!("grant reset {code}")] {
+        new().post("/login", json!({"username": "bob", "code": typed})).is(400, "invalid_grant");
+    }
+    new().get(&format!("/reset?username=bob&code={code}")).is(200, "New password");
+    let reset = |name: &str, password: &str| {
+        new().post("/reset", json!({"username": name, "code": code, "password": password}))
+    };
+    reset("bob", "short").is(422, "too short");
+    reset("ann", "battery staple").is(400, "expired");
+    reset("bob", "battery staple").is(200, "Password changed");
+    reset("bob", "another password").is(400, "already used");
+    assert!(!bob.is_logged_in());
+    new().log_in("bob", PASSWORD, &recovery[0]).is(400, "invalid_grant");
+    new().log_in("bob", "battery staple", "").is(400, "mfa_required");
+    bob.log_in("bob", "battery staple", &recovery[0]).ok();
+    assert_eq!(bob.get("/api/gaggle/access").ok()["devices"].as_array().unwrap().len(), 1);
+}
