@@ -11,7 +11,7 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// The wire and cluster version that adds the cluster's own records, process reports and media.
 pub(crate) const VERSION_5: u16 = 5;
 /// The wire and cluster version that adds jobs, administration, polls, lists and the other collections that apps use.
-pub(crate) const VERSION_6: u16 = 6;
+pub(crate) const VERSION_7: u16 = 6;
 
 // Input files.
 

@@ -97,7 +97,7 @@ fn set(key: UserId, value: Value) -> Operation {
 impl Host {
     fn new(number: usize) -> Self {
         let mut rows = Tables::default();
-        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_6 };
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_7 };
         let epoch = commit::take_epoch(&mut rows, &mark).epoch;
         Self { rows, epoch, scheduler: scheduler(number), steps: VecDeque::new() }
     }
@@ -138,7 +138,7 @@ impl World {
         for host in 0..HOSTS {
             let incarnation = 16 + u32::try_from(host).unwrap();
             world.write(host, Write::SetOrigin(Origin { host: format!("h{host}").parse().unwrap(), incarnation }));
-            world.write(host, Write::RaiseVersion(limits::VERSION_6));
+            world.write(host, Write::RaiseVersion(limits::VERSION_7));
         }
         world.request(0, KEY, None, Operation::register("ann".parse().unwrap())).unwrap();
         world.converge();

@@ -31,7 +31,7 @@ pub(crate) fn users<const N: usize>(gateway: &str, names: [&str; N]) -> [App; N]
     let users = names.map(|name| App::register(vec![gateway.to_owned()], name));
     let probe = json!({"status": "probe", "visibility": "direct", "poll": {"options": ["a", "b"], "expires_in": 600}});
     let accepted = || Some(users[0].ask("POST", STATUSES, &probe.to_string())).filter(|(status, _)| *status == 200);
-    users[0].call("DELETE", &path(&eventually("cluster version 6", accepted).1, ""), "", &Value::Null);
+    users[0].call("DELETE", &path(&eventually("cluster version 7", accepted).1, ""), "", &Value::Null);
     users
 }
 

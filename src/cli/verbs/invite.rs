@@ -127,7 +127,7 @@ async fn invite(context: &Context, session: &Session, uses: u32, (until, span): 
     let op = Operation::invite(&text, until).map_err(invalid)?;
     let terms = Operation::invite_terms(&text, &InviteTerms { max_uses: uses, note: String::new() });
     match session.write_anew(terms, None).await.map(drop) {
-        // A cluster before version 6 has only single-use invites, and does not list them.
+        // A cluster before version 7 has only single-use invites, and does not list them.
         Err(Failure { kind: Kind::Refused(ErrorCode::NeedsUpgrade | ErrorCode::BadRequest), .. }) if uses == 1 => {}
         written => written?,
     }

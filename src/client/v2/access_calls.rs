@@ -13,7 +13,7 @@ use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 
 impl Client {
-    /// The value that a query of version 6 returns. An older server has none.
+    /// The value that a query of version 7 returns. An older server has none.
     async fn access_value(&self, query: Query) -> Result<Value, ClientError> {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
         match self.query(query, take).await {

@@ -4,7 +4,7 @@
 //! Each line has its own version: the lowest that can express it. A version 1 importer ignores unknown keys, and would
 //! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
 //! Likewise a line with attachments has version 3, because an older importer would drop them, and a line that needs
-//! cluster version 6 has version 4.
+//! cluster version 7 has version 4.
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
@@ -369,7 +369,7 @@ fn is_version_4(payload: &Payload) -> bool {
         Payload::Record(record) => record.collection.schema().since,
         Payload::Register(_) | Payload::Trim(_) => 0,
     };
-    since >= limits::VERSION_6
+    since >= limits::VERSION_7
 }
 
 impl Event {
@@ -381,7 +381,7 @@ impl Event {
             RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
             RecordKey::Post(id) => post = Some(post_text(id)),
             RecordKey::Tag(name) => tag = Some(name.clone()),
-            RecordKey::Id(id) if collection.schema().since >= limits::VERSION_6 => item = Some(id.to_string()),
+            RecordKey::Id(id) if collection.schema().since >= limits::VERSION_7 => item = Some(id.to_string()),
             RecordKey::Own | RecordKey::Id(_) => {}
         }
         Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }

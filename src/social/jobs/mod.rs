@@ -41,7 +41,7 @@ fn check_operator(user: UserId) -> Result<(), Refusal> {
 pub(crate) fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) -> Result<JobPage, Refusal> {
     check_operator(user)?;
     let mut page = JobPage::default();
-    if meta::version(view.rows) >= limits::VERSION_6 {
+    if meta::version(view.rows) >= limits::VERSION_7 {
         read_due(view, now, &mut page);
         read_checkpoints(view, &mut page);
         scan(view, scanned, now, &mut page);

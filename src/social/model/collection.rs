@@ -240,87 +240,87 @@ collections! {
     /// A custom emoji, by its shortcode.
     Emoji: Tag, Media, Operators, Public, ("add", "added"), limits::VERSION_5;
     /// A background job that waits for its time or for another attempt, by the hash of its task.
-    Job: Id, typed::<job::Job>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    Job: Id, typed::<job::Job>(), Operators, Cluster, ("store", "stored"), limits::VERSION_7;
     /// How far a gateway has handled the jobs that log entries cause.
-    JobCheckpoint: Id, large::<job::Checkpoint>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    JobCheckpoint: Id, large::<job::Checkpoint>(), Operators, Cluster, ("store", "stored"), limits::VERSION_7;
     /// A post that is published later.
-    ScheduledPost: Id, large::<job::ScheduledPost>(), Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_6;
+    ScheduledPost: Id, large::<job::ScheduledPost>(), Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_7;
     /// An attachment of a scheduled post, by the id of its upload.
-    ScheduledMedia: Id, Media, Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_6;
+    ScheduledMedia: Id, Media, Owner(ANY), Private, ("schedule", "scheduled"), limits::VERSION_7;
     /// The key with which the cluster signs push messages.
-    PushKey: Id, typed::<job::PushKey>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    PushKey: Id, typed::<job::PushKey>(), Operators, Cluster, ("store", "stored"), limits::VERSION_7;
     /// The push subscription of an access token, by its device id.
-    PushSubscription: Id, typed::<job::PushSubscription>(), Owner(FEW), Secret, ("subscribe", "subscribed"), limits::VERSION_6;
+    PushSubscription: Id, typed::<job::PushSubscription>(), Owner(FEW), Secret, ("subscribe", "subscribed"), limits::VERSION_7;
     /// A list of followed accounts. The collections from here to `NotificationPolicy` stay adjacent: one lookup tests them all.
-    List: Id, typed::<personal::ListSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_6;
+    List: Id, typed::<personal::ListSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_7;
     /// A membership in a list.
-    ListMember: Id, typed::<personal::ListMember>(), Owner(FEW), Private, ("list", "listed"), limits::VERSION_6;
+    ListMember: Id, typed::<personal::ListMember>(), Owner(FEW), Private, ("list", "listed"), limits::VERSION_7;
     /// A filter for posts.
-    Filter: Id, typed::<personal::FilterSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_6;
+    Filter: Id, typed::<personal::FilterSettings>(), Owner(FEW), Private, ("create", "created"), limits::VERSION_7;
     /// A keyword or a post of a filter.
-    FilterRule: Id, typed::<personal::FilterRule>(), Owner(FEW), Private, ("filter", "filtered"), limits::VERSION_6;
+    FilterRule: Id, typed::<personal::FilterRule>(), Owner(FEW), Private, ("filter", "filtered"), limits::VERSION_7;
     /// Silences notifications about a post and all replies below it.
-    MutedThread: Post, Toggle, Owner(ANY), Private, ("mute", "muted"), limits::VERSION_6;
+    MutedThread: Post, Toggle, Owner(ANY), Private, ("mute", "muted"), limits::VERSION_7;
     /// Which posts of a followed account the owner wants.
-    FollowOptions: Account, typed::<personal::FollowOptions>(), Owner(FEW), Private, ("set options for", "set options for"), limits::VERSION_6;
+    FollowOptions: Account, typed::<personal::FollowOptions>(), Owner(FEW), Private, ("set options for", "set options for"), limits::VERSION_7;
     /// Notifies the owner of each post of a followed account.
-    NotifyOfPosts: Account, Toggle, Owner(FEW), Private, ("subscribe to", "subscribed to"), limits::VERSION_6;
+    NotifyOfPosts: Account, Toggle, Owner(FEW), Private, ("subscribe to", "subscribed to"), limits::VERSION_7;
     /// A dismissed notification, by its timestamp.
-    DismissedNotification: Id, Toggle, Owner(ANY), Local, ("dismiss", "dismissed"), limits::VERSION_6;
+    DismissedNotification: Id, Toggle, Owner(ANY), Local, ("dismiss", "dismissed"), limits::VERSION_7;
     /// Whose notifications are filtered or dropped.
-    NotificationPolicy: Own, typed::<personal::NotificationPolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_6;
+    NotificationPolicy: Own, typed::<personal::NotificationPolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_7;
     /// The decision on an account's filtered notifications.
-    NotificationRequest: Account, typed::<personal::RequestDecision>(), Owner(ANY), Private, ("decide on", "decided on"), limits::VERSION_6;
+    NotificationRequest: Account, typed::<personal::RequestDecision>(), Owner(ANY), Private, ("decide on", "decided on"), limits::VERSION_7;
     /// The end of a mute, and whether it covers notifications.
-    MuteOptions: Account, typed::<personal::MuteOptions>(), Owner(FEW), Private, ("mute", "muted"), limits::VERSION_6;
+    MuteOptions: Account, typed::<personal::MuteOptions>(), Owner(FEW), Private, ("mute", "muted"), limits::VERSION_7;
     /// A private note on an account.
-    AccountNote: Account, typed::<personal::Note>(), Owner(FEW), Private, ("annotate", "annotated"), limits::VERSION_6;
+    AccountNote: Account, typed::<personal::Note>(), Owner(FEW), Private, ("annotate", "annotated"), limits::VERSION_7;
     /// A hashtag on the owner's profile.
-    FeaturedTag: Tag, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
+    FeaturedTag: Tag, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_7;
     /// An account on the owner's profile.
-    FeaturedAccount: Account, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_6;
+    FeaturedAccount: Account, Toggle, Owner(FEW), Public, ("feature", "featured"), limits::VERSION_7;
     /// The role of an account.
-    Role: Account, typed::<admin::Role>(), Operators, Private, ("appoint", "appointed"), limits::VERSION_6;
+    Role: Account, typed::<admin::Role>(), Operators, Private, ("appoint", "appointed"), limits::VERSION_7;
     /// Lets the first account of a new site make itself the admin.
-    AdminOffer: Account, Toggle, Operators, Local, ("make an offer to", "made an offer to"), limits::VERSION_6;
+    AdminOffer: Account, Toggle, Operators, Local, ("make an offer to", "made an offer to"), limits::VERSION_7;
     /// An entry of the audit log.
-    AuditLog: Id, typed::<admin::Event>(), Operators, Private, ("log", "logged"), limits::VERSION_6;
+    AuditLog: Id, typed::<admin::Event>(), Operators, Private, ("log", "logged"), limits::VERSION_7;
     /// A report that the owner has filed.
-    Report: Id, typed::<admin::Report>(), Owner(limits::REPORTS_MAX), Private, ("report", "reported"), limits::VERSION_6;
+    Report: Id, typed::<admin::Report>(), Owner(limits::REPORTS_MAX), Private, ("report", "reported"), limits::VERSION_7;
     /// What moderators have decided about a report.
-    ReportTriage: Id, typed::<admin::Triage>(), Operators, Private, ("decide", "decided"), limits::VERSION_6;
+    ReportTriage: Id, typed::<admin::Triage>(), Operators, Private, ("decide", "decided"), limits::VERSION_7;
     /// A text of the site, such as its name or its rules, by the name of the setting.
-    SiteSetting: Tag, typed::<admin::Text>(), Operators, Private, ("set", "set"), limits::VERSION_6;
+    SiteSetting: Tag, typed::<admin::Text>(), Operators, Private, ("set", "set"), limits::VERSION_7;
     /// An announcement to all users.
-    Announcement: Id, typed::<admin::Text>(), Operators, Private, ("announce", "announced"), limits::VERSION_6;
+    Announcement: Id, typed::<admin::Text>(), Operators, Private, ("announce", "announced"), limits::VERSION_7;
     /// The owner has read an announcement.
-    AnnouncementDismissal: Id, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_6;
+    AnnouncementDismissal: Id, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_7;
     /// The owner's reaction to an announcement.
-    AnnouncementReaction: Id, Toggle, Owner(FEW), Private, ("react to", "reacted to"), limits::VERSION_6;
+    AnnouncementReaction: Id, Toggle, Owner(FEW), Private, ("react to", "reacted to"), limits::VERSION_7;
     /// The emoji that the key of a reaction stands for.
-    ReactionName: Id, typed::<admin::Text>(), Operators, Private, ("name", "named"), limits::VERSION_6;
+    ReactionName: Id, typed::<admin::Text>(), Operators, Private, ("name", "named"), limits::VERSION_7;
     /// The owner's vote in the poll of a post.
-    Vote: Post, typed::<Vote>(), Owner(ANY), Private, ("vote in", "voted in"), limits::VERSION_6;
+    Vote: Post, typed::<Vote>(), Owner(ANY), Private, ("vote in", "voted in"), limits::VERSION_7;
     /// A poll that the owner wrote or voted in has ended. It notifies the owner, and the first one closes the poll.
-    PollEnd: Post, Toggle, Owner(ANY), Private, ("end", "ended"), limits::VERSION_6;
+    PollEnd: Post, Toggle, Owner(ANY), Private, ("end", "ended"), limits::VERSION_7;
     /// Who may quote a post from now on. It overrides what the post says.
-    QuotePolicy: OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_6;
+    QuotePolicy: OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private, ("set a policy for", "set a policy for"), limits::VERSION_7;
     /// A post that quotes one of the owner's, and may no longer show it.
-    QuoteRevocation: Post, Toggle, Owner(ANY), Private, ("revoke", "revoked"), limits::VERSION_6;
+    QuoteRevocation: Post, Toggle, Owner(ANY), Private, ("revoke", "revoked"), limits::VERSION_7;
     /// The preview of a post's link. Only the post's readers get it.
-    LinkPreview: Post, typed::<LinkPreview>(), Operators, Local, ("preview", "previewed"), limits::VERSION_6;
+    LinkPreview: Post, typed::<LinkPreview>(), Operators, Local, ("preview", "previewed"), limits::VERSION_7;
     /// An account that is not suggested to the owner.
-    SuggestionDismissal: Account, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_6;
+    SuggestionDismissal: Account, Toggle, Owner(FEW), Private, ("dismiss", "dismissed"), limits::VERSION_7;
     /// The number of uses and the note of the invite with this hash.
-    InviteTerms: Id, typed::<access::InviteTerms>(), Operators, Cluster, ("invite", "invited"), limits::VERSION_6;
+    InviteTerms: Id, typed::<access::InviteTerms>(), Operators, Cluster, ("invite", "invited"), limits::VERSION_7;
     /// While it is on, a sign-up without an invite awaits approval.
-    SignUpApproval: Own, Toggle, Operators, Local, ("require approval by", "required approval by"), limits::VERSION_6;
+    SignUpApproval: Own, Toggle, Operators, Local, ("require approval by", "required approval by"), limits::VERSION_7;
     /// A sign-up that awaits approval.
-    SignUp: Id, typed::<access::SignUp>(), Operators, Cluster, ("store", "stored"), limits::VERSION_6;
+    SignUp: Id, typed::<access::SignUp>(), Operators, Cluster, ("store", "stored"), limits::VERSION_7;
     /// The secret of two-factor authentication.
-    Totp: Own, typed::<access::Totp>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_6;
+    Totp: Own, typed::<access::Totp>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_7;
     /// The address for password resets. It lets somebody in, so it is not exported.
-    EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Local, ("set", "set"), limits::VERSION_6;
+    EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Local, ("set", "set"), limits::VERSION_7;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -327,7 +327,7 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
         if self.created.is_some() || self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
-            return limits::VERSION_6;
+            return limits::VERSION_7;
         }
         if self.attachments.is_some() || self.syntax.is_some() {
             return limits::VERSION_5;
@@ -484,7 +484,7 @@ impl Change {
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
         if self.poll.is_some() {
-            return limits::VERSION_6;
+            return limits::VERSION_7;
         }
         if self.is_tagged() { limits::VERSION_5 } else { 1 }
     }

@@ -241,10 +241,10 @@ impl<'a> Renderer<'a> {
         Rendered { post, parent_audience, quoted }
     }
 
-    /// Adds what cluster version 6 introduced: poll results, the quote policy and count, and the link preview.
+    /// Adds what cluster version 7 introduced: poll results, the quote policy and count, and the link preview.
     fn add_embeds(&mut self, post: &mut PostView) {
         let (rows, hidden) = (self.view.rows, &self.hidden);
-        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_6);
+        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_7);
         let id = post.post_id();
         if let Some(view) = &mut post.details.poll {
             let counted = self.polls.entry(id.clone()).or_insert_with(|| {

@@ -161,7 +161,7 @@ async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
 }
 
-/// Writes a new post. Before cluster version 6 nobody can quote, so a post that forbids it is written without its policy.
+/// Writes a new post. Before cluster version 7 nobody can quote, so a post that forbids it is written without its policy.
 async fn publish(client: &Client, post: NewPost, request: &RequestId) -> Result<(), ClientError> {
     let write = |post| client.write(Operation::Post(post)).id(request.clone());
     let plain =

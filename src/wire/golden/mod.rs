@@ -3,15 +3,9 @@
 //! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
 //! released and never changes: a new message gets a new version and a file of its own.
 
-mod imports;
-mod access;
 mod tagged;
 mod v5;
-mod v6;
-mod v6_admin;
-mod v6_jobs;
-mod v6_personal;
-mod v6_polls;
+mod v7;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -18,7 +18,7 @@ async fn start() -> (Single, [App; 2]) {
     let mut single = Single::prepare();
     single.start().await;
     let apps = block_in_place(|| ["ann", "ben"].map(|name| App::register(vec![single.gateway()], name)));
-    eventually("version 6", async || {
+    eventually("version 7", async || {
         let (status, body) = block_in_place(|| apps[1].ask("POST", "/api/v1/lists", r#"{"title":"probe"}"#));
         if status == 200 { Ok(()) } else { Err(body) }
     })

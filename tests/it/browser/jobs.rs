@@ -73,7 +73,7 @@ fn check_push(ann: &Page, door: &str) {
 async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
     in_browser(|driver, door| {
         let ann = Page::register(driver, door, "ann", PASSWORD);
-        // The key exists from cluster version 6 on.
+        // The key exists from cluster version 7 on.
         let read = "fetch('/api/v2/instance').then((got) => got.json()).then((got) => window.site = got)";
         ann.wait_until(&format!("({read}, window.site?.configuration.vapid.public_key)"));
         check_scheduling(&ann, door);

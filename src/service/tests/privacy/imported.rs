@@ -11,7 +11,7 @@ const NOW: u64 = 1_780_000_000_000_000;
 fn upgraded_club() -> Host {
     let mut host = club();
     host.wall = Wall(NOW);
-    host.write(Write::RaiseVersion(limits::VERSION_6));
+    host.write(Write::RaiseVersion(limits::VERSION_7));
     host
 }
 
@@ -49,7 +49,7 @@ fn imported_posts_are_listed_at_their_time_and_never_streamed() {
 fn posts_of_one_time_get_different_ids_and_a_partition_doubles_none() {
     let mut one = upgraded_club();
     let mut other = replica_of(&one);
-    other.write(Write::RaiseVersion(limits::VERSION_6));
+    other.write(Write::RaiseVersion(limits::VERSION_7));
     for host in [&mut one, &mut other] {
         for (who, words) in [(ANN, "ann's"), (BOB, "bob's"), (ANN, "ann's")] {
             host.request(who, "same", Operation::Post(public(THEN, words))).unwrap();

@@ -1,7 +1,7 @@
 //! Polls, quotes, link previews and trends in wire version 6.
 
-use super::tagged::{post_id, post_view, text};
-use super::{Sample, sample};
+use crate::wire::golden::tagged::{post_id, post_view, text};
+use crate::wire::golden::{Sample, sample};
 use crate::social::model::account::Profile;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};

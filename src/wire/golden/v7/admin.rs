@@ -1,6 +1,6 @@
-//! The messages and records of administration, which wire version 6 adds.
+//! The messages and records of administration, which wire version 7 adds.
 
-use super::{Sample, sample, user};
+use crate::wire::golden::{Sample, sample, user};
 use crate::social::model::admin::{
     AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
 };

@@ -1,6 +1,13 @@
-//! The messages and entries that wire version 6 adds.
+//! The messages and entries that wire version 7 adds. `tests/formats/wire-7.txt` holds their bytes.
 
-use super::{Sample, sample, unhex, user};
+mod access;
+mod admin;
+mod imports;
+mod jobs;
+mod personal;
+mod polls;
+
+use super::{Sample, check, sample, user};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::Query;
 use crate::social::model::record::{RecordKey, Value};
@@ -18,18 +25,16 @@ fn records() -> Vec<Sample> {
 }
 
 #[test]
-fn every_version_6_message_is_read_from_its_bytes() {
+fn every_version_7_message_has_its_golden_bytes() {
     let samples = [
         // One list for each feature.
-        super::access::samples(),
+        access::samples(),
         records(),
-        super::v6_jobs::samples(),
-        super::v6_personal::samples(),
-        super::v6_admin::samples(),
-        super::v6_polls::samples(),
-        super::imports::samples(),
+        jobs::samples(),
+        personal::samples(),
+        admin::samples(),
+        polls::samples(),
+        imports::samples(),
     ];
-    for sample in samples.into_iter().flatten() {
-        assert!((sample.reads)(&unhex(sample.line.rsplit(' ').next().unwrap())), "{}", sample.line);
-    }
+    check("wire-7.txt", samples.into_iter().flatten().collect());
 }

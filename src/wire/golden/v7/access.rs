@@ -1,6 +1,6 @@
-//! The version 6 messages for invites, sign-ups and the protection of accounts.
+//! The version 7 messages for invites, sign-ups and the protection of accounts.
 
-use super::{Sample, sample, user};
+use crate::wire::golden::{Sample, sample, user};
 use crate::id::PublicKey;
 use crate::social::model::access::{EmailAddress, InviteTerms, Mail, Mailbox, OpenInvite, Security, SignUp, Totp};
 use crate::social::model::job::Task;

@@ -1,6 +1,6 @@
-//! The samples of version 6 for posts that keep their original time.
+//! The samples of version 7 for posts that keep their original time.
 
-use super::{Sample, sample};
+use crate::wire::golden::{Sample, sample};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{NewPost, Post, PostExtension};

@@ -1,6 +1,6 @@
 //! The messages and entries of background jobs, scheduled posts and Web Push.
 
-use super::{Sample, process, sample, user};
+use crate::wire::golden::{Sample, process, sample, user};
 use crate::id::VersionVector;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::MediaId;

@@ -1,6 +1,6 @@
 //! The messages and record values of lists, filters and the other personal settings.
 
-use super::{Sample, sample, user};
+use crate::wire::golden::{Sample, sample, user};
 use crate::social::model::personal::{
     AccountOptions, Annotations, FilterContext, FilterMatch, FilterRule, FilterSettings, ListMember, ListSettings,
     NotificationPolicy, PersonalQuery, RequestDecision, Verdict,
