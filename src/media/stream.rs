@@ -2,10 +2,12 @@
 
 use super::model::Format;
 
-/// Whether browsers can play a track.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Whether browsers can play a track, from best to worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Codec {
     Playable,
+    /// Vorbis, which older Apple devices lack. It is converted if that is possible.
+    Dated,
     /// HEVC, for example.
     Other,
 }
@@ -35,8 +37,9 @@ impl Streams {
         self.video.push(codec);
     }
 
-    pub(super) fn is_playable(&self) -> bool {
-        self.video.iter().chain(&self.audio).all(|codec| *codec == Codec::Playable)
+    /// The codec that the fewest browsers play.
+    pub(super) fn worst_codec(&self) -> Codec {
+        self.video.iter().chain(&self.audio).copied().max().unwrap_or(Codec::Playable)
     }
 
     pub(super) fn format(&self) -> Format {

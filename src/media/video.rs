@@ -8,7 +8,7 @@ use std::path::Path;
 use super::detect::Container;
 use super::ffmpeg::{self, Outcome};
 use super::model::{Format, INPUT, Limits, MediaError, OUTPUT, Processed, Rendition};
-use super::stream::Streams;
+use super::stream::{Codec, Streams};
 use super::{mp3, mp4, picture, webm};
 
 /// The most pixels in a frame of a video: 4K, in either of its widths.
@@ -32,13 +32,15 @@ pub(super) fn process(
     folder: &Path,
 ) -> Result<Processed, MediaError> {
     let mut streams = write_stripped(bytes, container, folder)?;
-    if !streams.is_playable() {
-        if !ffmpeg(folder, INPUT, container, CONVERT)? {
-            return Err(MediaError::invalid(
-                "This server cannot convert the file's codec, such as HEVC. Export it as H.264 with AAC (on an iPhone, \
-                 \"Most Compatible\"), or ask an operator to install ffmpeg",
-            ));
-        }
+    let codec = streams.worst_codec();
+    let is_converted = codec != Codec::Playable && ffmpeg(folder, INPUT, container, CONVERT)?;
+    if codec == Codec::Other && !is_converted {
+        return Err(MediaError::invalid(
+            "This server cannot convert the file's codec, such as HEVC. Export it as H.264 with AAC (on an iPhone, \
+             \"Most Compatible\"), or ask an operator to install ffmpeg",
+        ));
+    }
+    if is_converted {
         container = Container::Mp4;
         container.check_bytes(fs::metadata(folder.join(OUTPUT))?.len(), limits)?;
         streams = write_stripped(fs::read(folder.join(OUTPUT))?, container, folder)?;

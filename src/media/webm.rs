@@ -51,7 +51,8 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
             CODEC => match body {
                 b"V_VP8" | b"V_VP9" | b"V_AV1" => streams.video.push(Codec::Playable),
                 [b'V', ..] => streams.video.push(Codec::Other),
-                b"A_OPUS" | b"A_VORBIS" => streams.audio.push(Codec::Playable),
+                b"A_OPUS" => streams.audio.push(Codec::Playable),
+                b"A_VORBIS" => streams.audio.push(Codec::Dated),
                 _ => streams.audio.push(Codec::Other),
             },
             _ if METADATA.contains(&id) => erase(file, at..end),

@@ -125,7 +125,7 @@ fn check_heic(app: &App, folder: &Path) {
 
 fn check_videos(app: &App, folder: &Path) {
     for (name, codec, stored_codec) in
-        [("a.mp4", "libx264", "avc1"), ("b.mov", "libx265", "avc1"), ("c.webm", "libvpx", "V_VP8")]
+        [("a.mp4", "libx264", "avc1"), ("b.mov", "libx265", "avc1"), ("c.webm", "libvpx", "V_VP8"), ("d.webm", "libvpx -c:a libvorbis", "avc1")]
     {
         let Some(file) = samples::video(folder, name, codec) else {
             return skip(&format!("videos: ffmpeg with {codec} is not installed"));

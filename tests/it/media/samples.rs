@@ -73,7 +73,7 @@ pub(crate) fn video(folder: &Path, name: &str, codec: &str) -> Option<Vec<u8>> {
     let mut ffmpeg = Command::new("ffmpeg");
     ffmpeg.args("-nostdin -f lavfi -i testsrc=d=1:s=64x48:r=5 -f lavfi -i sine=d=1 -pix_fmt yuv420p".split(' '));
     ffmpeg.args(["-metadata", &format!("location={SECRET}/"), "-metadata", &format!("title={SECRET}")]);
-    let made = ffmpeg.args(["-c:v", codec, name]).current_dir(folder).output().ok()?;
+    let made = ffmpeg.arg("-c:v").args(codec.split(' ')).arg(name).current_dir(folder).output().ok()?;
     made.status.success().then(|| std::fs::read(folder.join(name)).unwrap())
 }
 
