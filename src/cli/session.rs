@@ -2,6 +2,7 @@
 //! write is printed, so that the next command sees no less. `bench`, whose people share connections, and `doctor` do without.
 
 mod find;
+mod mentions;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -332,9 +333,10 @@ impl Session {
         &self,
         retry: Retry,
         id: RequestId,
-        op: Operation,
+        mut op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
+        mentions::shorten(&mut op, self.gateways());
         // Nobody asked for the marker of what was read.
         let is_marker = matches!(&op, Operation::Record(record) if [Collection::NotificationsRead, Collection::ConversationRead].contains(&record.collection));
         if let Some(profile) = &self.0.profile

@@ -78,7 +78,7 @@ impl<R: Read> Lines<R> {
                 }
                 line.append(&mut self.buffer);
                 let is_line = !line.is_empty() && self.position != Position::Skipping;
-                return Ok(is_line.then(|| decode(encoding, &line)));
+                return Ok(is_line.then(|| decode(self.encoding.insert(encoding), &line)));
             }
             if self.position == Position::AfterCr {
                 self.position = Position::LineStart;
@@ -99,7 +99,7 @@ impl<R: Read> Lines<R> {
                     if encoding.unit(&rest[length..]) == CR { Position::AfterCr } else { Position::LineStart };
                 self.consumed += width;
                 if !is_skipped {
-                    return Ok(Some(decode(encoding, &line)));
+                    return Ok(Some(decode(self.encoding.insert(encoding), &line)));
                 }
             }
         }
@@ -134,7 +134,7 @@ impl<R: Read> Lines<R> {
 }
 
 /// Any line may start with a byte order mark, because `cat` joins files.
-fn decode(encoding: Encoding, line: &[u8]) -> Result<String, InvalidLine> {
+fn decode(encoding: &mut Encoding, line: &[u8]) -> Result<String, InvalidLine> {
     let mut text = encoding.decode(line).ok_or(InvalidLine::Encoding)?;
     text.drain(..text.len() - text.trim_start_matches(BYTE_ORDER_MARK).len());
     Ok(text)

@@ -88,6 +88,16 @@ impl Scopes {
         other.names().all(|name| self.allows(name))
     }
 
+    /// What both sets allow.
+    pub(crate) fn common(self, other: Self) -> Self {
+        Self((self.0 | other.0) & Self::matching(|name| self.allows(name) && other.allows(name)).0)
+    }
+
+    /// The set and the top-level scopes that its names belong to.
+    pub(crate) fn with_parents(self) -> Self {
+        Self(self.0 | Self::matching(|wide| self.names().any(|name| parent(name) == wide)).0)
+    }
+
     /// The scopes of the set that `read` includes.
     pub(crate) fn reading(self) -> Self {
         Self(self.0 & Self::matching(|name| parent(name) == "read").0)

@@ -345,6 +345,7 @@ fn check_scopes(ann: &App) {
         let (status, answer) = grant(ann, &app, scope);
         assert_eq!((status, &answer["error"]), (400, &json!("invalid_scope")), "{scope}: {answer}");
     }
+    assert_eq!(grant(ann, &app, "read").1["scope"], "read:accounts");
     for (scope, expected) in [("read:accounts", [200, 200, 403]), ("profile", [200, 403, 403])] {
         let token = grant(ann, &app, scope).1;
         assert_eq!(token["scope"], scope);

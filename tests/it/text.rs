@@ -48,7 +48,7 @@ async fn the_api_and_the_cli_read_and_count_text_as_apps_do() {
         block_in_place(|| ["ann", "ben"].map(|name| App::register(vec![cluster.doors()[0].clone()], name)));
     cluster.gaggle(&["login", "cat", "--json"]).await.json();
     let heart = format!("{}❤️", "x".repeat(999));
-    eventually("cluster version 5", async || {
+    eventually("cluster version 6", async || {
         let (status, response) = block_in_place(|| ann.ask("POST", STATUSES, &json!({"status": heart}).to_string()));
         (status == 200).then_some(()).ok_or(response)
     })
@@ -69,7 +69,7 @@ async fn the_api_and_the_cli_read_and_count_text_as_apps_do() {
         let error = cluster.gaggle(&["post", &long]).await.err;
         assert!(error.contains(&format!("has {} characters", length(&long))), "{sample:?}: {error}");
     }
-    eventually("cluster version 5 at the CLI's host", async || {
+    eventually("cluster version 6 at the CLI's host", async || {
         let ended = cluster.gaggle(&["post", &heart]).await;
         (ended.status == Some(0)).then_some(()).ok_or(ended)
     })
@@ -77,6 +77,11 @@ async fn the_api_and_the_cli_read_and_count_text_as_apps_do() {
     cluster.gaggle(&["post", "", "--warning", "only a warning", "--json"]).await.json();
     let last = cluster.gaggle(&["timeline", "-n", "1", "--json"]).await.out;
     assert!(last.contains(r#""text":"only a warning""#), "{last}");
+
+    let site = cluster.doors()[0].replace("http://", "");
+    cluster.gaggle(&["post", &format!("@ben@{site} @ann@far.example"), "--json"]).await.json();
+    let last = cluster.gaggle(&["timeline", "-n", "1", "--json"]).await.out;
+    assert!(last.contains(r#""text":"@ben @ann@far.example""#), "{last}");
 }
 
 fn check_parts(ann: &App, ben: &App) {

@@ -17,6 +17,8 @@ const RUN_CHECKED: usize = 4;
 pub(super) enum Encoding {
     /// UTF-8, or Windows-1252 for a line that is not valid UTF-8.
     Bytes,
+    /// As [`Self::Bytes`], after a line in Windows-1252: a line that could be both is Windows-1252 too.
+    Western,
     Utf16Le,
     Utf16Be,
     /// UTF-32, of which no line is decoded. Its byte order mark starts like that of UTF-16.
@@ -58,7 +60,7 @@ impl Encoding {
     /// The bytes of a code unit.
     pub(super) fn unit_bytes(self) -> usize {
         match self {
-            Self::Bytes | Self::Unsupported => 1,
+            Self::Bytes | Self::Western | Self::Unsupported => 1,
             Self::Utf16Le | Self::Utf16Be => 2,
         }
     }
@@ -66,32 +68,51 @@ impl Encoding {
     /// The code unit at the start of these bytes, which must be complete.
     pub(super) fn unit(self, bytes: &[u8]) -> u16 {
         match self {
-            Self::Bytes | Self::Unsupported => bytes[0].into(),
+            Self::Bytes | Self::Western | Self::Unsupported => bytes[0].into(),
             Self::Utf16Le => u16::from_le_bytes([bytes[0], bytes[1]]),
             Self::Utf16Be => u16::from_be_bytes([bytes[0], bytes[1]]),
         }
     }
 
-    /// Decodes one line, if it is valid.
-    pub(super) fn decode(self, line: &[u8]) -> Option<String> {
+    /// Decodes one line, if it is valid. A line in Windows-1252 changes how later ones are read.
+    pub(super) fn decode(&mut self, line: &[u8]) -> Option<String> {
         let utf16 = match self {
-            Self::Bytes => return std::str::from_utf8(line).map(str::to_owned).ok().or_else(|| windows_1252(line)),
+            Self::Bytes | Self::Western => return self.decode_bytes(line),
             Self::Unsupported => return None,
             Self::Utf16Le => UTF_16LE,
             Self::Utf16Be => UTF_16BE,
         };
         utf16.decode_without_bom_handling_and_without_replacement(line).map(Cow::into_owned)
     }
+
+    fn decode_bytes(&mut self, line: &[u8]) -> Option<String> {
+        let utf8 = std::str::from_utf8(line).ok();
+        if line.is_ascii() {
+            return utf8.map(str::to_owned);
+        }
+        let western = windows_1252(line, *self);
+        *self = if western.is_some() { Self::Western } else { Self::Bytes };
+        western.or_else(|| utf8.map(str::to_owned))
+    }
+}
+
+/// Whether UTF-8 has a N'Ko character after a Latin letter. Those bytes are `ß` and a punctuation mark in Windows-1252.
+fn has_stray_nko(utf8: &str) -> bool {
+    let mut pairs = utf8.chars().zip(utf8.chars().skip(1));
+    pairs.any(|(before, char)| before.is_ascii_alphabetic() && matches!(char, '\u{7c0}'..='\u{7ff}'))
 }
 
 /// Decodes a line as Windows-1252, if it looks like it. All bytes are valid there, so damaged UTF-8 and other code pages would
 /// otherwise become nonsense without an error.
-fn windows_1252(line: &[u8]) -> Option<String> {
+fn windows_1252(line: &[u8], so_far: Encoding) -> Option<String> {
     let utf8: Vec<char> =
         line.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii()).collect();
     let errors = line.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
     // Western text forms a UTF-8 sequence now and then, as in „Spaß“, but not one of a Latin-1 character.
-    if line.starts_with(UTF_8_MARK) || utf8.len() > errors || utf8.iter().any(|c| *c <= 'ÿ') {
+    let is_accident = so_far == Encoding::Western || line.utf8_chunks().any(|chunk| has_stray_nko(chunk.valid()));
+    // An accident is a letter and a punctuation mark, so it has two bytes.
+    let is_explained = utf8.len() <= errors || (is_accident && utf8.iter().all(|c| c.len_utf8() == 2));
+    if line.starts_with(UTF_8_MARK) || !is_explained || utf8.iter().any(|c| *c <= 'ÿ') {
         return None;
     }
     let text = WINDOWS_1252.decode_without_bom_handling(line).0;

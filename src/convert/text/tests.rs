@@ -53,6 +53,16 @@ fn every_encoding_and_line_end_gives_the_same_lines() {
 }
 
 #[test]
+fn windows_1252_that_is_also_valid_utf_8_is_not_misread() {
+    for clean in ["Viel Spaß…\n", "Größe egal\nplain\nJOSÉ’S BAR\nÉTÉ… CAFÉ”\n"] {
+        assert_eq!(read(&WINDOWS_1252.encode(clean).0[..], 1 << 10).unwrap(), clean);
+    }
+    // `cat` joins files in both encodings.
+    let joined = [&WINDOWS_1252.encode("Größe\n").0, "привет, café\n5 kΩ\n".as_bytes()].concat();
+    assert_eq!(read(&joined[..], 1 << 10).unwrap(), "Größe\nпривет, café\n5 kΩ\n");
+}
+
+#[test]
 fn it_does_not_matter_how_a_pipe_divides_the_bytes() {
     let expected: Vec<_> = ["first", "", "zwölf 🦆", "last"].map(|line| Ok(line.to_owned())).into();
     for bytes in unicode_forms("first\r\n\r\nzwölf 🦆\r\u{feff}last") {

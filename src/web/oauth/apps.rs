@@ -20,8 +20,8 @@ pub(crate) struct App {
 }
 
 impl App {
-    /// The scopes granted for a request. An app cannot request more than it registered. The default is `read`, or the part of
-    /// it that the app registered.
+    /// The scopes granted for a request. An app that requests `read` or `write` gets the part of it that it registered,
+    /// because earlier releases accepted that request. The default is `read`.
     pub(super) fn scope(&self, requested: Option<&str>) -> ApiResult<Scopes> {
         let registered = Scopes::of(&self.scopes);
         let asked = requested.map_or(registered.reading(), Scopes::of);
@@ -29,8 +29,9 @@ impl App {
         let is_known =
             |word| Scopes::first_unknown(word).is_none() || self.scopes.split_whitespace().any(|own| own == word);
         let are_known = requested.unwrap_or_default().split_whitespace().all(is_known);
-        match are_known && !asked.is_empty() && registered.covers(asked) {
-            true => Ok(asked),
+        let granted = registered.common(asked);
+        match are_known && !granted.is_empty() && registered.with_parents().covers(asked) {
+            true => Ok(granted),
             false => Err(oauth_error("invalid_scope", "The app has not registered this scope")),
         }
     }

@@ -75,5 +75,6 @@ pub(crate) fn is_same_origin(method: &Method, headers: &HeaderMap, base: &str) -
 /// Whether this base URL is reachable only from the same machine.
 pub(crate) fn is_loopback(base: &str) -> bool {
     let host = base.split_once("://").map_or(base, |(_, host)| host);
-    host.parse::<SocketAddr>().map_or(host.starts_with("localhost:"), |addr| addr.ip().is_loopback())
+    let addr = host.parse::<SocketAddr>().or_else(|_| format!("{host}:0").parse());
+    addr.map_or(host == "localhost" || host.starts_with("localhost:"), |addr| addr.ip().is_loopback())
 }

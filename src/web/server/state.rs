@@ -59,11 +59,7 @@ pub(crate) struct Gateway {
 impl Gateway {
     pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, files: Files, addr: SocketAddr) -> Self {
         let scheme = if settings.is_https(&topology) { "https" } else { "http" };
-        let mut names = vec![format!("{scheme}://{addr}").into()];
-        if addr.ip().is_loopback() {
-            names.push(format!("{scheme}://localhost:{}", addr.port()).into());
-        }
-        names.extend(topology.web.url.as_deref().map(Into::into));
+        let names = base_urls(topology.web.url.as_deref(), scheme, addr);
         Self {
             client,
             tasks: TaskTracker::new(),
@@ -194,6 +190,14 @@ fn know_all_tokens(hosts: &[HostStatus], uptime: Duration) -> bool {
     !hosts.is_empty() && are_most && reached.iter().all(|host| host.lag <= host.entries / 8)
 }
 
+/// The base URLs of a gateway, the preferred one first. Browsers omit the default port from `Origin`.
+fn base_urls(url: Option<&str>, scheme: &str, addr: SocketAddr) -> Vec<Arc<str>> {
+    let local = addr.ip().is_loopback().then(|| format!("{scheme}://localhost:{}", addr.port()));
+    let own: Vec<String> = [format!("{scheme}://{addr}")].into_iter().chain(local).collect();
+    let short = own.iter().filter_map(|name| name.strip_suffix(if scheme == "https" { ":443" } else { ":80" }));
+    url.into_iter().chain(short).chain(own.iter().map(String::as_str)).map(Into::into).collect()
+}
+
 fn without_port(name: &str) -> &str {
     name.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(name, |(name, _)| name)
 }
@@ -202,6 +206,14 @@ fn without_port(name: &str) -> &str {
 mod tests {
     use super::*;
     use crate::id::{Digest, Epoch, VersionVector};
+
+    #[test]
+    fn the_configured_url_and_names_without_a_default_port_come_first() {
+        let names = |url, addr: &str| base_urls(url, "http", addr.parse().unwrap()).join(" ");
+        assert_eq!(names(None, "192.0.2.1:80"), "http://192.0.2.1 http://192.0.2.1:80");
+        let proxied = names(Some("https://localhost"), "127.0.0.1:6080");
+        assert_eq!(proxied, "https://localhost http://127.0.0.1:6080 http://localhost:6080");
+    }
 
     /// A host that is up, with this many entries and this much lag.
     fn host(entries: u64, lag: u64) -> HostStatus {

@@ -104,7 +104,7 @@ fn check_token_endpoint(anonymous: &App) {
         ("grant_type=password&grant_type=client_credentials", "invalid_request"),
         ("grant_type=refresh_token&scope=follow", "unsupported_grant_type"),
         ("grant_type=authorization_code&code=x", "invalid_grant"),
-        ("grant_type=client_credentials&scope=read", "invalid_scope"),
+        ("grant_type=client_credentials&scope=push", "invalid_scope"),
     ] {
         assert_eq!(post(anonymous, "/oauth/token", &format!("{app}&{form}")).error(), (400, expected), "{form}");
     }

@@ -14,7 +14,7 @@ pub(crate) enum Syntax {
     /// The rules of a post that records none.
     #[default]
     First,
-    /// The current rules, since cluster version 5. A dash after a name is punctuation.
+    /// The current rules, since cluster version 6. A dash after a name is punctuation.
     Second,
     /// The current rules, but every hyphen belongs to the name, for accounts such as `ann-`.
     SecondWithHyphens,
@@ -55,8 +55,15 @@ impl Syntax {
         let (mut plain, mut at, mut before) = (0, 0, ' ');
         while let Some(char) = text[at..].chars().next() {
             let is_inside = || (is_word_char(before) && !is_unspaced(before)) || before == '=';
+            // After a slash, a name is part of an address that is no link, except in `@ann/@ben`.
+            let is_in_path = || {
+                text[..at].ends_with('/')
+                    && !(plain > 0 && plain + 1 == at && matches!(parts.last(), Some(Part::Mention(_))))
+            };
             let found = match char {
-                '@' if !is_inside() => self.mention(&text[at..]).map(|name| (Part::Mention(name), name.len())),
+                '@' if !is_inside() && !is_in_path() => {
+                    self.mention(&text[at..]).map(|name| (Part::Mention(name), name.len()))
+                }
                 // `&#x27;` is an HTML entity.
                 '#' | '＃' if !is_inside() && before != '&' => {
                     hashtag(&text[at..]).map(|tag| (Part::Hashtag(tag), tag.len()))

@@ -37,6 +37,7 @@ fn a_name_that_continues_mentions_nobody() {
         "@ben.2",
     ]);
     check(&["@benoît", "@ben\u{303}o", "@ben.élan", "ben@far.example", "メール@far.example", "é@ben", "?to=@ben"]);
+    check(&["archive.example/web/*/@ben", "gemini://e.org/~/@ben", "例え.jp/写真/@ben", "/@ben", "⟦@ann⟧/⟦@ben⟧"]);
     check(&["videos.example/@ben", "@", "@--", &format!("@{}", "b".repeat(33))]);
 }
 
