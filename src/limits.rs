@@ -8,8 +8,10 @@ use std::time::Duration;
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub(crate) const DAY: Duration = Duration::from_secs(24 * 3_600);
 
-/// The wire and cluster version that adds the cluster's own records, process reports and media.
+/// The wire and cluster version that adds the cluster's own records and process reports.
 pub(crate) const VERSION_5: u16 = 5;
+/// The wire and cluster version that adds media, and the current rules for parsing and counting text.
+pub(crate) const VERSION_6: u16 = 6;
 
 // Input files.
 

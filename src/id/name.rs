@@ -242,7 +242,7 @@ impl PostText {
         if is_printable(&text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text)) } else { text.try_into() }
     }
 
-    /// Whether it has more code points than a process before version 5 can decode.
+    /// Whether it has more code points than a process before version 6 can decode.
     pub(crate) fn is_long(&self) -> bool {
         self.0.chars().nth(limits::POST_CHARS_MAX).is_some()
     }
@@ -268,7 +268,7 @@ impl Hashtag {
         spelling::normalize(text)
     }
 
-    /// Whether it has a character such as the middle dot, which a process before version 5 cannot decode.
+    /// Whether it has a character such as the middle dot, which a process before version 6 cannot decode.
     pub(crate) fn has_joiner(&self) -> bool {
         !self.0.chars().all(Self::may_hold)
     }

@@ -78,7 +78,7 @@ impl QueryRequest {
             Query::Related { accounts, before, limit } => graph::lists::read(viewer, accounts, *before, *limit)?,
             // A list must have one order at every host, or a client that fails over would lose its place.
             Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
-                if meta::version(rows) < limits::VERSION_5 =>
+                if meta::version(rows) < limits::VERSION_6 =>
             {
                 return Err(needs_upgrade());
             }

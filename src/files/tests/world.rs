@@ -119,7 +119,7 @@ pub(super) fn names() -> BTreeSet<HostId> {
 impl Host {
     fn empty() -> Self {
         let mut rows = Tables::default();
-        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_5 };
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_6 };
         let epoch = commit::take_epoch(&mut rows, &mark).epoch;
         Self { rows, epoch, disk: BTreeMap::new(), has_bucket: false, round: None, forgotten: Vec::new() }
     }
@@ -149,7 +149,7 @@ impl World {
     fn begin(&mut self, host: usize, incarnation: u32) {
         let incarnation = incarnation * 16 + u32::try_from(host).unwrap();
         self.write(host, Write::SetOrigin(Origin { host: name(host), incarnation }));
-        self.write(host, Write::RaiseVersion(limits::VERSION_5));
+        self.write(host, Write::RaiseVersion(limits::VERSION_6));
     }
 
     /// The clock of a host. They differ by seconds.

@@ -20,7 +20,7 @@ use crate::ops::clock::rfc3339;
 const VERSION_1: u8 = 1;
 /// The version of lines about restricted posts and later collections.
 const VERSION_2: u8 = 2;
-/// The version of lines with attachments, or with a text or hashtag that needs cluster version 5.
+/// The version of lines with attachments, or with a text or hashtag that needs cluster version 6.
 const VERSION_3: u8 = 3;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;

@@ -99,7 +99,7 @@ fn words_that_are_deleted_or_changed_stand_nowhere_any_more() {
 fn posts_are_indexed_once_many_are_new() {
     let mut host = three_people();
     assert!(!host.store_state().is_index_due, "an older program may still write here");
-    host.write(Write::RaiseVersion(5));
+    host.write(Write::RaiseVersion(6));
     let post =
         |host: &mut Host, numbers: std::ops::Range<u64>| numbers.for_each(|n| _ = host.post(2, &format!("n{n}")));
     let index_all = |host: &mut Host| {
@@ -121,7 +121,7 @@ fn posts_are_indexed_once_many_are_new() {
 #[test]
 fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     let mut host = three_people();
-    host.write(Write::RaiseVersion(4));
+    host.write(Write::RaiseVersion(5));
     (0..9).for_each(|_| _ = host.post(2, "Gänse"));
     for block in 0..100_u64 {
         let value = [&u64::MAX.to_be_bytes()[..], "gänse".as_bytes()].concat();
@@ -129,7 +129,7 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     }
     assert!(!host.store_state().is_index_due, "an older process may still read the index");
     assert_eq!(found(&host, "ganse").len(), 9);
-    host.write(Write::RaiseVersion(5));
+    host.write(Write::RaiseVersion(6));
     while host.store_state().is_index_due {
         index(&mut host);
         assert_eq!(found(&host, "GÄNSE").len(), 9);
@@ -141,7 +141,7 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
 #[test]
 fn blocks_are_indexed_again_together() {
     let mut host = three_people();
-    host.write(Write::RaiseVersion(5));
+    host.write(Write::RaiseVersion(6));
     let posts: Vec<PostId> = (0..70).map(|n| host.say(2, &format!("n{n}"), None)).collect();
     let index_all = |host: &mut Host| {
         let steps = std::iter::from_fn(|| host.store_state().is_index_due.then(|| index(host)));

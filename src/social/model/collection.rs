@@ -214,19 +214,19 @@ collections! {
     /// A piece of the configuration for new machines.
     HostConfiguration: Id, typed::<host::ConfigurationPart>(), Operators, Cluster, ("store", "stored"), limits::VERSION_5;
     /// An upload that is not attached yet, by its id. It expires a day after its last write, and a tombstone ends it for good.
-    Upload: Id, Media, Owner(ANY), Local, ("upload", "uploaded"), limits::VERSION_5;
+    Upload: Id, Media, Owner(ANY), Local, ("upload", "uploaded"), limits::VERSION_6;
     /// The profile picture.
-    Avatar: Own, Media, Owner(ANY), Public, ("set a picture for", "set a picture for"), limits::VERSION_5;
+    Avatar: Own, Media, Owner(ANY), Public, ("set a picture for", "set a picture for"), limits::VERSION_6;
     /// The banner of the profile.
-    Header: Own, Media, Owner(ANY), Public, ("set a header for", "set a header for"), limits::VERSION_5;
+    Header: Own, Media, Owner(ANY), Public, ("set a header for", "set a header for"), limits::VERSION_6;
     /// Whether an app's own token is valid or revoked. The token is an owner without a name.
-    AppToken: Own, Text(10), Owner(ANY), Local, ("issue", "issued"), limits::VERSION_5;
+    AppToken: Own, Text(10), Owner(ANY), Local, ("issue", "issued"), limits::VERSION_6;
     /// `public` or `unlisted`, if the owner's boost of a post has another visibility than the post.
-    BoostVisibility: Post, Text(10), Owner(ANY), Local, ("boost", "boosted"), limits::VERSION_5;
+    BoostVisibility: Post, Text(10), Owner(ANY), Local, ("boost", "boosted"), limits::VERSION_6;
     /// The icon of the site.
-    SiteIcon: Own, Media, Operators, Public, ("set an icon for", "set an icon for"), limits::VERSION_5;
+    SiteIcon: Own, Media, Operators, Public, ("set an icon for", "set an icon for"), limits::VERSION_6;
     /// A custom emoji, by its shortcode.
-    Emoji: Tag, Media, Operators, Public, ("add", "added"), limits::VERSION_5;
+    Emoji: Tag, Media, Operators, Public, ("add", "added"), limits::VERSION_6;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

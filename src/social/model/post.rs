@@ -289,7 +289,7 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     pub(crate) fn since(&self) -> u16 {
         if self.attachments.is_some() || self.syntax.is_some() {
-            return limits::VERSION_5;
+            return limits::VERSION_6;
         }
         if self.is_empty() { 0 } else { AUDIENCES_SINCE }
     }
@@ -318,7 +318,7 @@ impl Post {
         self.presentation.as_ref().and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str)
     }
 
-    /// Whether its text and warning have more code points than a process before version 5 accepts.
+    /// Whether its text and warning have more code points than a process before version 6 accepts.
     pub(crate) fn is_long(&self) -> bool {
         self.text.as_str().chars().chain(self.warning().chars()).nth(limits::POST_CHARS_MAX).is_some()
     }
@@ -431,7 +431,7 @@ impl Change {
 
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
-        if self.is_tagged() { limits::VERSION_5 } else { 1 }
+        if self.is_tagged() { limits::VERSION_6 } else { 1 }
     }
 
     /// Rejects what admission never creates.

@@ -180,12 +180,12 @@ impl Record {
     /// The cluster version since which every process understands it.
     pub(crate) fn since(&self) -> u16 {
         if self.exceeds_version_4() {
-            return limits::VERSION_5;
+            return limits::VERSION_6;
         }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
     }
 
-    /// Whether a process before version 5 would reject its hashtag, or the number of code points in its text.
+    /// Whether a process before version 6 would reject its hashtag, or the number of code points in its text.
     pub(crate) fn exceeds_version_4(&self) -> bool {
         match (&self.key, &self.value, self.collection.schema().value) {
             (RecordKey::Tag(tag), _, _) => tag.has_joiner(),

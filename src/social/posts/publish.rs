@@ -161,7 +161,7 @@ pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
     let keeps_hyphens =
         post.extension.audience.is_some() || Syntax::SecondWithHyphens.mentions(text).any(is_hyphenated_account);
     let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
-    let differs = || cx.version >= limits::VERSION_5 && syntax.parts(text) != Syntax::First.parts(text);
+    let differs = || cx.version >= limits::VERSION_6 && syntax.parts(text) != Syntax::First.parts(text);
     (post.is_long() || differs()).then_some(syntax)
 }
 

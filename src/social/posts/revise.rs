@@ -58,7 +58,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
     publish::check_exists(cx.rows, post)?;
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
     let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
-    let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_5);
+    let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_6);
     if change.is_delete() {
         change.parent = before.reply_to.filter(|_| is_upgraded);
     } else {

@@ -9,10 +9,10 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::time::Hlc;
 
 const KEY: &[u8] = b"search";
-/// Present once the index has no row from before version 5, whose words were folded differently.
+/// Present once the index has no row from before version 6, whose words were folded differently.
 const FORMAT_KEY: &[u8] = b"search format 2";
 /// The cluster version since which posts are indexed. An older process would misread the index.
-const SINCE: u16 = limits::VERSION_5;
+const SINCE: u16 = limits::VERSION_6;
 
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -73,7 +73,7 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
     }
 }
 
-/// Stores whether the coming boost of a post is public or unlisted, if that differs from the post. Before cluster version 5,
+/// Stores whether the coming boost of a post is public or unlisted, if that differs from the post. Before cluster version 6,
 /// it has the post's visibility.
 async fn set_boost_visibility(caller: &Caller, post: &PostView, wanted: Option<Visibility>) -> ApiResult<()> {
     let value = match wanted.filter(|wanted| *wanted != post.visibility()) {

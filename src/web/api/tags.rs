@@ -24,7 +24,7 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/tags/{name}/unfollow", post(|user, name| follow(user, name, Value::Off)))
 }
 
-/// The followed hashtags, the newest follow first. Before cluster version 5, all are on one page, in order of their names.
+/// The followed hashtags, the newest follow first. Before cluster version 6, all are on one page, in order of their names.
 async fn followed(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let page = params.page(PageSize::TAGS);
     let take = |response| if let QueryResponse::DatedTags(found) = response { Some(found) } else { None };

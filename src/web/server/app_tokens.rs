@@ -1,6 +1,6 @@
 //! An app's own tokens, which the `client_credentials` grant issues. They belong to no user.
 //!
-//! A token is `app.ID.SECRET` with a random secret, and is valid while its record says so. Before cluster version 5 there are
+//! A token is `app.ID.SECRET` with a random secret, and is valid while its record says so. Before cluster version 6 there are
 //! no such records, and `SECRET` is the client secret. That older form is valid until a record revokes it.
 
 use std::net::IpAddr;

@@ -3,7 +3,7 @@
 use crate::client::{ClientError, ErrorCode};
 use crate::web::error::ApiResult;
 
-/// The result of a request that needs cluster version 5, or `None` if the caller must fall back. A server of version 4
+/// The result of a request that needs cluster version 6, or `None` if the caller must fall back. An older server
 /// cannot decode such a request, and reports it as invalid.
 pub(crate) fn if_upgraded<T>(result: Result<T, ClientError>) -> ApiResult<Option<T>> {
     match result {

@@ -5,6 +5,7 @@
 
 mod tagged;
 mod v5;
+mod v6;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

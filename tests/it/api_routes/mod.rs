@@ -103,7 +103,7 @@ fn code_of(reply: &Reply) -> &str {
     code.split('&').next().unwrap()
 }
 
-/// Starts a site at cluster version 5, and returns it with an anonymous client.
+/// Starts a site at cluster version 6, and returns it with an anonymous client.
 async fn start() -> (Site, App) {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
     let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
@@ -122,7 +122,7 @@ async fn start() -> (Site, App) {
     (site, anonymous)
 }
 
-/// What needs cluster version 5 falls back to the released behaviour in an older cluster.
+/// What needs cluster version 6 falls back to the released behaviour in an older cluster.
 pub(crate) fn check_fallbacks(ann: &App, bob: &App) {
     act(ann, &format!("accounts/{}/follow", bob.id), "");
     act(ann, "tags/older/follow", "");

@@ -70,7 +70,7 @@ pub(super) async fn start() -> (Cluster, App) {
     cluster.start_again().await;
     let app = block_in_place(|| App::register(cluster.doors().to_vec(), "ann"));
     let probe = || send_form(&app, "POST", "/api/v1/media", &[("file", &samples::gif(1))], &[]).0;
-    until("at version 5", async || block_in_place(probe) == 200).await;
+    until("at version 6", async || block_in_place(probe) == 200).await;
     (cluster, app)
 }
 

@@ -55,7 +55,7 @@ fn fetch(url: &Value, headers: &[(&str, &str)]) -> Response<Vec<u8>> {
     request.call().unwrap().map(|mut body| body.read_to_vec().unwrap())
 }
 
-fn download(url: &Value) -> Vec<u8> {
+pub(crate) fn download(url: &Value) -> Vec<u8> {
     let response = fetch(url, &[]);
     assert_eq!(response.status(), 200, "{url}");
     response.into_body()
@@ -89,7 +89,7 @@ async fn uploads_are_cleaned_attached_served_and_removed() {
     let doors = cluster.doors().to_vec();
     let bob = tokio::task::block_in_place(|| {
         let [ann, bob] = ["ann", "bob"].map(|name| App::register(doors.clone(), name));
-        // Uploads need cluster version 5, which follows the start by a moment.
+        // Uploads need cluster version 6, which follows the start by a moment.
         let deadline = Instant::now() + PATIENCE;
         while let (422, error) = send_form(&ann, "POST", "/api/v1/media", &[("file", &samples::photo())], &[]) {
             assert!(Instant::now() < deadline, "{error}");

@@ -7,7 +7,7 @@ use crate::social::model::record::RecordKey;
 use crate::social::model::text::{Part, compose};
 
 fn upgrade(host: &mut Host) {
-    host.write(Write::RaiseVersion(limits::VERSION_5));
+    host.write(Write::RaiseVersion(limits::VERSION_6));
 }
 
 fn current() -> Host {
@@ -29,6 +29,7 @@ impl Host {
         self.sees(ANONYMOUS, Timeline::Hashtag(tag.into()))
     }
 
+    #[expect(clippy::wildcard_enum_match_arm, reason = "any other response fails the test")]
     fn listed_names(&self, who: u8, query: Query) -> Vec<String> {
         match self.response(who, query) {
             QueryResponse::Names { names, .. } => names,
@@ -150,7 +151,7 @@ fn searches_fold_and_match_the_starts_of_words() {
 }
 
 #[test]
-fn a_long_text_waits_for_version_5_and_is_cut_only_for_an_old_export() {
+fn a_long_text_waits_for_version_6_and_is_cut_only_for_an_old_export() {
     let mut host = club();
     let long = format!("{} https://example.org/{}", "x".repeat(976), "y".repeat(3_000));
     let short = host.publish(ANN, public("short"));

@@ -52,7 +52,7 @@ pub(crate) async fn accounts_response(caller: &Caller, profiles: &[Profile]) -> 
     json(&profiles.iter().map(|profile| account(profile, &caller.base, &site)).collect::<Vec<_>>())
 }
 
-/// One page of related users, the newest relation first. `None` before cluster version 5.
+/// One page of related users, the newest relation first. `None` before cluster version 6.
 pub(crate) async fn related(
     caller: &Caller,
     accounts: &Related,
@@ -79,7 +79,7 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     Ok(with_links(accounts_response(caller, &profiles).await?, caller, uri, links))
 }
 
-/// [`related_response`] before cluster version 5. The list is ordered by account id, and can only be read downwards.
+/// [`related_response`] before cluster version 6. The list is ordered by account id, and can only be read downwards.
 async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
     if params.since_id.0.or(params.min_id.0).is_some() {
         return Ok(empty_list());
