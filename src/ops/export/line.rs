@@ -24,9 +24,9 @@ use crate::time::Hlc;
 const VERSION_1: u8 = 1;
 /// The version of lines about restricted posts and later collections.
 const VERSION_2: u8 = 2;
-/// The version of lines with attachments, or with a text or hashtag that needs cluster version 5.
+/// The version of lines with attachments, or with a text or hashtag that needs cluster version 6.
 const VERSION_3: u8 = 3;
-/// The version of lines with a collection or a post field of cluster version 6.
+/// The version of lines with a collection or a post field of cluster version 7.
 const VERSION_4: u8 = 4;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
@@ -361,7 +361,7 @@ impl Line {
     }
 }
 
-/// Whether the line of a payload needs cluster version 6. The original time of a post does not count: every line has a time.
+/// Whether the line of a payload needs cluster version 7. The original time of a post does not count: every line has a time.
 fn is_version_4(payload: &Payload) -> bool {
     let since = match payload {
         Payload::Post(post) => PostExtension { created: None, ..post.extension.clone() }.since(),

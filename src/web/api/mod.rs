@@ -44,8 +44,8 @@ mod table;
 mod tags;
 mod threads;
 mod timelines;
-mod trends;
 mod totp;
+mod trends;
 mod unsupported;
 
 use crate::web::server::state::Routes;

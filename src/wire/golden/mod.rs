@@ -5,6 +5,7 @@
 
 mod tagged;
 mod v5;
+mod v6;
 mod v7;
 
 use std::collections::BTreeSet;

@@ -115,7 +115,7 @@ fn with_scopes(user: &App, scopes: &str) -> App {
     with_token(user, &text(&send(&anonymous, "POST", "/oauth/token", &[], form).json["access_token"]))
 }
 
-/// Starts a site at cluster version 5, and returns it with an anonymous client.
+/// Starts a site at the current cluster version, and returns it with an anonymous client.
 async fn start() -> (Site, App) {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
     let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
@@ -129,7 +129,7 @@ async fn start() -> (Site, App) {
 pub(crate) fn wait_for_current_version(anonymous: &App) {
     anonymous.get("/api/v2/instance");
     let (app, deadline) = (register_app(anonymous, "urn:x", "read"), Instant::now() + PATIENCE);
-    // Before version 5, an app's token holds its secret.
+    // Before version 6, an app's token holds its secret.
     let token = || send(anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
     while text(&token().json["access_token"]).contains(app.rsplit('=').next().unwrap()) {
         assert!(Instant::now() < deadline, "the cluster version does not rise");
@@ -137,7 +137,7 @@ pub(crate) fn wait_for_current_version(anonymous: &App) {
     }
 }
 
-/// What needs cluster version 5 falls back to the released behaviour in an older cluster.
+/// What needs cluster version 6 falls back to the released behaviour in an older cluster.
 pub(crate) fn check_fallbacks(ann: &App, bob: &App) {
     act(ann, &format!("accounts/{}/follow", bob.id), "");
     act(ann, "tags/older/follow", "");

@@ -13,7 +13,7 @@ use crate::harness::single::Single;
 use crate::harness::site::eventually;
 use samples::{ACTOR, mastodon, tar_gz, twitter, zip};
 
-/// Starts a cluster with the accounts ann and ben, and waits until it accepts the writes of version 6.
+/// Starts a cluster with the accounts ann and ben, and waits until it accepts the writes of version 7.
 async fn start() -> (Single, [App; 2]) {
     let mut single = Single::prepare();
     single.start().await;

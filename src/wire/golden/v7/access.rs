@@ -1,6 +1,5 @@
 //! The version 7 messages for invites, sign-ups and the protection of accounts.
 
-use crate::wire::golden::{Sample, sample, user};
 use crate::id::PublicKey;
 use crate::social::model::access::{EmailAddress, InviteTerms, Mail, Mailbox, OpenInvite, Security, SignUp, Totp};
 use crate::social::model::job::Task;
@@ -9,6 +8,7 @@ use crate::social::model::record::Value;
 use crate::social::model::response::QueryResponse;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::golden::{Sample, sample, user};
 
 pub(super) fn samples() -> Vec<Sample> {
     let value = |name, value| sample(name, Response::Queried(QueryResponse::Value(value)));

@@ -1,6 +1,5 @@
 //! The messages and records of administration, which wire version 7 adds.
 
-use crate::wire::golden::{Sample, sample, user};
 use crate::social::model::admin::{
     AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
 };
@@ -10,6 +9,7 @@ use crate::social::model::query::{AdminQuery, Query, TimeRange};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::time::Hlc;
 use crate::wire::client::RequestBody;
+use crate::wire::golden::{Sample, sample, user};
 
 pub(super) fn samples() -> Vec<Sample> {
     let query = |name, query| sample(name, RequestBody::Query(Query::Admin(query)));

@@ -1,11 +1,11 @@
 //! The samples of version 7 for posts that keep their original time.
 
-use crate::wire::golden::{Sample, sample};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{NewPost, Post, PostExtension};
 use crate::time::Hlc;
 use crate::wire::client::RequestBody;
+use crate::wire::golden::{Sample, sample};
 
 pub(super) fn samples() -> Vec<Sample> {
     let new = NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) };

@@ -1,6 +1,5 @@
 //! The messages and entries of background jobs, scheduled posts and Web Push.
 
-use crate::wire::golden::{Sample, process, sample, user};
 use crate::id::VersionVector;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::MediaId;
@@ -12,6 +11,7 @@ use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::golden::{Sample, process, sample, user};
 
 fn record(collection: Collection, value: Value) -> Sample {
     sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key: RecordKey::Id(user()), value }))

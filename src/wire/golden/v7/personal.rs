@@ -1,6 +1,5 @@
 //! The messages and record values of lists, filters and the other personal settings.
 
-use crate::wire::golden::{Sample, sample, user};
 use crate::social::model::personal::{
     AccountOptions, Annotations, FilterContext, FilterMatch, FilterRule, FilterSettings, ListMember, ListSettings,
     NotificationPolicy, PersonalQuery, RequestDecision, Verdict,
@@ -10,6 +9,7 @@ use crate::social::model::record::Value;
 use crate::social::model::response::QueryResponse;
 use crate::time::Wall;
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::golden::{Sample, sample, user};
 
 pub(super) fn samples() -> Vec<Sample> {
     let value = |name, value| sample(name, Response::Queried(QueryResponse::Value(value)));

@@ -1,7 +1,5 @@
-//! Polls, quotes, link previews and trends in wire version 6.
+//! Polls, quotes, link previews and trends in wire version 7.
 
-use crate::wire::golden::tagged::{post_id, post_view, text};
-use crate::wire::golden::{Sample, sample};
 use crate::social::model::account::Profile;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
@@ -17,6 +15,8 @@ use crate::social::model::response::{QueryResponse, Quote};
 use crate::social::model::trend::{Activity, Trend, TrendKind};
 use crate::time::{Hlc, Wall};
 use crate::wire::client::{RequestBody, Response};
+use crate::wire::golden::tagged::{post_id, post_view, text};
+use crate::wire::golden::{Sample, sample};
 
 fn poll() -> Box<Poll> {
     Box::new(Poll { multiple: true, ..Poll::new(&["a".into(), "b".into()], 300) })
