@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::harness::app::text;
 use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
+use crate::media::download;
 
 const PASSWORD: &str = "correct horse battery";
 
@@ -223,7 +224,7 @@ async fn an_export_of_the_release_is_imported_whole() {
     check_content(&cluster).await;
 }
 
-/// Checks what the scenario `version-4` wrote: every post has the audience that it had.
+/// Checks what the scenarios `version-4` and `version-5` wrote: every post has the audience that it had.
 async fn check_restricted(cluster: &Cluster) {
     login(cluster, &["ann", "bob", "eve"]).await;
     let posts = [json!(["for everybody", 0]), json!(["for followers", 1]), json!(["for @eve", 0])];
@@ -268,4 +269,45 @@ async fn an_export_of_version_4_keeps_every_audience() {
     once_upgraded(&cluster, &["import", "export.jsonl"]).await;
     cluster.wait("converged", Status::is_converged).await;
     check_restricted(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_5_keeps_every_audience() {
+    let mut cluster = unpack("host-version-5.txt");
+    start(&mut cluster).await;
+    check_restricted(&cluster).await;
+}
+
+/// Checks what the scenario `version-6` wrote: every host serves the files, and texts are read by the same rules.
+async fn check_pictures(cluster: &Cluster) {
+    login(cluster, &["ann", "bob"]).await;
+    let texts = json!([["look :goose: #col·lecció"], ["ask @bob.sky.example"], ["x".repeat(999) + "❤️"]]);
+    assert_eq!(read(cluster, "timeline --user ann --as bob", &["text"]).await, texts);
+    assert_eq!(read(cluster, "search #col·leccio --as bob", &["id"]).await, json!([["a1"]]));
+    assert_eq!(read(cluster, "notifications --as bob", &[]).await, json!([]));
+    for gateway in cluster.doors() {
+        let app = App::at(vec![gateway], "");
+        let ann = app.get("/api/v1/accounts/lookup?acct=ann");
+        let post = &app.get(&format!("/api/v1/accounts/{}/statuses?only_media=true", text(&ann["id"])))[0];
+        let (picture, emoji) = (&post["media_attachments"][0], &post["emojis"][0]);
+        assert_eq!((&picture["description"], &emoji["shortcode"]), (&json!("a night"), &json!("goose")));
+        for (url, width) in [(&picture["url"], 6), (&ann["avatar"], 4), (&emoji["url"], 2)] {
+            assert_eq!(image::load_from_memory(&download(url)).unwrap().width(), width, "{url}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_6_keeps_its_pictures_and_texts() {
+    let mut cluster = unpack("host-version-6.txt");
+    start(&mut cluster).await;
+    check_pictures(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_of_version_6_keeps_its_pictures_and_texts() {
+    let mut cluster = without_store(unpack("host-version-6.txt"));
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_pictures(&cluster).await;
 }

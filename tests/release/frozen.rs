@@ -22,6 +22,10 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-262ff237.txt", "2bb473d340c6dc8b283fea54d2bb179050fd215eaa83a7d3ca7a79029a766973"),
     ("host-2f6f3f83.txt", "74f2b2a3d32738c5988d9cda8a7a7d9a064070656cb01f1f6f5ae8eb66a6478d"),
     ("host-version-4.txt", "78ac2ec96c22c6b3aab97b8a640e322354d6ad22012dde18b55f87facdf610ba"),
+    ("wire-5.txt", "db568a538b73060020eea407cf737c2158957ae3c5c229bee78f92a6da087f85"),
+    ("host-version-5.txt", "b41742edd85e3a75010595e2972cf394cd50fb1fecc0d1551fe74f9ccc2dd8ac"),
+    ("wire-6.txt", "062649cc075fe4ba07523d0086125d9152c6ae65deb3e66d38ab52a7b6ced8e4"),
+    ("host-version-6.txt", "dae1653ec5298afecbfe3ad252eee42b4584344d700762410342c3b08446b2a4"),
 ];
 
 #[test]
