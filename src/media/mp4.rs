@@ -42,7 +42,7 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
         keep_only(file, track, &[b"tkhd", b"edts", b"mdia"])?;
     }
     // Any other file is converted or rejected.
-    if streams.is_playable() && !is_fragmented {
+    if streams.worst_codec() == Codec::Playable && !is_fragmented {
         let samples = tables.iter().map(|table| chunks(file, table)).collect::<Option<Vec<_>>>()?;
         keep_samples(file, &top, samples.concat());
     }
