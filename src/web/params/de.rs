@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
+use std::str::FromStr;
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
@@ -56,6 +57,11 @@ impl<'a> Node<'a> {
         last.map(String::as_str).ok_or_else(|| Error(format!("{} is missing", self.name)))
     }
 
+    /// The last value as a number.
+    fn number<T: FromStr>(&self) -> Result<T, Error> {
+        self.text()?.parse().map_err(|_| Error(format!("{} must be a whole number within its range", self.name)))
+    }
+
     /// The nested parameters, each with the key of the child that it belongs to.
     fn nested(&self) -> impl Iterator<Item = (&'a str, &'a Vec<String>)> {
         self.input.0.iter().filter_map(|(name, values)| {
@@ -87,6 +93,14 @@ impl<'de> Deserializer<'de> for Node<'_> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         visitor.visit_bool(is_true(self.text()?))
+    }
+
+    fn deserialize_u32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_u32(self.number()?)
+    }
+
+    fn deserialize_u64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_u64(self.number()?)
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -137,6 +151,6 @@ impl<'de> Deserializer<'de> for Node<'_> {
     }
 
     serde::forward_to_deserialize_any! {
-        i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str bytes byte_buf unit unit_struct newtype_struct tuple_struct identifier
+        i8 i16 i32 i64 u8 u16 f32 f64 char str bytes byte_buf unit unit_struct newtype_struct tuple_struct identifier
     }
 }

@@ -8,6 +8,7 @@
 //! | `String`, an enum | required: missing or empty is a 422 error; of repeated values the last one counts |
 //! | `Option<T>` | `None` if missing or empty |
 //! | `bool` | true, except for `false`, `0`, `f`, `off` and `no` |
+//! | `u32`, `u64` | anything but a number of that type is a 422 error |
 //! | `Vec<String>` | all values of `name` and `name[]` |
 //! | a struct | its fields are `name[field]` |
 //! | [`Number`], [`Verbatim`], [`Cursor`], [`Records`] | see each type |
