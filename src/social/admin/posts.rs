@@ -13,8 +13,9 @@ use crate::social::model::admin_views::{Listing, ModeratedPost};
 use crate::social::model::collection::Collection;
 use crate::social::model::post::PostId;
 use crate::social::model::query::{Scope, TimeRange};
+use crate::social::model::quote::QuoteState;
 use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::response::PostView;
+use crate::social::model::response::{PostView, Quote};
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::timelines;
@@ -22,7 +23,7 @@ use crate::social::viewer::{Filter, Reader, Viewer};
 use crate::time::Hlc;
 
 /// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it. That does
-/// not extend to its parent, which is named only if it is unrestricted.
+/// not extend to its parent or the post that it quotes, which are shown only if they are unrestricted.
 pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
     let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
     let mut post = Reader::new(&operator, Filter::Removed).read(&view.post(id)?)?;
@@ -30,6 +31,11 @@ pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
     let is_restricted = post.visibility().is_restricted();
     if post.details.reply_to.take_if(|parent| is_restricted || !anonymous.may_know_post(parent)).is_some() {
         post.details.reply_to_created = None;
+    }
+    if let Some(quote) = &mut post.details.quote
+        && quote.post.as_ref().is_some_and(|quoted| quoted.visibility().is_restricted())
+    {
+        *quote = Quote { state: QuoteState::Unauthorized, created: None, post: None };
     }
     let is_removed = records::has_owner(view.rows, Collection::Remove, &RecordKey::Post(id.clone()));
     Some(ModeratedPost { post, is_removed })
