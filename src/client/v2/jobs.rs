@@ -53,7 +53,6 @@ impl Client {
     }
 
     /// Stores a job that is due now, unless its task was ever stored.
-    #[allow(dead_code, reason = "not every kind of job is stored by a request")]
     pub(crate) async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
         self.enqueue_job(&Job::new(task, self.time())).await
     }

@@ -3,35 +3,36 @@
 use std::error::Error as StdError;
 use std::fmt::Display;
 use std::iter::successors;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::body::Bytes;
-use axum::http::{Request, header};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
+use axum::http::{Request, Response, header};
+use http_body_util::{BodyExt, Full};
 use instant_acme::{
     Account, AccountBuilder, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient,
     Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
 };
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
+use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use url::Url;
 
 use super::schedule::FailureKind;
 use crate::client::v2::acme;
 use crate::convert::text::read_pem;
 use crate::topology::Acme;
+use crate::web::outbound::Outbound;
 use crate::web::server::tls::unix_now;
 
 /// How long one request may take.
 const REQUEST_MAX: Duration = Duration::from_secs(20);
+/// The most bytes of a response. A certificate chain has a few thousand.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// How the state of an order is polled.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_secs(60));
 /// The characters of an error that are kept.
@@ -63,9 +64,33 @@ pub(super) struct Issued {
 /// An HTTPS client that remembers when the server has asked it to retry.
 #[derive(Clone)]
 struct Https {
-    client: Client<HttpsConnector<HttpConnector>, BodyWrapper<Bytes>>,
+    client: Arc<Outbound>,
     /// The time in the `Retry-After` header of the last error, or 0.
     retry_at: Arc<AtomicU64>,
+}
+
+impl Https {
+    async fn send(
+        self,
+        request: Request<BodyWrapper<Bytes>>,
+    ) -> Result<BytesResponse, Box<dyn StdError + Send + Sync>> {
+        let (parts, body) = request.into_parts();
+        let url = Url::parse(&parts.uri.to_string())?;
+        if url.scheme() != "https" {
+            return Err(format!("{url} is not an HTTPS URL").into());
+        }
+        let body = body.collect().await?.to_bytes().to_vec();
+        let fetched = self.client.request(parts.method, url, (parts.headers, body), RESPONSE_BYTES_MAX).await?;
+        if fetched.is_truncated {
+            return Err(format!("the response has more than {RESPONSE_BYTES_MAX} bytes").into());
+        }
+        let header = fetched.headers.get(header::RETRY_AFTER).filter(|_| !fetched.status.is_success());
+        let time = header.and_then(|value| retry_time(value.to_str().ok()?, unix_now()));
+        self.retry_at.store(time.unwrap_or(0), Ordering::Relaxed);
+        let mut response = Response::new(Full::new(Bytes::from(fetched.body)));
+        (*response.status_mut(), *response.headers_mut()) = (fetched.status, fetched.headers);
+        Ok(response.into())
+    }
 }
 
 impl HttpClient for Https {
@@ -73,16 +98,8 @@ impl HttpClient for Https {
         &self,
         request: Request<BodyWrapper<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
-        let (response, retry_at) = (HttpClient::request(&self.client, request), Arc::clone(&self.retry_at));
-        Box::pin(async move {
-            let response = tokio::time::timeout(REQUEST_MAX, response).await;
-            let response = response.map_err(|_| Error::Other("the ACME server does not respond".into()))??;
-            let header =
-                response.parts.headers.get(header::RETRY_AFTER).filter(|_| !response.parts.status.is_success());
-            let time = header.and_then(|value| retry_time(value.to_str().ok()?, unix_now()));
-            retry_at.store(time.unwrap_or(0), Ordering::Relaxed);
-            Ok(response)
-        })
+        let sent = self.clone().send(request);
+        Box::pin(async move { sent.await.map_err(Error::Other) })
     }
 }
 
@@ -101,17 +118,13 @@ pub(super) struct Authority<'a> {
 impl<'a> Authority<'a> {
     /// Loads the roots to trust: the file `ca`, which is relative to `base`, or else this machine's.
     pub(super) fn new(settings: &'a Acme, base: &Path) -> Result<Self, Failure> {
-        let unusable = |what: &dyn Display, error: &dyn Display| {
-            Failure::new(FailureKind::NoOrder, format_args!("cannot load {what}: {error}"))
+        let load = |file: PathBuf| {
+            read_roots(&file).map_err(|error| {
+                Failure::new(FailureKind::NoOrder, format_args!("cannot load {}: {error}", file.display()))
+            })
         };
-        let connector = match settings.ca.as_ref().map(|ca| base.join(ca)) {
-            Some(file) => HttpsConnectorBuilder::new()
-                .with_tls_config(trusting(&file).map_err(|error| unusable(&file.display(), &error))?),
-            None => HttpsConnectorBuilder::new()
-                .with_provider_and_platform_verifier(rustls::crypto::ring::default_provider())
-                .map_err(|error| unusable(&"the system's root certificates", &error))?,
-        };
-        let client = Client::builder(TokioExecutor::new()).build(connector.https_only().enable_http1().build());
+        let roots = settings.ca.as_ref().map(|ca| load(base.join(ca))).transpose()?;
+        let client = Arc::new(Outbound::for_configured_server(roots, REQUEST_MAX));
         Ok(Self { settings, https: Https { client, retry_at: Arc::default() } })
     }
 
@@ -194,7 +207,7 @@ fn is_problem(error: &Error, name: &str) -> bool {
     problem.r#type.as_deref().and_then(|kind| kind.strip_prefix("urn:ietf:params:acme:error:")) == Some(name)
 }
 
-fn trusting(file: &Path) -> Result<ClientConfig, Box<dyn StdError>> {
+fn read_roots(file: &Path) -> Result<RootCertStore, Box<dyn StdError>> {
     let mut roots = RootCertStore::empty();
     for root in CertificateDer::pem_slice_iter(&read_pem(file)?) {
         roots.add(root?)?;
@@ -202,7 +215,7 @@ fn trusting(file: &Path) -> Result<ClientConfig, Box<dyn StdError>> {
     if roots.is_empty() {
         return Err("it holds no certificate".into());
     }
-    Ok(ClientConfig::builder().with_root_certificates(roots).with_no_client_auth())
+    Ok(roots)
 }
 
 /// Has the challenge validated, then requests the certificate for a new key.

@@ -1,4 +1,4 @@
-//! The HTTP client for every URL that a user has chosen. It limits time, size and redirects, and uses no proxy.
+//! The HTTP client for every URL that a user has chosen, and for ACME. It limits time, size and redirects, and uses no proxy.
 //!
 //! Each hop resolves its host once, checks the addresses, and connects only to those. So neither a redirect nor a changing
 //! DNS response can lead it into a private network.
@@ -25,6 +25,7 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioExecutor;
 use rustls::{ClientConfig, RootCertStore};
+use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
 
 /// How long a request may take, with all its redirects and its body.
@@ -53,9 +54,12 @@ fn failed(error: impl Error + 'static) -> OutboundError {
     OutboundError::Failed(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
 }
 
+fn timed_out(_: Elapsed) -> OutboundError {
+    OutboundError::Failed("the server does not respond in time".to_owned())
+}
+
 /// A response.
 #[derive(Debug)]
-#[allow(dead_code, reason = "each caller reads other fields")]
 pub(crate) struct Fetched {
     /// The URL of the last hop.
     pub(crate) url: Url,
@@ -83,7 +87,7 @@ impl Fetched {
 pub(crate) struct Outbound {
     is_allowed: fn(IpAddr) -> bool,
     time_max: Duration,
-    /// The machine's root certificates, which are loaded for the first request.
+    /// The root certificates. Unless they are given, the machine's are loaded for the first request.
     roots: OnceLock<Arc<RootCertStore>>,
 }
 
@@ -96,6 +100,11 @@ impl Outbound {
     /// A client that reaches every address.
     pub(crate) fn unguarded() -> Self {
         Self { is_allowed: |_| true, ..Self::public() }
+    }
+
+    /// A client for a server that an operator has configured, which may be private. Without `roots` it trusts the machine's.
+    pub(crate) fn for_configured_server(roots: Option<RootCertStore>, time_max: Duration) -> Self {
+        Self { time_max, roots: roots.map(Arc::new).map_or_else(OnceLock::new, OnceLock::from), ..Self::unguarded() }
     }
 
     /// Rejects a URL that is forbidden whatever its name resolves to.
@@ -138,13 +147,23 @@ impl Outbound {
             }
             Err(OutboundError::Forbidden(format!("it redirects more than {REDIRECTS_MAX} times")))
         };
-        tokio::time::timeout(self.time_max, hops).await.map_err(failed)?
+        tokio::time::timeout(self.time_max, hops).await.map_err(timed_out)?
     }
 
     /// Sends a body. It follows no redirect.
     pub(crate) async fn post(&self, url: &Url, headers: HeaderMap, body: Vec<u8>) -> Result<Fetched, OutboundError> {
-        let sent = self.send(Method::POST, url.clone(), (headers, body), POST_RESPONSE_BYTES_MAX);
-        tokio::time::timeout(self.time_max, sent).await.map_err(failed)?
+        self.request(Method::POST, url.clone(), (headers, body), POST_RESPONSE_BYTES_MAX).await
+    }
+
+    /// Sends one request, and reads up to `bytes_max` of the response. It follows no redirect.
+    pub(crate) async fn request(
+        &self,
+        method: Method,
+        url: Url,
+        content: (HeaderMap, Vec<u8>),
+        bytes_max: usize,
+    ) -> Result<Fetched, OutboundError> {
+        tokio::time::timeout(self.time_max, self.send(method, url, content, bytes_max)).await.map_err(timed_out)?
     }
 
     /// The addresses of a URL's host. One forbidden address rejects all.
