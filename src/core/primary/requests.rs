@@ -18,7 +18,7 @@ use crate::wire::client::{Request, RequestBody};
 
 /// Whether a request counts against its account's quota.
 fn is_counted(body: &RequestBody) -> bool {
-    !body.is_import() && body.operation().is_some_and(|op| !op.revokes() && !op.tracks_jobs())
+    !body.is_import() && body.operation().is_some_and(|op| !op.revokes() && !op.is_exempt_from_quota())
 }
 
 impl Primary {

@@ -143,9 +143,11 @@ impl Operation {
         matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, quote: None, .. }) if !visibility.is_restricted())
     }
 
-    /// Whether it stores the state of background jobs, which must not use up the operators' quota.
-    pub(crate) fn tracks_jobs(&self) -> bool {
-        matches!(self, Self::Record(Record { collection: Collection::Job | Collection::JobCheckpoint, .. }))
+    /// Whether it counts against no quota. Users can use up the operators' quota through link previews and sign-ups, and that must
+    /// stop neither jobs nor moderation.
+    pub(crate) fn is_exempt_from_quota(&self) -> bool {
+        use Collection::{AuditLog, Job, JobCheckpoint, Remove, Suspend};
+        matches!(self, Self::Record(Record { collection: Job | JobCheckpoint | Suspend | Remove | AuditLog, .. }))
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.
