@@ -2,8 +2,10 @@
 
 use super::invites::credential;
 use super::totp;
+use crate::error::Refusal;
 use crate::id::UserId;
 use crate::replica::rows::{Table, Walk};
+use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::access::{EmailAddress, Mailbox, Security};
 use crate::social::model::collection::Collection;
 use crate::social::moderation;
@@ -12,6 +14,11 @@ use crate::social::tables::view::View;
 
 /// The most accounts that are found for one address. A family may share one.
 const MAILBOXES_MAX: usize = 5;
+
+/// Rejects an address that no gateway has written. Otherwise users could confirm addresses that are not theirs.
+pub(crate) fn check_address(cx: Context<'_>) -> Result<(), Refusal> {
+    if cx.rules.source == Source::Door { Ok(()) } else { Err(bad_request("set your e-mail address in the web UI")) }
+}
 
 /// The state of an account's own protection.
 pub(crate) fn security(view: View<'_>, user: UserId) -> Security {

@@ -320,7 +320,7 @@ collections! {
     /// The secret of two-factor authentication.
     Totp: Own, typed::<access::Totp>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_7;
     /// The address for password resets. It lets somebody in, so it is not exported.
-    EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Local, ("set", "set"), limits::VERSION_7;
+    EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_7;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -475,7 +475,7 @@ pub enum Query {
     /// The accounts with a confirmed e-mail address that have this name or address, as a value. Only for gateways.
     #[n(71)]
     Mailboxes(#[n(0)] String),
-    /// The state of the caller's two-factor authentication and e-mail address, as a value.
+    /// The state of the caller's two-factor authentication and e-mail address, as a value. Only for gateways.
     #[n(72)]
     Security,
     /// The site's icon and custom emoji, as a value. Only for gateways and operators.
@@ -549,7 +549,7 @@ impl Query {
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
         matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
-            || matches!(self, Self::Invites(_) | Self::Mailboxes(_))
+            || matches!(self, Self::Invites(_) | Self::Mailboxes(_) | Self::Security)
             || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
     }
 }

@@ -7,7 +7,7 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::UserId;
 use crate::replica::keys;
 use crate::social::accounts::profile;
-use crate::social::auth::{devices, invites};
+use crate::social::auth::{devices, invites, recovery};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::collection::{Collection, KeyType, Writers};
 use crate::social::model::record::{Record, RecordKey, Value};
@@ -76,6 +76,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         (Collection::FollowApproval, RecordKey::Account(follower), value) => {
             graph::check_approval(cx, *follower, value)
         }
+        (Collection::EmailAddress, _, Value::Typed(_)) => recovery::check_address(cx),
         (Collection::Report, _, _) => reports::check(cx, record),
         (Collection::Role, RecordKey::Account(user), Value::Typed(_)) => roles::check_grant(cx, *user),
         (Collection::AdminOffer, _, Value::On) => roles::check_offer(cx),

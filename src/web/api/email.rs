@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::client::v2::access::EmailAddress;
 use crate::client::v2::{Collection, Operation, Value};
-use crate::client::{AckLevel, ErrorCode};
+use crate::client::{AckLevel, ErrorCode, token_key};
 use crate::web::api::access::{Passwords, check_current, session_token};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::oauth::mail;
@@ -27,7 +27,10 @@ struct SetParams {
 async fn set(caller: Caller, Params((params, passwords)): Params<(SetParams, Passwords)>) -> ApiResult {
     check_current(&caller, session_token(&caller)?, &passwords).await?;
     caller.gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
-    mail::set_address(&caller.gateway, &caller.base, &caller.client, mail::read_address(&params.email)?).await?;
+    let address = mail::read_address(&params.email)?;
+    // Each change sends an e-mail to any address, so it counts for the account: a new login would reset the token's limit.
+    caller.gateway.rate_limits.new_password(token_key(&format!("addresses of {}", caller.me()?.user)))?;
+    mail::set_address(&caller.gateway, &caller.base, &caller.client, address).await?;
     Ok(empty_object())
 }
 

@@ -35,6 +35,8 @@ pub(super) fn routes() -> Routes {
 
 /// `GET /forgot`
 async fn ask(Visitor { gateway, .. }: Visitor) -> Response {
+    let info = gateway.info().await;
+    let contact = info.get("contact_email").or(gateway.topology.web.contact.as_deref());
     let body = html! {
         @if gateway.email.is_some() {
             form method="post" action="/forgot" {
@@ -47,7 +49,7 @@ async fn ask(Visitor { gateway, .. }: Visitor) -> Response {
         }
         p {
             "An administrator can give you a reset link, also if you have lost your authenticator app."
-            @if let Some(contact) = &gateway.topology.web.contact { " Contact " (contact) "." }
+            @if let Some(contact) = contact { " Contact " (contact) "." }
         }
         p { a href="/" { "Back to the login page" } }
     };

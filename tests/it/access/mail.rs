@@ -2,6 +2,8 @@
 
 use std::process::Stdio;
 
+use gaggle::client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
+use gaggle::client::{ClientOptions, Identity};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -107,4 +109,29 @@ async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
     new().log_in("bob", "battery staple", "").is(400, "mfa_required");
     bob.log_in("bob", "battery staple", &recovery[0]).ok();
     assert_eq!(bob.get("/api/gaggle/access").ok()["devices"].as_array().unwrap().len(), 1);
+
+    ann.send("PATCH", "/api/gaggle/admin/site", &json!({"contact_email": "help@example.org"})).ok();
+    new().get("/forgot").is(200, "Contact help@example.org");
+    let change_in_a_new_session = |_| {
+        let mut ann = new();
+        ann.log_in("ann", PASSWORD, "").ok();
+        ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org", "current_password": PASSWORD})).status
+    };
+    assert!((0..20).map(change_in_a_new_session).any(|status| status == 429));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_cannot_confirm_an_address_without_the_e_mail() {
+    let single = start("").await;
+    let options = ClientOptions::from_topology(single.path("topology.toml")).unwrap();
+    let client = Client::connect(options.identity(Identity::generate().unwrap())).await.unwrap();
+    client.login("cat").await.unwrap();
+    // The CBOR of an address that awaits no confirmation.
+    let confirmed = Stored::Typed(b"\xa1\x00\x6da@example.org".to_vec());
+    let error = client.write(Operation::set_own(Collection::EmailAddress, confirmed)).await.unwrap_err();
+    assert!(error.to_string().contains("web UI"), "{error}");
+    for query in [Query::Security, Query::Record(Collection::EmailAddress, RecordKey::Own)] {
+        let error = client.query(query, Some).await.unwrap_err();
+        assert!(error.to_string().contains("operators"), "{error}");
+    }
 }
