@@ -203,7 +203,11 @@ async fn log_in(
     }
     if let Some(op) = tried.filter(|_| otp.is_none() && lacks_second_factor(&logged_in)) {
         if !stdin().is_terminal() {
-            return Ok((session, logged_in.map_err(|failure| failure.hint("add --otp CODE"))));
+            // The hint of a rejection is printed only in JSON.
+            let hint = "add --otp CODE";
+            let explain =
+                |failure: Failure| Failure::new(failure.kind, format!("{}; {hint}", failure.message)).hint(hint);
+            return Ok((session, logged_in.map_err(explain)));
         }
         let code = read("Two-factor code: ")?.text;
         logged_in = session.login_as_device(&name.shown, with_second_factor(op.clone(), Some(&code))?).await;

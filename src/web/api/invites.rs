@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::client::AckLevel;
 use crate::client::v2::access::{InviteTerms, Mail, SignUp};
+use crate::client::v2::admin_model::{AccountView, AdminQuery};
 use crate::client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
 use crate::convert::plain;
 use crate::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
@@ -102,7 +103,7 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
         return Ok(empty_object());
     }
     let (code, until) = (typed_code()?, operator.time_in(Duration::from_hours(24 * days)));
-    let event = Event::new("create_invite").detail(&format!("uses: {max_uses}, days: {days}"));
+    let event = Event::new("create_invite").detail(format!("uses: {max_uses}, days: {days}"));
     operator.write(Operation::invite_terms(&code, &InviteTerms { max_uses, note })).await?;
     staff.act(event, Operation::invite(&code, until).map_err(ApiError::internal)?).await?;
     json(
@@ -153,6 +154,11 @@ pub(super) async fn pending(staff: &Staff, name: Option<&str>) -> ApiResult {
     json(&found)
 }
 
+/// Responds with the sign-up that has this account id.
+pub(super) async fn one_pending(staff: &Staff, id: &str) -> ApiResult {
+    json(&applicant(&staff.caller, &sign_ups::find(&staff.caller.gateway, id).await?).await)
+}
+
 async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let sign_up = sign_ups::approve(&staff.caller.gateway, &staff.caller.base, &id).await?;
     staff.log(Event::new("approve_account").account(sign_up.key)).await?;
@@ -171,7 +177,8 @@ async fn reject(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResul
 async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
     let (caller, operator) = (&staff.caller, staff.operator());
     session_token(caller)?;
-    let profile = users::find(caller, &id).await?;
+    // A stolen account is suspended first.
+    let AccountView { profile, .. } = operator.admin_query(AdminQuery::Account(users::user_ref(&id)?)).await?;
     staff.check_outranks(&profile)?;
     let (code, until) = (typed_code()?, operator.time_in(RESET_LINK_LIFETIME));
     let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;

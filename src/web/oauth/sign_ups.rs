@@ -49,7 +49,8 @@ pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> 
     Ok(())
 }
 
-async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
+/// A sign-up that awaits approval, by its id in the API.
+pub(crate) async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
     list(gateway).await?.into_iter().find(|sign_up| ids::of_user(sign_up.key) == id).ok_or_else(ApiError::not_found)
 }
 

@@ -13,9 +13,13 @@ const PENDING: &str = "/api/v2/admin/accounts?status=pending";
 async fn an_invite_admits_as_many_users_as_it_says_until_it_is_revoked() {
     let single = start("[people]\nregistration = \"invite\"\n").await;
     let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
-    for form in
-        [json!({"days": 0}), json!({"days": 366}), json!({"max_uses": 1_001}), json!({"email": "a@example.org"})]
-    {
+    for form in [
+        json!({"days": 0}),
+        json!({"days": "soon"}),
+        json!({"days": 366}),
+        json!({"max_uses": 1_001}),
+        json!({"email": "a@example.org"}),
+    ] {
         assert_eq!(ann.post(INVITES, form.clone()).status, 422, "{form}");
     }
     let form = json!({"invite_code": ann.post(INVITES, json!({"max_uses": 2, "note": "choir"})).ok()["code"]});
@@ -75,6 +79,7 @@ async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
         json!(["tea", "b@example.org", false])
     );
     let [first, second] = [first, second].map(|one| format!("/api/v1/admin/accounts/{}", text(&one["id"])));
+    assert_eq!(ann.get(&first).ok()["invite_request"], "tea");
     assert_eq!(cat.post(&format!("{second}/approve"), json!({})).status, 403);
     assert_eq!(ann.post(&format!("{first}/approve"), json!({})).ok()["approved"], true);
     assert!(first.ends_with(&text(&bob.post("hello")["account"]["id"])));

@@ -72,10 +72,12 @@ async fn no_login_by_password_gets_around_the_second_factor() {
     new().log_in("bob", PASSWORD, &recovery[3]).is(429, "too many two-factor codes");
 
     // A reset link from an admin is the way back for a user who has lost everything.
-    let link_of = |user: &mut Browser| format!("/api/gaggle/admin/accounts/{}/reset_link", text(&user.me().ok()["id"]));
-    let (for_ann, for_bob) = (link_of(&mut ann), link_of(&mut bob));
+    let [of_ann, of_bob] = [&mut ann, &mut bob].map(|user| text(&user.me().ok()["id"]));
+    let [for_ann, for_bob] = [&of_ann, &of_bob].map(|id| format!("/api/gaggle/admin/accounts/{id}/reset_link"));
     assert_eq!([bob.post(&for_ann, json!({})).status, ann.post(&for_ann, json!({})).status], [403, 403]);
+    ann.post(&format!("/api/v1/admin/accounts/{of_bob}/action"), json!({"type": "suspend"})).ok();
     let form = json!({"username": "bob", "code": parameter(&text(&ann.post(&for_bob, json!({})).ok()["url"]), "code")});
+    ann.post(&format!("/api/v1/admin/accounts/{of_bob}/unsuspend"), json!({})).ok();
     assert!(!bob.is_logged_in());
     bob.post("/login", form.clone()).ok();
     new().post("/login", form).is(400, "invalid_grant");

@@ -142,7 +142,10 @@ async fn list(
 }
 
 async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    respond(&staff, &find_account(&staff, &id).await?).await
+    match find_account(&staff, &id).await {
+        Err(error) if error.is_not_found() => invites::one_pending(&staff, &id).await,
+        found => respond(&staff, &found?).await,
+    }
 }
 
 async fn respond(staff: &Staff, view: &AccountView) -> ApiResult {
