@@ -8,6 +8,7 @@
 
 mod arguments;
 mod attachments;
+mod audit;
 mod chat;
 mod cluster;
 mod complete;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
+use crate::cli::audit;
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::output::rfc3339;
@@ -13,6 +14,7 @@ use crate::cli::session::Session;
 use crate::cli::verbs::device::{login_link, new_code};
 use crate::client::v2::Operation;
 use crate::client::v2::access::InviteTerms;
+use crate::client::v2::admin_model::Event;
 use crate::client::{AckLevel, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
@@ -72,6 +74,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         let hint = "check it against the output of `gaggle invite`; a recovery code also needs --back NAME";
         Failure::new(failure.kind, format!("nothing was revoked: {text} is not an open invite; {hint}")).hint(hint)
     })?;
+    audit::log(session, Event::new("revoke_invite")).await;
     let except = if ended.lacks_copies() { ", except on hosts that are currently unreachable" } else { "" };
     ended.print(session.output(), json!({"ended": text}), &format!("revoked {text}{except}"))
 }
@@ -97,6 +100,7 @@ async fn invite_back(
     // Somebody else may be logged in, and know the password.
     let shut_out = write(Operation::lockout(person)).await?;
     let mut invited = write(Operation::invite_back(person, &code, until)).await?;
+    audit::log(session, Event::new("create_reset_link").account(person)).await;
     invited.written.copies = invited.written.copies.min(shut_out.written.copies);
     let before = if invited.lacks_copies() {
         format!(
@@ -133,6 +137,7 @@ async fn invite(context: &Context, session: &Session, uses: u32, (until, span): 
     }
     // Whoever is invited may ask any host.
     session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
+    audit::log(session, Event::new("create_invite").detail(format!("uses: {uses}"))).await;
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
     let users = if uses == 1 { "one user".to_owned() } else { format!("{uses} users") };

@@ -6,10 +6,12 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::io::AsyncReadExt;
 
+use crate::cli::audit;
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Acknowledged, Session};
+use crate::client::v2::admin_model::Event;
 use crate::client::v2::{
     Attachment, Collection, MediaFiles, MediaId, Operation, RecordKey, Value, operator_id, shortcode,
 };
@@ -121,7 +123,15 @@ async fn set(
     key: RecordKey<String>,
     value: Value,
 ) -> Result<Acknowledged, Failure> {
-    session.write_anew(Operation::set(collection, key, value), Some(AckLevel::All)).await
+    let event = match (&key, value == Value::Off) {
+        (RecordKey::Tag(name), false) => Event::new("add_emoji").detail(name.as_str()),
+        (RecordKey::Tag(name), true) => Event::new("remove_emoji").detail(name.as_str()),
+        (_, false) => Event::new("change_icon"),
+        (_, true) => Event::new("remove_icon"),
+    };
+    let written = session.write_anew(Operation::set(collection, key, value), Some(AckLevel::All)).await?;
+    audit::log(session, event).await;
+    Ok(written)
 }
 
 /// Rewords the error for removing something that does not exist.

@@ -4,13 +4,17 @@
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::json;
 
+use crate::cli::audit;
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::{PersonVerb, Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, Related, Timeline, Value};
+use crate::client::v2::admin_model::Event;
+use crate::client::v2::{
+    Collection, Operation, PageOf, PostId, PostView, Query, QueryResponse, Related, Timeline, Value,
+};
 use crate::client::{AckLevel, ClientError};
 use crate::error::ErrorCode;
 use crate::limits;
@@ -88,8 +92,7 @@ impl OfPost {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
         let (value, words) = self.undo.value(setting, done);
-        let op = Operation::set_post(setting, post, value);
-        session.write(id, op, ack(setting)).await?.print_post(session.output(), &words)
+        session.write(id, Operation::set_post(setting, post, value), None).await?.print_post(session.output(), &words)
     }
 }
 
@@ -108,14 +111,12 @@ impl OfPerson {
     async fn set(self, session: &Session, setting: Collection, done: &str) -> Result<(), Failure> {
         let (value, words) = self.undo.value(setting, done);
         let op = Operation::set_account(setting, self.name, value);
-        session.write(self.request.id(session.client()), op, ack(setting)).await?.print_person(session.output(), &words)
+        session.write(self.request.id(session.client()), op, None).await?.print_person(session.output(), &words)
     }
 }
 
 /// Operators have no profile that remembers what they have seen. So every host is to know what they did before they go on.
-fn ack(setting: Collection) -> Option<AckLevel> {
-    matches!(setting, Collection::Suspend | Collection::Remove).then_some(AckLevel::All)
-}
+const OPERATOR_ACK: Option<AckLevel> = Some(AckLevel::All);
 
 /// Like a post; the author is notified
 #[derive(Debug, Args)]
@@ -266,13 +267,21 @@ pub(crate) struct Suspend {
 impl Verb for Suspend {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.name {
-            Some(name) => {
-                let arguments = OfPerson { name, undo: self.undo, request: self.request };
-                arguments.set(session, Collection::Suspend, "suspended").await
-            }
+            Some(name) => suspend(session, OfPerson { name, undo: self.undo, request: self.request }).await,
             None => list_suspended(session).await,
         })
     }
+}
+
+async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
+    let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Suspend, "suspended"));
+    let op = Operation::set_account(Collection::Suspend, name.clone(), value);
+    let written = session.write(id.clone(), op, OPERATOR_ACK).await?;
+    // Unlike profiles, relationships include suspended accounts.
+    let account = session.client().relationships(vec![name]).await.ok().and_then(|found| Some(found.first()?.user));
+    let event = Event::new(if undo.undo { "unsuspend_account" } else { "suspend_account" });
+    audit::log_request(session, &id, Event { account, ..event }).await;
+    written.print_person(session.output(), &words)
 }
 
 async fn list_suspended(session: &Session) -> Result<(), Failure> {
@@ -301,10 +310,7 @@ pub(crate) struct Remove {
 impl Verb for Remove {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.post {
-            Some(post) => {
-                let arguments = OfPost { post, undo: self.undo, request: self.request };
-                arguments.set(session, Collection::Remove, "removed").await
-            }
+            Some(post) => remove(session, OfPost { post, undo: self.undo, request: self.request }).await,
             None => {
                 let removed = Timeline::Marked(Collection::Remove);
                 let page = session.timeline(removed, limits::TIMELINE_POSTS_MAX, None).await?;
@@ -312,4 +318,20 @@ impl Verb for Remove {
             }
         })
     }
+}
+
+async fn remove(session: &Session, OfPost { post, undo, request }: OfPost) -> Result<(), Failure> {
+    let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Remove, "removed"));
+    let post = session.post_for(&id, &post).await?;
+    let op = Operation::set_post(Collection::Remove, post.clone(), value.clone());
+    // A post can be read only before its removal, or after it is restored.
+    let before = read(session, &post).await;
+    let written = session.write(id.clone(), op, OPERATOR_ACK).await?;
+    let shown = if undo.undo { read(session, &post).await } else { before };
+    audit::log_request(session, &id, Event::of_removal(&value, shown.as_ref())).await;
+    written.print_post(session.output(), &words)
+}
+
+async fn read(session: &Session, post: &PostId) -> Option<PostView> {
+    session.client().page(Timeline::One(post.clone()), PageOf::Newest { before: None }, 1).await.ok()?.pop()
 }

@@ -65,8 +65,14 @@ impl Staff {
 
     /// Adds an entry to the audit log, for an action that is not a single write.
     pub(crate) async fn log(&self, event: Event) -> ApiResult<()> {
-        self.operator().log_event(&Event { by: Some(self.user), ..event }).await?;
+        let operator = self.operator();
+        operator.log_event(&operator.new_request_id(), &Event { by: Some(self.user), ..event }).await?;
         Ok(())
+    }
+
+    /// Whether the user may decide a case about an account. Only an admin may decide their own: a site may have no other staff.
+    pub(crate) fn may_decide_about(&self, account: UserId) -> bool {
+        account != self.user || self.role == Role::Admin
     }
 
     /// Rejects an action against an account whose role is not lower, which includes the user's own.

@@ -2,6 +2,7 @@
 
 mod invites;
 mod mail;
+mod moderation;
 mod previews;
 mod totp;
 

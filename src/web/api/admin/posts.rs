@@ -1,7 +1,7 @@
 //! Removing posts, and restoring them.
 
 use axum::extract::Path;
-use axum::http::Uri;
+use axum::http::{StatusCode, Uri};
 use axum::routing::{get, put};
 
 use crate::client::v2::admin_model::{AdminQuery, Listing, ModeratedPost};
@@ -9,8 +9,7 @@ use crate::client::v2::{Collection, Operation, PostView, Value};
 use crate::web::api::admin::listing;
 use crate::web::api::common::paging::PageParams;
 use crate::web::entities::status;
-use crate::web::error::ApiResult;
-use crate::web::ids;
+use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
 use crate::web::response::empty_object;
 use crate::web::server::staff::{Event, Moderator, Staff};
@@ -33,21 +32,20 @@ async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<Page
 }
 
 async fn remove(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    set(&staff, &id, "remove_post", Value::On).await
+    set(&staff, &id, Value::On).await
 }
 
 async fn restore(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    set(&staff, &id, "restore_post", Value::Off).await
+    set(&staff, &id, Value::Off).await
 }
 
-async fn set(staff: &Staff, id: &str, action: &str, value: Value) -> ApiResult {
+async fn set(staff: &Staff, id: &str, value: Value) -> ApiResult {
     let query = AdminQuery::Post(staff.user, listing::timestamp(id)?);
     let ModeratedPost { post, .. } = staff.operator().admin_query(query).await?;
-    // Every moderator reads the log, also those outside the post's audience.
-    let event = match post.visibility().is_restricted() {
-        true => Event::new(action),
-        false => Event::new(action).account(post.details.user).detail(ids::of_timestamp(post.details.created)),
-    };
+    if value == Value::Off && !staff.may_decide_about(post.details.user) {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "You cannot restore your own post. Ask an admin"));
+    }
+    let event = Event::of_removal(&value, Some(&post));
     staff.act(event, Operation::set_post(Collection::Remove, post.post_id(), value)).await?;
     Ok(empty_object())
 }

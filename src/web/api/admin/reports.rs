@@ -61,7 +61,8 @@ async fn list(
     };
     let range = listing::range(&params);
     let page: Listing<ReportView> = staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?;
-    let reports = entities(&staff, &page.found).await?;
+    let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
+    let reports = entities(&staff, &visible.cloned().collect::<Vec<_>>()).await?;
     listing::respond(&staff, &uri, (range, &page), &reports)
 }
 
@@ -76,13 +77,13 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
     Ok(reports.iter().map(|(id, report)| admin::report(*id, report, &with)).collect())
 }
 
-/// The report with this id.
+/// The report with this id. Moderators do not see reports about themselves, which name the reporter.
 pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)> {
     let Hlc(id) = listing::timestamp(id)?;
     let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
     let query = AdminQuery::Reports(ReportFilter::default(), TimeRange { before, after, from_oldest: false, limit: 1 });
     let mut page: Listing<ReportView> = staff.operator().admin_query(query).await?;
-    page.found.pop().ok_or_else(ApiError::not_found)
+    page.found.pop().filter(|(_, view)| staff.may_decide_about(view.report.account)).ok_or_else(ApiError::not_found)
 }
 
 async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
