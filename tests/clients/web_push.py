@@ -40,7 +40,8 @@ def fields(header, separator):
 
 def register(name):
     client_id, client_secret = Mastodon.create_app("push", api_base_url=server)
-    Mastodon(client_id, client_secret, api_base_url=server).create_account(name, PASSWORD, f"{name}@example.com", agreement=True)
+    app = Mastodon(client_id, client_secret, api_base_url=server)
+    app.create_account(name, PASSWORD, f"{name}@example.com", agreement=True)
     user = Mastodon(client_id, client_secret, api_base_url=server)
     user.log_in(f"{name}@example.com", PASSWORD)
     return user
@@ -61,9 +62,12 @@ def check_signature(jwt, key):
 def check(encoding):
     user = register(encoding)
     private, auth = ec.generate_private_key(ec.SECP256R1()), os.urandom(16)
-    public = private.public_key().public_bytes(serialization.Encoding.X962, serialization.PublicFormat.UncompressedPoint)
+    public = private.public_key().public_bytes(
+        serialization.Encoding.X962, serialization.PublicFormat.UncompressedPoint
+    )
     keys = {"p256dh": base64.b64encode(public).decode(), "auth": base64.urlsafe_b64encode(auth).decode()}
-    subscription = {"endpoint": f"{origin}/{encoding}", "keys": keys, **({"standard": True} if encoding == "aes128gcm" else {})}
+    standard = {"standard": True} if encoding == "aes128gcm" else {}
+    subscription = {"endpoint": f"{origin}/{encoding}", "keys": keys, **standard}
     url, headers = f"{server}/api/v1/push/subscription", {"Authorization": f"Bearer {user.access_token}"}
     requests.post(url, json={"subscription": subscription}, headers=headers, timeout=PATIENCE).raise_for_status()
     assert user.push_subscription_update(mention_events=True).alerts.mention
@@ -98,7 +102,8 @@ origin = f"http://127.0.0.1:{service.server_port}"
 writer = register("writer")
 # The key exists once the cluster has agreed on its version.
 deadline = time.monotonic() + PATIENCE
-while not (vapid_key := requests.get(f"{server}/api/v2/instance", timeout=PATIENCE).json()["configuration"]["vapid"]["public_key"]):
+instance = f"{server}/api/v2/instance"
+while not (vapid_key := requests.get(instance, timeout=PATIENCE).json()["configuration"]["vapid"]["public_key"]):
     assert time.monotonic() < deadline, "the cluster has no VAPID key"
     time.sleep(0.2)
 check("aesgcm")
