@@ -60,8 +60,12 @@ fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, 
         return Err(Error::Invalid("the file is empty".to_owned()));
     }
     let useful = |delimiter: &u8| {
-        let is_useful = |cell: &String| is_address_title(cell) || is_url(cell) || account(cell).is_some();
-        records(content, *delimiter).filter(|(_, cells)| cells.iter().any(is_useful)).count()
+        // Any word can be a name, so a name alone is the weakest sign of the right delimiter.
+        let weight = |cell: &String| match is_address_title(cell) || is_url(cell) || has_domain(cell) {
+            true => 2,
+            false => usize::from(account(cell).is_some()),
+        };
+        records(content, *delimiter).filter_map(|(_, cells)| cells.iter().map(weight).max()).sum::<usize>()
     };
     // Of equally good delimiters, the last one wins.
     let delimiter = DELIMITERS.into_iter().rev().max_by_key(useful).unwrap_or(b',');
@@ -106,8 +110,7 @@ fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'sta
         Some(word) if TRUE.contains(&word) || FALSE.contains(&word) => Ok(Some(TRUE.contains(&word))),
         Some(_) => Err("an option is neither true nor false"),
     };
-    let has_domain = |cell: &&str| cell.trim_start_matches(['\'', '@']).contains('@') && account(cell).is_some();
-    let address = column("accountaddress").or_else(|| cells.iter().map(String::as_str).rfind(has_domain));
+    let address = column("accountaddress").or_else(|| cells.iter().map(String::as_str).rfind(|cell| has_domain(cell)));
     let mut others = cells.iter().map(String::as_str).filter(|cell| !cell.is_empty() && Some(*cell) != address);
     let title = if kind == ListKind::Lists { others.next().unwrap_or_default() } else { "" };
     let target = address.or_else(|| others.next()).unwrap_or_default();
@@ -139,6 +142,10 @@ fn is_address_title(cell: &str) -> bool {
 
 fn is_url(cell: &str) -> bool {
     (cell.starts_with("https://") || cell.starts_with("http://")) && !cell.contains([',', ';', '\t', '|', ' '])
+}
+
+fn has_domain(cell: &str) -> bool {
+    cell.trim_start_matches(['\'', '@']).contains('@') && account(cell).is_some()
 }
 
 /// The name in `ann`, `@ann` or `ann@social.example`. Spreadsheets put an apostrophe before `@`.
