@@ -40,7 +40,9 @@ impl Batch {
                     }
                 }
                 Event::Delete { post } => drop(batch.deletes.insert(post)),
-                Event::Set { setting, person, post, value, .. } if setting.is_public() && !setting.holds_media() => {
+                Event::Set { setting, person, post, tag, value, .. }
+                    if setting.is_public() && !setting.holds_media() =>
+                {
                     let value = match value {
                         RecordValue::Toggle(is_on) => is_on.then(|| "on".to_owned()),
                         RecordValue::Text(text) => Some(text.to_string()),
@@ -48,7 +50,7 @@ impl Batch {
                     };
                     let relation = serde_json::to_value(setting).unwrap_or_default();
                     let relation = relation.as_str().unwrap_or_default().to_owned();
-                    let about = person.or(post).unwrap_or_default();
+                    let about = person.or(post).or(tag.map(String::from)).unwrap_or_default();
                     let last = batch.relations.entry((user, relation, about)).or_default();
                     if last.1 <= at {
                         *last = (value, at);
@@ -110,6 +112,16 @@ impl Batch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_featured_hashtag_has_its_own_row() {
+        let line = |tag: &str| {
+            let event = format!(r#""kind":"set","setting":"featured_tag","tag":"{tag}","value":true"#);
+            Line::parse(&format!(r#"{{"v":4,"id":"a",{event}}}"#)).unwrap()
+        };
+        let subjects = Batch::of(["cake", "tea"].map(line)).relations.into_keys().map(|(_, _, about)| about);
+        assert_eq!(subjects.collect::<Vec<_>>(), ["cake", "tea"]);
+    }
 
     /// A merge can reveal that another account had the name first.
     #[test]
