@@ -79,7 +79,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
         Rank::Operator => link.widen(),
     }
-    let opened = Event::ClientOpened { client, key, rank, addr, frames, usage: link.usage() };
+    let opened = Event::ClientOpened { client, key, rank, addr, version, frames, usage: link.usage() };
     if shared.client_events.send(opened).await.is_err() {
         return end(CloseCode::Goodbye);
     }

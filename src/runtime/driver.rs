@@ -97,6 +97,8 @@ struct Client {
     key: Option<PublicKey>,
     rank: Rank,
     addr: IpAddr,
+    /// The wire version of its connection.
+    version: u16,
     /// Whom its key speaks for, and until when that is believed.
     person: Option<(UserId, Instant)>,
 }
@@ -252,8 +254,9 @@ impl Driver {
                 // anyway.
                 let _ = self.channels.watcher.try_send(Command::Look);
             }
-            Event::ClientOpened { client, key, rank, addr, frames, usage } => {
-                self.clients.insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, person: None });
+            Event::ClientOpened { client, key, rank, addr, version, frames, usage } => {
+                self.clients
+                    .insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, version, person: None });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
             Event::Request { client, request, permit } => {
@@ -354,7 +357,7 @@ impl Driver {
         match output {
             Output::Send { to, message } => self.next.extend(self.channels.links.send(to, &message)),
             Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
-            Output::Reply { client, frame } => self.reply(client, &frame),
+            Output::Reply { client, frame } => self.reply(client, &frame.for_version(self.version_of(client))),
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
                 // Others have served meanwhile.
@@ -421,6 +424,10 @@ impl Driver {
         }
     }
 
+    fn version_of(&self, id: ClientId) -> u16 {
+        self.clients.get(&id).map_or(crate::wire::VERSION, |client| client.version)
+    }
+
     fn reply(&mut self, id: ClientId, frame: &ServerFrame) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         if matches!(frame, ServerFrame::Response { .. }) {
@@ -460,8 +467,8 @@ impl Driver {
     }
 
     fn feed(&mut self, feed: FeedId, frame: FeedFrame) {
-        let Some((_, frames)) = self.feeds.get(&feed) else { return };
-        if frames.try_send(frame).is_err() {
+        let Some((client, frames)) = self.feeds.get(&feed) else { return };
+        if frames.try_send(frame.for_version(self.version_of(*client))).is_err() {
             self.feeds.remove(&feed);
             self.next.push_back(Input::FeedClosed { feed });
         }

@@ -51,6 +51,8 @@ pub(super) enum Event {
         rank: Rank,
         /// Where it comes from.
         addr: IpAddr,
+        /// The wire version of its connection.
+        version: u16,
         /// Where its replies go. Dropping this ends the connection.
         frames: FrameSender,
         /// The memory that it is charged for.

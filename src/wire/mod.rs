@@ -7,6 +7,7 @@
 //! the rule. Golden bytes guard the forms that `golden.rs` lists.
 
 pub mod client;
+mod downgrade;
 pub(crate) mod files;
 pub mod frame;
 pub mod health;

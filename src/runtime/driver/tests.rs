@@ -71,6 +71,7 @@ impl Rig {
             key: Some(KEY),
             rank,
             addr: addr.into(),
+            version: crate::wire::VERSION,
             frames,
             usage: Arc::default(),
         });
