@@ -26,6 +26,9 @@ const _: () = assert!(IN_FLIGHT_MAX < limits::CLIENT_REQUESTS_MAX);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Retries of a write that needs a newer cluster version. A new cluster takes a few seconds to agree on its version.
 const UPGRADE_RETRIES_MAX: u32 = 15;
+/// An account's record in the second collection counts only if it is later than one in the first.
+const ORDERED: [[Collection; 2]; 2] =
+    [[Collection::Follow, Collection::ListMember], [Collection::Mute, Collection::MuteOptions]];
 
 /// The result of an import that ran to the end of its valid input.
 #[derive(Debug, Default)]
@@ -207,7 +210,12 @@ fn conflict(one: &Request, other: &Request) -> bool {
     match (&one.op, &other.op) {
         (Operation::Record(a), Operation::Record(b)) => {
             let is_same_record = (one.key, a.collection, &a.key) == (other.key, b.collection, &b.key);
-            is_same_record || decides_follow(one, a, b) || decides_follow(other, b, a)
+            let is_ordered = |pair| ORDERED.contains(&pair) && one.key == other.key;
+            is_same_record
+                || is_ordered([a.collection, b.collection])
+                || is_ordered([b.collection, a.collection])
+                || decides_follow(one, a, b)
+                || decides_follow(other, b, a)
         }
         (Operation::Revision(a), Operation::Revision(b)) => one.key == other.key && a.post == b.post,
         (_, _) => false,
@@ -270,5 +278,8 @@ mod tests {
         }
         assert!(conflict(&follows_ann, &by(bob, Operation::unfollow(name(ann)))));
         assert!(!conflict(&follows_ann, &by(cat, Operation::follow(name(ann)))));
+        let member =
+            |key| by(key, Operation::set(Collection::ListMember, RecordKey::Id(UserId::default()), Value::Off));
+        assert!(conflict(&follows_ann, &member(bob)) && !conflict(&follows_ann, &member(cat)));
     }
 }

@@ -24,10 +24,11 @@ use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::{NewPost, PostId};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, operator_id};
+use crate::social::model::references;
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
-use crate::social::{graph, moderation, records};
+use crate::social::{graph, moderation, records, scheduled};
 use crate::time::{Hlc, Wall, micros};
 
 /// A write request, before it has a place in any log.
@@ -182,7 +183,9 @@ fn placed(cx: Context<'_>, op: &Operation, entry: NextEntry) -> Result<Payload, 
 fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
     match op {
         Operation::Register(login) => register::admit(cx, login).map(Payload::Register),
-        Operation::Post(post) => publish::admit(cx, post).map(Payload::Post),
+        Operation::Post(post) => {
+            scheduled::check_publication(cx).and_then(|()| publish::admit(cx, post)).map(Payload::Post)
+        }
         Operation::Record(record) if enrolment::is_enrolment(cx, record) => {
             enrolment::admit(cx, record).map(Payload::Record)
         }
@@ -260,15 +263,18 @@ fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
     }
 }
 
-/// An imported request with the ids that it and its post have in this cluster.
+/// An imported request with the ids that it and its posts have in this cluster.
 fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRequest {
     let local =
         |user, id: &RequestId| request_age::imported(id, |id| RequestRow::<Payload>::get(rows, user, id).is_some());
+    let localize = |post: &mut PostId| post.request = local(post.author, &post.request);
     if let Some(post) = referenced_post(&mut request.op) {
-        post.request = local(post.author, &post.request);
+        localize(post);
     }
     if let Operation::Post(NewPost { quote: Some(quoted), .. }) = &mut request.op {
-        quoted.request = local(quoted.author, &quoted.request);
+        localize(quoted);
+    } else if let Operation::Record(record) = &mut request.op {
+        references::change_posts(record.collection, &mut record.value, localize);
     }
     // A revision is removed with its post, whatever its own id is.
     if !matches!(request.op, Operation::Revision(_)) {

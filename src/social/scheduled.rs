@@ -8,8 +8,9 @@ use crate::limits;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{ScheduledPost, Task, scheduled_key};
-use crate::social::model::post::PostId;
+use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::{RecordKey, Value};
+use crate::social::posts::publish;
 use crate::social::tables::{jobs, posts};
 use crate::time::micros;
 
@@ -43,6 +44,10 @@ pub(crate) fn check_record(cx: Context<'_>, key: UserId, value: &Value) -> Resul
         return check_due(cx, key);
     }
     let Value::Typed(bytes) = value else { return Ok(()) };
+    if let Some(ScheduledPost { post, .. }) = value.get() {
+        // A gateway leaves the visibility open only for a reply to a restricted post.
+        publish::check_embeds(cx, &post, post.visibility.unwrap_or(Visibility::Private))?;
+    }
     // A failure and a timestamp may be added later.
     if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > limits::LARGE_RECORD_BYTES_MAX {
         return Err(bad_request("this post is too long to be scheduled: shorten it"));

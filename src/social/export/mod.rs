@@ -17,6 +17,7 @@ use crate::replica::rows::{self, Rows};
 use crate::social::model::collection::Collection;
 use crate::social::model::export::{ExportCursor, ExportItem, TablePlace};
 use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::personal::{FilterRule, ListMember};
 use crate::social::model::post::{Audience, Revision};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
@@ -24,7 +25,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
-use crate::social::viewer::Viewer;
+use crate::social::viewer::{Follows, Viewer};
 use crate::social::{moderation, timelines};
 use crate::time::Hlc;
 
@@ -77,6 +78,10 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
 fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
     match payload {
         Payload::Post(post) => post.extension.audience.clone(),
+        Payload::Record(Record { collection: Collection::FilterRule, value, .. }) => match value.get()? {
+            FilterRule::Post(post, _) => posts::audience(rows, &post),
+            FilterRule::Keyword(..) => None,
+        },
         Payload::Revision(Revision { post, .. }) | Payload::Record(Record { key: RecordKey::Post(post), .. }) => {
             posts::audience(rows, post)
         }
@@ -107,18 +112,15 @@ impl Page<'_> {
         else {
             return;
         };
-        // The files of a deleted account are collected, so an export could not include them.
-        if !payload.media_files().is_empty() && moderation::check_not_deleted(view.rows, user).is_err() {
-            return;
-        }
-        // Only its author may know of a post that is not published.
-        if matches!(&payload, Payload::Record(record) if record.collection.is_scheduled())
-            && (self.viewer.scope == Scope::Unrestricted || moderation::check_not_deleted(view.rows, user).is_err())
-        {
+        // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
+        let ends_with_account = !payload.media_files().is_empty()
+            || matches!(&payload, Payload::Record(record) if record.since() >= limits::VERSION_7);
+        if ends_with_account && moderation::check_not_deleted(view.rows, user).is_err() {
             return;
         }
         if self.viewer.scope == Scope::Unrestricted
-            && matches!(&payload, Payload::Record(record) if record.collection.is_confidential())
+            && let Payload::Record(Record { collection, .. }) = &payload
+            && (collection.is_scheduled() || collection.is_confidential())
         {
             return;
         }
@@ -157,13 +159,23 @@ impl Page<'_> {
         });
     }
 
-    /// Whether an account has since replaced or cleared this value about itself, or this picture. No reader sees it any more.
+    /// Whether a later write has replaced, cleared or ended this value. No reader sees it any more.
     fn is_replaced(&self, at: Hlc, user: UserId, payload: &Payload) -> bool {
-        let Payload::Record(Record { collection, key, value: Value::Text(_) | Value::Typed(_) }) = payload else {
+        let Payload::Record(Record { collection, key, value: value @ (Value::Text(_) | Value::Typed(_)) }) = payload
+        else {
             return false;
         };
-        (*key == RecordKey::Own || collection.holds_media() || collection.is_scheduled())
-            && records::last(self.viewer.view.rows, user, *collection, key).is_some_and(|(last, _)| last.hlc > at)
+        let view = self.viewer.view;
+        let has_later =
+            |collection| records::last(view.rows, user, collection, key).is_some_and(|(last, _)| last.hlc > at);
+        // These count only after their mute or follow, and the tables do not keep that order for an import.
+        let has_ended = if *collection == Collection::ListMember {
+            let followed = |member: ListMember| Follows::new(view).requested_at(user, member.account);
+            value.get().and_then(followed).is_some_and(|since| since.hlc > at)
+        } else {
+            *collection == Collection::MuteOptions && has_later(Collection::Mute)
+        };
+        has_ended || has_later(*collection)
     }
 
     fn read_log(&mut self, cursor: &mut ExportCursor) {

@@ -60,6 +60,8 @@ fn pass_of(view: View<'_>, item: &Item, payload: &Payload) -> Pass {
         (_, RecordKey::Post(_)) => Pass::PostToggles,
         (Collection::Locked | Collection::FollowApproval, _) => Pass::Locks,
         (Collection::Follow, RecordKey::Account(followee)) if is_pending(*followee) => Pass::FollowRequests,
+        // A membership counts only after its follow, which may be pending.
+        (Collection::ListMember, _) => Pass::FollowRequests,
         (_, _) => Pass::Relations,
     }
 }

@@ -3,18 +3,18 @@
 use super::embeds;
 use super::push;
 use crate::replica::payload::Payload as _;
-use crate::social::model::job::Job;
+use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::Entry;
 use crate::social::tables::view::View;
 
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
-    let mut jobs = Vec::new();
-    // An imported post is not news.
+    let mut jobs = embeds::jobs(view, entry);
     if entry.payload.backdated().is_some() {
-        return jobs;
+        // An imported post is not news, but its poll must end.
+        jobs.retain(|job| matches!(job.task, Task::EndPoll(..)));
+    } else {
+        jobs.extend(push::jobs(view, entry));
     }
-    jobs.extend(embeds::jobs(view, entry));
-    jobs.extend(push::jobs(view, entry));
     jobs
 }

@@ -24,6 +24,7 @@ pub(crate) mod preview;
 pub(crate) mod query;
 pub(crate) mod quote;
 pub(crate) mod record;
+pub(crate) mod references;
 pub(crate) mod response;
 pub(crate) mod site;
 pub(crate) mod tagged;

@@ -20,13 +20,12 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
+use crate::social::uploads;
 use crate::social::viewer::{Viewer, unknown_post};
-use crate::social::{scheduled, uploads};
 use crate::time::Hlc;
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
-    scheduled::check_publication(cx)?;
     // The parent of an imported post may be gone.
     let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
     parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
@@ -48,12 +47,20 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post)?;
     post.check(cx.user).map_err(bad_request)?;
-    request.poll.as_deref().map_or(Ok(()), |poll| polls::check_new(cx, poll, Hlc::at(cx.wall)))?;
-    // The post that an imported one quotes may be gone, or have another policy by now.
-    let quoted = request.quote.as_ref().filter(|_| !cx.is_import());
-    quoted.map_or(Ok(()), |quoted| quotes::check(cx, quoted, visibility))?;
+    check_embeds(cx, request, visibility)?;
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
+}
+
+/// Rejects a poll or a quote that a new post with this visibility may not have.
+pub(crate) fn check_embeds(cx: Context<'_>, request: &NewPost, visibility: Visibility) -> Result<(), Refusal> {
+    if let Some(poll) = request.poll.as_deref() {
+        poll.check().map_err(bad_request)?;
+        polls::check_new(cx, poll, Hlc::at(cx.wall))?;
+    }
+    // The post that an imported one quotes may be gone, or have another policy by now.
+    let quoted = request.quote.as_ref().filter(|_| !cx.is_import());
+    quoted.map_or(Ok(()), |quoted| quotes::check(cx, quoted, visibility))
 }
 
 /// Rejects a post of a version 1 client, which is always public, if the account's posts are restricted by default.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
-use super::embeds;
+use super::{embeds, mutes};
 use crate::id::{Seq, UserId, VersionVector};
 use crate::limits;
 use crate::replica::keys::Timestamp;
@@ -103,8 +103,8 @@ impl Viewer<'_> {
         if let Some(inner) = &mut post.details.quote {
             inner.post = None;
         }
-        let has = |collection| self.view.is_on(self.user, collection, &RecordKey::Account(post.details.user));
-        let state = match (has(Collection::Block), has(Collection::Mute)) {
+        let is_blocked = self.view.is_on(self.user, Collection::Block, &RecordKey::Account(post.details.user));
+        let state = match (is_blocked, mutes::hides_posts(self.view, self.user, post.details.user)) {
             (true, _) => QuoteState::BlockedAccount,
             (false, true) => QuoteState::MutedAccount,
             (false, false) => QuoteState::Accepted,
