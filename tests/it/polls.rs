@@ -71,7 +71,10 @@ fn check_voting([ann, bob, cat]: &[App; 3]) {
     let long = "x".repeat(101);
     let many: Value = (0..11).map(|number| number.to_string()).collect();
     for options in [json!(["a"]), json!(["a", " a "]), json!(["a", long]), many] {
-        assert_eq!(try_post(ann, &ask(options.clone(), 600)), 422, "{options}");
+        let mut body = ask(options.clone(), 600);
+        assert_eq!(try_post(ann, &body), 422, "{options}");
+        body["scheduled_at"] = "2090-01-01T00:00:00Z".into();
+        assert_eq!(try_post(ann, &body), 422, "scheduled: {options}");
     }
     assert_eq!([0, 2_629_748].map(|seconds| try_post(ann, &ask(json!(["a", "b"]), seconds))), [422; 2]);
 
@@ -136,6 +139,7 @@ fn check_ending([ann, bob, cat]: &[App; 3]) {
 
 fn check_quotes([ann, bob, cat]: &[App; 3]) {
     let quoting = |status: &Value, visibility: &str| json!({"status": "look", "quoted_status_id": status["id"], "visibility": visibility});
+    assert_eq!(ann.get("/api/v2/instance")["api_versions"]["mastodon"], 7, "apps offer no quotes below it");
     let original = post(ann, &json!({"status": "quotable"}));
     assert_eq!(bob.get(&path(&original, ""))["quote_approval"]["current_user"], "automatic");
     let quote = post(bob, &quoting(&original, "public"));
@@ -157,6 +161,9 @@ fn check_quotes([ann, bob, cat]: &[App; 3]) {
     assert_eq!([bob, cat].map(|user| try_post(user, &quoting(&original, "direct"))), [200, 422]);
     let closed = post(ann, &json!({"status": "mine", "quote_approval_policy": "nobody"}));
     assert_eq!([bob, ann].map(|user| try_post(user, &quoting(&closed, "public"))), [422, 200]);
+
+    let later = json!({"status": "look", "quoted_status_id": closed["id"], "scheduled_at": "2090-01-01T00:00:00Z"});
+    assert_eq!([bob, ann].map(|user| try_post(user, &later)), [422, 200]);
 
     let revoke = path(&original, &format!("/quotes/{}/revoke", text(&quote["id"])));
     assert_eq!(cat.ask("POST", &revoke, "").0, 404);

@@ -20,6 +20,8 @@ use crate::{limits, media};
 
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
+/// Apps offer quotes from API version 7 on. Version 8 would need `/api/v1/profile`.
+const API_VERSION: u32 = 7;
 const DESCRIPTION: &str = "A microblog that does not go down. It supports posts of up to 1,000 characters, replies, boosts, \
      hashtags, pictures, video, polls, quotes, followers-only posts and direct messages.";
 const PRIVACY: &str = "can see your public and unlisted posts, follows, likes and boosts. Followers-only posts are shown \
@@ -204,7 +206,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
             "min_age": null,
             "url": null,
         },
-        "api_versions": {"mastodon": 2},
+        "api_versions": {"mastodon": API_VERSION},
         "wrapstodon": null,
         "contact": {"email": contact(&visitor, &info), "account": contact_account},
         "rules": site::rules(&info),
