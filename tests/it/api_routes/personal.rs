@@ -127,6 +127,8 @@ fn check_follows_and_mutes(ann: &App, bob: &App, cat: &App) {
     assert!(!home_has(ann, &mention) && newest(ann)["status"]["id"] == mention);
     assert_eq!(relate(ann, cat, "mute", "")["muting_notifications"], true);
     assert_ne!(newest(ann)["status"]["id"], mention);
+    let end = relate(ann, cat, "mute", "duration=9999")["muting_expires_at"].clone();
+    assert!(end.is_string() && ann.get("/api/v1/mutes")[0]["mute_expires_at"] == end, "{end}");
     relate(ann, cat, "mute", "duration=1");
     let deadline = Instant::now() + PATIENCE;
     while !home_has(ann, &act(cat, "statuses", "status=back")) {

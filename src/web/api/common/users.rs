@@ -3,12 +3,13 @@
 use axum::http::Uri;
 
 use crate::client::v2::personal::{AccountOptions, PersonalQuery};
-use crate::client::v2::{Profile, Query, QueryResponse, Related, Relationship};
+use crate::client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
 use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::web::entities::account::account;
+use crate::web::entities::dates::expiry;
 use crate::web::entities::relationship::relationship;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
@@ -92,7 +93,24 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     }
     let links = page.links(&found);
     let profiles: Vec<Profile> = found.into_iter().map(|(_, profile)| profile).collect();
-    Ok(with_links(accounts_response(caller, &profiles).await?, caller, uri, links))
+    let response = match matches!(accounts, Related::Of(None, Collection::Mute)) {
+        true => muted_response(caller, &profiles).await?,
+        false => accounts_response(caller, &profiles).await?,
+    };
+    Ok(with_links(response, caller, uri, links))
+}
+
+/// Responds with `MutedAccount` entities, which say when each mute ends.
+async fn muted_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
+    let query = PersonalQuery::AccountOptions(profiles.iter().map(|profile| profile.user).collect());
+    let options: Vec<AccountOptions> = caller.client.personal(query).await?;
+    let site = caller.gateway.site().await;
+    let entity = |(index, profile): (usize, &Profile)| {
+        let mut entity = account(profile, &caller.base, &site);
+        entity["mute_expires_at"] = serde_json::json!(expiry(options.get(index).and_then(|one| one.mute.expires)));
+        entity
+    };
+    json(&profiles.iter().enumerate().map(entity).collect::<Vec<_>>())
 }
 
 /// [`related_response`] before cluster version 6. The list is ordered by account id, and can only be read downwards.
