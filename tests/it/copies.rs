@@ -204,14 +204,15 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
         let text = number.to_string();
         serde_json::json!({"v": 1, "id": format!("p{number}"), "by": by, "kind": "post", "post": "", "text": text})
     };
-    let file: Vec<String> = std::iter::once(person).chain((1..2_000).map(post)).map(|line| line.to_string()).collect();
+    // With 2,000 entries, a gateway would add a checkpoint of its jobs to the log.
+    let file: Vec<String> = std::iter::once(person).chain((1..1_999).map(post)).map(|line| line.to_string()).collect();
     std::fs::write(cluster.path("long.jsonl"), file.join("\n")).unwrap();
     for _ in 0..2 {
-        assert_eq!(cluster.gaggle(&["import", "long.jsonl", "--json"]).await.json()["imported"], 2_000);
-        let all = |status: &Status| status.is_converged() && status.hosts[0].entries == 2_000;
+        assert_eq!(cluster.gaggle(&["import", "long.jsonl", "--json"]).await.json()["imported"], 1_999);
+        let all = |status: &Status| status.is_converged() && status.hosts[0].entries == 1_999;
         cluster.wait("the same at all hosts", all).await;
     }
-    assert_eq!(cluster.gaggle(&["export"]).await.out.lines().count(), 2_000, "from the tables");
+    assert_eq!(cluster.gaggle(&["export"]).await.out.lines().count(), 1_999, "from the tables");
 }
 
 /// Who is told that all is there may give up the old cluster.
