@@ -114,7 +114,9 @@ impl Page {
     }
 
     fn click(&self, selector: &str) {
-        self.send(&format!("{}/click", self.wait_for(selector)), &json!({}));
+        let element = self.wait_for(selector);
+        self.uncover(selector);
+        self.send(&format!("{element}/click"), &json!({}));
     }
 
     fn write(&self, selector: &str, text: &str) {

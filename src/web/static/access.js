@@ -2,19 +2,18 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, getAll, post, remove } from "./api.js";
-import { Archives } from "./archives.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
+import { icon } from "./icons.js";
 import { SingleKeys } from "./keys.js";
 import { leaving, logOut, me, setLeaving } from "./me.js";
+import { onDemand } from "./on-demand.js";
 import { TAKEN_OVER, deliver } from "./outbox.js";
 import { nameOf, relate } from "./people.js";
 import { notice } from "./posts.js";
 import { PrivacySettings } from "./privacy.js";
 import { ProfilePictures } from "./profile-pictures.js";
 import { go } from "./router.js";
-import { Save } from "./save.js";
-import { PushSettings } from "./schedule.js";
-import { fullTime } from "./time.js";
+import { fullTime, shortTime } from "./time.js";
 import { Top } from "./top.js";
 
 const NOT_EVERYWHERE =
@@ -179,7 +178,7 @@ function Silenced({ title, list, action, text }) {
     html`<li key=${account.id}>
       <div>
         <a href="/@${account.acct}"><b>${nameOf(account)}</b></a>
-        <p class="acct">@${account.acct}</p>
+        <p class="acct">@${account.acct}${account.mute_expires_at && ` · Until ${shortTime(account.mute_expires_at)}`}</p>
       </div>
       <button class="quiet-button" aria-label=${`${text} ${account.acct}`} onClick=${() => end(account)}>${text}</button>
     </li>`;
@@ -248,12 +247,25 @@ function End({ hasPassword }) {
 
 const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
 
+const Archives = onDemand(() => import("./archives/view.js"));
+const Push = onDemand(() => import("./push.js"));
+const Security = onDemand(() => import("./security.js"));
+
+/** The titles of the groups of settings, in their order. */
+const GROUPS = { privacy: "Privacy", notifications: "Notifications", reading: "Reading", security: "Security", data: "Import and export" };
+
+const Group = ({ name, children }) => html`<div class="group" id="settings-${name}" role="group" aria-label=${GROUPS[name]} tabindex="-1">${children}</div>`;
+
+function showGroup(name) {
+  const group = document.getElementById(`settings-${name}`);
+  group.scrollIntoView();
+  group.focus({ preventScroll: true });
+}
+
 export function Settings() {
   const [access, setAccess] = useState(null);
   const [error, setError] = useState("");
   const [isPartly, setPartly] = useState(false);
-  const [security, setSecurity] = useState(null);
-  useEffect(() => void import("./security.js").then(setSecurity, () => {}), []);
   const read = () => readAccess().then(setAccess, (refusal) => setError(refusal.message));
   useEffect(() => void read(), []);
   const onRevoke = async ({ id }) => {
@@ -271,42 +283,55 @@ export function Settings() {
     confirm("Revoke all other sessions and apps? They will have to log in again.", "Revoke", () => Promise.all(others.map(onRevoke)));
   return html`
     <${Top} title="Settings" hasBack />
-    <section class="settings"><h2>Avatar and header</h2><${ProfilePictures} /></section>
-    <${PrivacySettings} />
+    <nav class="sections" aria-label="Settings">
+      ${Object.entries(GROUPS).map(([name, title]) => html`<button onClick=${() => showGroup(name)}>${title}</button>`)}
+    </nav>
     ${error && html`<p class="empty" role="alert">${error}</p>`}
-    ${
-      access &&
-      html`<section class="settings">
-          <h2>Password</h2>
-          <p>
-            ${access.password ? "Use your password to log in on the web and in apps." : "Set a password to log in on other devices and in apps."}
-          </p>
-          <${PasswordForm} action=${access.password ? "Change password" : "Set password"} hasPassword=${access.password} onDone=${onPassword} />
-        </section>
-        ${security && html`<${security.default} access=${access} onChange=${read} />`}
-        <section class="settings">
-          <h2>Sessions and apps</h2>
-          <p>These browsers, apps and devices have access to your account.</p>
-          ${isPartly && html`<p role="alert" ref=${bringIntoView}>${NOT_EVERYWHERE}</p>`}
-          <ul class="devices">
-            ${inOrder(access.devices).map((device) => html`<${Device} key=${device.id} device=${device} onRevoke=${onRevoke} />`)}
-          </ul>
-          ${
-            others.length > 1 &&
-            html`<button class="quiet-button" data-action="revoke-all" onClick=${endAll}>Revoke all others</button>`
-          }
-        </section>`
-    }
-    <section class="settings">
-      <h2>Keyboard shortcuts</h2>
-      <${SingleKeys} />
-      <p>Turn this off if you use speech input or trigger shortcuts by accident. This setting applies to this browser only.</p>
-    </section>
-    <${PushSettings} />
-    <${Hashtags} />
-    <${Silenced} title="Muted users" list="mutes" action="unmute" text="Unmute" />
-    <${Silenced} title="Blocked users" list="blocks" action="unblock" text="Unblock" />
-    <${Contact} />
-    ${access && html`<${Archives} /><${Save} /><${End} hasPassword=${access.password} />`}
+    <section class="settings"><h2>Avatar and header</h2><${ProfilePictures} /></section>
+    <${Group} name="privacy">
+      <${PrivacySettings} />
+      <${Silenced} title="Muted users" list="mutes" action="unmute" text="Unmute" />
+      <${Silenced} title="Blocked users" list="blocks" action="unblock" text="Unblock" />
+    <//>
+    <${Group} name="notifications">
+      <${Push} />
+      <a class="view-link" href="/notifications/requests">${icon("filter")} Choose who can notify you</a>
+    <//>
+    <${Group} name="reading">
+      <section class="settings">
+        <h2>Keyboard shortcuts</h2>
+        <${SingleKeys} />
+        <p>Turn this off if you use speech input or trigger shortcuts by accident. This setting applies to this browser only.</p>
+      </section>
+      <${Hashtags} />
+      <a class="view-link" href="/filters">${icon("filter")} Filter posts by words</a>
+    <//>
+    <${Group} name="security">
+      ${
+        access &&
+        html`<section class="settings">
+            <h2>Password</h2>
+            <p>
+              ${access.password ? "Use your password to log in on the web and in apps." : "Set a password to log in on other devices and in apps."}
+            </p>
+            <${PasswordForm} action=${access.password ? "Change password" : "Set password"} hasPassword=${access.password} onDone=${onPassword} />
+          </section>
+          <${Security} access=${access} onChange=${read} />
+          <section class="settings">
+            <h2>Sessions and apps</h2>
+            <p>These browsers, apps and devices have access to your account.</p>
+            ${isPartly && html`<p role="alert" ref=${bringIntoView}>${NOT_EVERYWHERE}</p>`}
+            <ul class="devices">
+              ${inOrder(access.devices).map((device) => html`<${Device} key=${device.id} device=${device} onRevoke=${onRevoke} />`)}
+            </ul>
+            ${
+              others.length > 1 &&
+              html`<button class="quiet-button" data-action="revoke-all" onClick=${endAll}>Revoke all others</button>`
+            }
+          </section>`
+      }
+      <${Contact} />
+    <//>
+    <${Group} name="data"><${Archives} />${access && html`<${End} hasPassword=${access.password} />`}<//>
   `;
 }

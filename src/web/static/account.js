@@ -6,19 +6,24 @@ import { Menu } from "./dialog.js";
 import { go } from "./router.js";
 import { isStaff } from "./site.js";
 
-const ITEMS = [
+const OWN = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],
   ["like", "Likes", () => go("/favourites")],
   ["list", "Lists", () => go("/lists")],
-  ["mute", "Filters", () => go("/filters")],
   ["clock", "Scheduled posts", () => go("/scheduled")],
   ["user", "Follow requests", () => go("/follow_requests")],
-  ["mesh", "Cluster status", () => go("/mesh")],
+  null,
+  ["filter", "Filters", () => go("/filters")],
   ["settings", "Settings", () => go("/settings")],
-  ["info", "About this site", () => go("/about")],
-  ["logout", "Log out", leave],
 ];
 
 const ADMIN = ["shield", "Administration", () => go("/admin")];
 
-export const AccountMenu = () => html`<${Menu} label="Account menu" items=${isStaff() ? [ADMIN, ...ITEMS] : ITEMS} />`;
+const SITE = [
+  null,
+  ["info", "About this site", () => go("/about")],
+  ["mesh", "Cluster status", () => go("/mesh")],
+  ["logout", "Log out", leave],
+];
+
+export const AccountMenu = () => html`<${Menu} label="Account menu" items=${[...OWN, ...(isStaff() ? [ADMIN] : []), ...SITE]} />`;

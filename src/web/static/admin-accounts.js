@@ -4,9 +4,9 @@ import { html, useState } from "./vendor/preact-htm.js";
 import { askForResetLink } from "./admin-invites.js";
 import { Action, Listing, attempt } from "./admin-parts.js";
 import { post, put, query, remove } from "./api.js";
-import { closeDialog, openDialog, useForm } from "./dialog.js";
+import { Menu, closeDialog, openDialog, useForm } from "./dialog.js";
 import { me } from "./me.js";
-import { richNameOf } from "./people.js";
+import { Avatar, richNameOf } from "./people.js";
 import { notice } from "./posts.js";
 import { place } from "./router.js";
 import { focusTitle, isAdmin } from "./site.js";
@@ -45,18 +45,25 @@ function SuspendForm({ of: { id, username }, reportId, onChange }) {
   </form>`;
 }
 
+/** @type {(props: AccountProps) => void} */
+const askToSuspend = (props) => openDialog(`Suspend @${props.of.username}?`, () => html`<${SuspendForm} ...${props} />`);
+
+/** @type {(account: AdminAccount) => Promise<unknown>} */
+const unsuspend = ({ id }) => post(`/api/v1/admin/accounts/${id}/unsuspend`);
+
+/** @type {(account: AdminAccount) => boolean} */
+const outranks = (account) => rankOf(account) < rankOf(me.value);
+
 /**
  * Suspends an account or ends its suspension, if the user's role allows that.
  * @param {AccountProps} props
  */
 export function SuspendButton(props) {
-  const { id, username, suspended } = props.of;
-  if (rankOf(props.of) >= rankOf(me.value)) return null;
-  const unsuspend = () => post(`/api/v1/admin/accounts/${id}/unsuspend`);
-  const ask = () => openDialog(`Suspend @${username}?`, () => html`<${SuspendForm} ...${props} />`);
+  const { username, suspended } = props.of;
+  if (!outranks(props.of)) return null;
   return suspended
-    ? html`<${Action} name="unsuspend" send=${unsuspend} done=${`@${username} is active again.`} onDone=${props.onChange}>Unsuspend @${username}<//>`
-    : html`<button class="quiet-button" data-action="suspend" onClick=${ask}>Suspend @${username}</button>`;
+    ? html`<${Action} name="unsuspend" send=${() => unsuspend(props.of)} done=${`@${username} is active again.`} onDone=${props.onChange}>Unsuspend @${username}<//>`
+    : html`<button class="quiet-button" data-action="suspend" onClick=${() => askToSuspend(props)}>Suspend @${username}</button>`;
 }
 
 /** @param {AccountProps} props */
@@ -77,27 +84,34 @@ function RoleForm({ of: { id, username, role }, onChange }) {
   </form>`;
 }
 
-/** @type {(account: AdminAccount, reload: () => unknown) => unknown[]} The buttons of an account's row. */
-const actionsOf = (account, reload) => {
-  const askRole = () => openDialog(`Role of @${account.username}`, () => html`<${RoleForm} of=${account} onChange=${reload} />`);
+/** @type {(account: AdminAccount, reload: () => unknown) => unknown[]} The menu of an account's row. */
+function itemsOf(account, reload) {
+  const { id, username, suspended } = account;
+  const askRole = () => openDialog(`Role of @${username}`, () => html`<${RoleForm} of=${account} onChange=${reload} />`);
+  const restore = () => attempt(unsuspend(account), `@${username} is active again.`).then(reload);
   return [
-    html`<${SuspendButton} of=${account} onChange=${reload} />`,
-    isAdmin() && account.id !== me.value.id && html`<button class="quiet-button" data-action="role" onClick=${askRole}>Change role</button>`,
-    isAdmin() &&
-      !account.suspended &&
-      rankOf(account) < rankOf(me.value) &&
-      html`<button class="quiet-button" data-action="reset-link" onClick=${() => askForResetLink(account)}>Reset link</button>`,
-  ];
-};
+    isAdmin() && id !== me.value.id && ["shield", "Change role", askRole],
+    isAdmin() && outranks(account) && ["link", "Reset link", () => askForResetLink(account)],
+    outranks(account) && (suspended ? ["check", "Unsuspend", restore] : ["block", "Suspend", () => askToSuspend({ of: account, onChange: reload })]),
+  ].filter(Boolean);
+}
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown} */
-const render = (account, reload) => html`<p data-account=${account.username}>
-    <b><bdi>${richNameOf(account.account)}</bdi></b>${" "}
-    ${account.suspended ? `@${account.username}` : html`<a href="/@${account.username}">@${account.username}</a>`}${" "}
-    ${account.role.name && html`<span class="tag">${account.role.name}</span>`} ${account.suspended && html`<span class="tag">Suspended</span>`}
-  </p>
-  <p class="hint">Joined ${monthOf(account.created_at)} · Posts: ${account.account.statuses_count}</p>
-  <div class="admin-actions">${actionsOf(account, reload)}</div>`;
+function render(account, reload) {
+  const { username, role, suspended } = account;
+  const items = itemsOf(account, reload);
+  return html`<div class="admin-account" data-account=${username}>
+    <${Avatar} of=${account.account} size=${40} />
+    <div>
+      <p>
+        <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
+        ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">Suspended</span>`}
+      </p>
+      <p class="acct">Joined ${monthOf(account.created_at)} · Posts: ${account.account.statuses_count}</p>
+    </div>
+    ${items.length > 0 && html`<${Menu} label="Actions for @${username}" items=${items} />`}
+  </div>`;
+}
 
 const FILTERS = { All: "", Staff: "staff", Suspended: "suspended" };
 

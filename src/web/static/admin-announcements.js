@@ -8,7 +8,7 @@ import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { notice } from "./posts.js";
 import { useSignal } from "./signal.js";
 import { announcements, focusTitle, loadAnnouncements } from "./site.js";
-import { fullTime } from "./time.js";
+import { shortTime } from "./time.js";
 
 /** @typedef {import("./announcements.js").Announcement} Announcement */
 
@@ -37,7 +37,7 @@ function render(one) {
   const discard = () => (focusTitle(), attempt(remove(`${PATH}/${one.id}`), "Announcement deleted.").then(loadAnnouncements));
   return html`<li key=${one.id}>
     <div class="prose" dir="auto">${content(one.content, one.emojis)}</div>
-    <p class="hint">${fullTime(one.published_at)} ${one.reactions.map(({ name, count }) => ` · ${name} ${count}`)}</p>
+    <p class="hint">${shortTime(one.published_at)} ${one.reactions.map(({ name, count }) => ` · ${name} ${count}`)}</p>
     <div class="admin-actions">
       <button class="quiet-button" data-action="edit" onClick=${edit}>Edit</button>
       <button class="quiet-button" data-action="delete" onClick=${() => confirm("Delete this announcement?", "Delete", discard)}>Delete</button>

@@ -6,7 +6,7 @@ import { post, put, remove } from "./api.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { notice } from "./posts.js";
 import { isAdmin } from "./site.js";
-import { fullTime } from "./time.js";
+import { shortTime } from "./time.js";
 
 const INVITES = "/api/gaggle/admin/invites";
 
@@ -24,7 +24,7 @@ function showLink(title, { url, expires_at }) {
     () =>
       html`<div class="form">
         <label>Link <input name="link" readonly autofocus value=${url} onFocus=${select} /></label>
-        <p class="hint">It is valid until ${fullTime(expires_at)}, and is not shown again.</p>
+        <p class="hint">It is valid until ${shortTime(expires_at)}, and is not shown again.</p>
         <div class="choices">
           <button class="quiet-button" data-action="done" onClick=${closeDialog}>Close</button>
           ${navigator.clipboard && html`<button class="button" onClick=${copy}>Copy link</button>`}
@@ -39,6 +39,7 @@ export function askForResetLink({ id, username }) {
   confirm(`Reset @${username}? This logs the account out everywhere, and removes its password, two-factor authentication and e-mail address.`, "Create reset link", create);
 }
 
+/** Comes before the invites, because these people are waiting. */
 function SignUps() {
   const [pending, reload] = useLoaded("/api/v2/admin/accounts?status=pending");
   const [instance, reloadInstance] = useLoaded("/api/v2/instance");
@@ -52,7 +53,7 @@ function SignUps() {
     html`<li key=${id}>
       <div>
         <b>@${username}</b>
-        <p class="acct">${[email, fullTime(created_at)].filter(Boolean).join(" · ")}</p>
+        <p class="acct">${[email, shortTime(created_at)].filter(Boolean).join(" · ")}</p>
         ${reason && html`<p dir="auto">${reason}</p>`}
       </div>
       <div class="admin-actions">
@@ -105,23 +106,23 @@ export default function Invites() {
   const create = (byEmail) => () => openDialog("New invite", () => html`<${InviteForm} byEmail=${byEmail} onCreated=${reload} />`);
   /** @param {Record<string, any>} invite */
   const row = ({ id, note, uses, max_uses, created_at, expires_at }) => {
-    const name = note || `Invite of ${fullTime(created_at)}`;
+    const name = note || `Invite of ${shortTime(created_at)}`;
     const revoke = () => confirm(`Revoke “${name}”?`, "Revoke", () => attempt(remove(`${INVITES}/${id}`), "Invite revoked.").then(reload));
     return html`<li key=${id}>
       <div>
         <b dir="auto">${name}</b>
-        <p class="acct">Used ${uses} of ${max_uses} · Expires ${fullTime(expires_at)}</p>
+        <p class="acct">Used ${uses} of ${max_uses} · Expires ${shortTime(expires_at)}</p>
       </div>
       <div class="admin-actions"><button class="quiet-button" data-action="revoke" aria-label="Revoke ${name}" onClick=${revoke}>Revoke</button></div>
     </li>`;
   };
-  return html`<section class="settings" data-about="invites">
+  return html`<${SignUps} />
+    <section class="settings" data-about="invites">
       <h2>Invites</h2>
       <p class="choices">
         ${found.can_send_email && html`<button class="quiet-button" onClick=${create(true)}>Invite by e-mail</button>`}
         <button class="button" data-action="new-invite" onClick=${create(false)}>New invite link</button>
       </p>
       ${found.invites.length > 0 ? html`<ul class="admin-list">${found.invites.map(row)}</ul>` : html`<p>There are no open invites.</p>`}
-    </section>
-    <${SignUps} />`;
+    </section>`;
 }

@@ -2,12 +2,12 @@
 
 import { html } from "./vendor/preact-htm.js";
 import { Handle, Listing } from "./admin-parts.js";
-import { fullTime } from "./time.js";
+import { shortTime } from "./time.js";
 
 /** @type {Record<string, string>} The words for each action. The account that it concerns follows them. */
 const ACTIONS = {
   add_emoji: "added an emoji",
-  approve_account: "approved a sign-up",
+  approve_account: "approved the sign-up of",
   assign_report: "took a report about",
   change_icon: "changed the icon",
   change_setting: "changed a setting",
@@ -39,10 +39,10 @@ const ACTIONS = {
 function render({ created_at: at, by, action, account, detail }) {
   const words = ACTIONS[action] ?? action.replaceAll("_", " ");
   // The log does not name the author of a post that is not public.
-  const shown = account ? html`${words} <${Handle} name=${account} />` : words.replace("a post by", "a private post");
+  const shown = account ? html`${words} <${Handle} name=${account} />` : words.replace("a post by", "a private post").replace("the sign-up of", "a sign-up");
   const isId = /_(post|report)$/.test(action);
   return html`<p>${by ? html`<${Handle} name=${by} />` : "An operator"} ${shown}${detail && !isId && html`: <bdi>${detail}</bdi>`}</p>
-    <p class="hint"><time datetime=${at}>${fullTime(at)}</time>${detail && isId && ` · ${detail}`}</p>`;
+    <p class="hint"><time datetime=${at}>${shortTime(at)}</time>${detail && isId && ` · ${detail}`}</p>`;
 }
 
 export default function Log() {

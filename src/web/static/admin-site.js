@@ -19,7 +19,7 @@ const FIELDS = [
   ["description", "Short description", { maxlength: 300 }],
   ["about", "About this site", { rows: 4 }],
   ["rules", "Rules, one per line", { rows: 4 }],
-  ["contact_email", "Contact email", { type: "email" }],
+  ["contact_email", "Contact e-mail", { type: "email" }],
   ["contact_account", "Contact account", {}],
   ["privacy_policy", "Privacy policy (replaces the built-in one)", { rows: 3 }],
   ["terms_of_service", "Terms of service", { rows: 3 }],

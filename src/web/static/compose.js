@@ -9,13 +9,14 @@ import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { ownContent } from "./embeds.js";
+import { icon } from "./icons.js";
 import { CHARS_MAX, postLength } from "./length.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
 import { PollButton, PollFields, isSendable, pollText } from "./poll.js";
 import { keepPost, notice, signalOf } from "./posts.js";
-import { ScheduleField, schedule } from "./schedule.js";
+import { ScheduleButton, ScheduleField, schedule } from "./schedule.js";
 import { Signal, useSignal } from "./signal.js";
 import { mediaParams, sweep } from "./uploads.js";
 import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
@@ -95,7 +96,7 @@ const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility", " media", " poll"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media", " poll", " time"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
   sweep();
 }
@@ -161,7 +162,7 @@ function Quoted({ id }) {
 function Count({ length }) {
   const left = CHARS_MAX - length;
   const few = CHARS_FEW.find((few) => left < few);
-  return html`<span class="count ${left < 0 ? "over" : ""}" data-count=${left}>
+  return html`<span class="count ${left < 0 ? "over" : few ? "" : "far"}" data-count=${left}>
     <svg viewBox="0 0 20 20" aria-hidden="true">
       <circle cx="10" cy="10" r="8" />
       <circle cx="10" cy="10" r="8" pathLength="100" stroke-dasharray=${`${Math.min(100, length / 10)} 100`} />
@@ -361,28 +362,29 @@ export function Compose({
       <${Options} id=${list} completion=${completion} />
       <${DraftAttachments} draft=${mediaDraft} />
       ${poll && html`<${PollFields} draft=${pollDraft} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
+      ${time && html`<${ScheduleField} draft=${timeDraft} />`}
       <${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />
     </div>
     <footer>
       <${AttachButton} draft=${mediaDraft} />
       <${PollButton} draft=${pollDraft} />
-      <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
       <button
         type="button"
-        class="warn"
+        class="icon-button attach"
         data-action="warn"
-        aria-label="Content warning, CW"
+        aria-label="Content warning"
         aria-pressed=${String(isWarning)}
         title="Hide the post behind a content warning"
         onClick=${() => setWarning(!isWarning)}
       >
-        <span class="long">Content warning</span><span class="short">CW</span>
+        ${icon("warning")}
       </button>
+      ${!only && html`<${ScheduleButton} draft=${timeDraft} />`}
+      <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
       <${Count} length=${length} />
       <button class="button" data-action="send" disabled=${!canSend}>
         ${changed ? "Save" : time ? "Schedule" : parent ? "Reply" : visibility === "direct" ? "Send" : "Post"}
       </button>
     </footer>
-    ${!only && html`<${ScheduleField} draft=${timeDraft} value=${time} isEnabled=${canSend} />`}
   </form>`;
 }

@@ -116,7 +116,7 @@ export function confirm(question, action, onYes) {
 /** On phones, the navigation covers so much of the window's end. */
 const BOTTOM = 60;
 
-/** A button that opens a menu. Each item is `[icon, text, what it does]`. */
+/** A button that opens a menu. Each item is `[icon, text, what it does]`, or null for a separator. */
 export function Menu({ label, items }) {
   const [isOpen, setOpen] = useState(false);
   const [isAbove, setAbove] = useState(false);
@@ -158,6 +158,8 @@ export function Menu({ label, items }) {
     close();
     act();
   };
+  const button = ([name, text, act]) =>
+    html`<button role="menuitem" tabindex="-1" data-action=${name} onClick=${choose(act)}>${icon(name)} ${text}</button>`;
   return html`<div class="menu ${isAbove ? "above" : ""}" ref=${element}>
     <button
       class="icon-button"
@@ -171,10 +173,7 @@ export function Menu({ label, items }) {
     ${
       isOpen &&
       html`<div role="menu" aria-label=${label} onKeyDown=${onKeyDown}>
-        ${items.map(
-          ([name, text, act]) =>
-            html`<button role="menuitem" tabindex="-1" data-action=${name} onClick=${choose(act)}>${icon(name)} ${text}</button>`,
-        )}
+        ${items.map((item) => (item ? button(item) : html`<hr />`))}
       </div>`
     }
   </div>`;

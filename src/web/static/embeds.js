@@ -6,7 +6,7 @@ import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
 import { Avatar, richNameOf } from "./people.js";
 
-/** @typedef {{ id: string, content: string, spoiler_text: string, emojis: object[], account: { acct: string } }} Status */
+/** @typedef {import("./entities.js").Status} Status */
 
 /** @type {Record<string, string>} */
 const MISSING = {

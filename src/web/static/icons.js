@@ -12,6 +12,7 @@ const PATHS = {
   clock: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18m0 4.5V12l3 2",
   close: "m6 6 12 12M18 6 6 18",
   edit: "M4 20h4L19.5 8.5a2.1 2.1 0 0 0-4-4L4 16zM14 6l4 4",
+  filter: "M4 5h16l-6 7.5V20l-4-2v-5.5z",
   flag: "M5 21V4h13l-2.5 4.5L18 13H5",
   globe: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M3 12h18M12 3c5 5 5 13 0 18M12 3c-5 5-5 13 0 18",
   home: "m3.5 11 8.5-7.5 8.5 7.5M6 9v11h4.5v-6h3v6H18V9",
@@ -26,6 +27,7 @@ const PATHS = {
   moon: "M20 14.5A8.5 8.5 0 1 1 9.5 4 7 7 0 0 0 20 14.5",
   more: "M5 12h.01M12 12h.01M19 12h.01",
   mute: "M4 9.5v5h3.5L12 18.5v-13L7.5 9.5zM16 9.5l5 5m0-5-5 5",
+  note: "M5 3.5h14v17H5zM8.5 8.5h7m-7 4h7m-7 4h4",
   picture: "M3.5 4.5h17v15h-17zM3.5 16l5-5 4.5 4.5 2.5-2.5 5 5M15.5 8.5h.01",
   play: "M8 5v14l11-7z",
   pin: "M12 15v6M8 3.5h8l-1 6.5 3 3v2H6v-2l3-3z",
@@ -37,11 +39,10 @@ const PATHS = {
   settings: "M4 7h8m6 0h2M4 17h2m6 0h8M15 4.5v5M9 14.5v5",
   shield: "M12 3 4.5 6v5.5c0 4.5 3 8 7.5 9.5 4.5-1.5 7.5-5 7.5-9.5V6z",
   trash: "M4 6.5h16M9 6V3.5h6V6M6 6.5l1 14h10l1-14M10 10.5v6m4-6v6",
+  undo: "M8.5 5 4 9.5 8.5 14M4 9.5h10.5a5 5 0 0 1 0 10H10",
   user: "M12 12a4.2 4.2 0 1 0 0-8.4 4.2 4.2 0 0 0 0 8.4M4 20.5c0-4 3.5-6 8-6s8 2 8 6",
+  warning: "M12 4 2.5 20h19zM12 10v4.5m0 2.5v.2",
 };
 
 export const icon = (name) =>
   h("svg", { class: `icon icon-${name}`, viewBox: "0 0 24 24", "aria-hidden": "true" }, h("path", { d: PATHS[name] }));
-
-/** The mark of the service: birds that fly in a wedge. */
-export const mark = () => h("img", { class: "mark", src: "/icon.svg", alt: "", width: 32, height: 32 });

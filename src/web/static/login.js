@@ -3,11 +3,10 @@
 import { html, useState } from "./vendor/preact-htm.js";
 import { PasswordField } from "./access.js";
 import { get } from "./api.js";
-import { mark } from "./icons.js";
 import { logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
-import { Tagline } from "./site.js";
+import { SiteIcon, Tagline } from "./site.js";
 import { Choice } from "./top.js";
 
 /** Here a name is enough to register. */
@@ -31,6 +30,7 @@ export function Login({ children }) {
   const isOldLink = place.value.query.has("old-link");
   const [error, setError] = useState(isOldLink ? "This login link has expired or was already used. Log in below, or request a new link." : "");
   const [needsSecondFactor, setNeedsSecondFactor] = useState(false);
+  const [hasApplied, setApplied] = useState(false);
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
   const rules = instance?.registrations;
@@ -52,6 +52,7 @@ export function Login({ children }) {
       if (isNew) await signUp(name, form.get("password"), form.get("invite") || invite, { email: form.get("email"), reason: form.get("reason") });
       else await logIn(name, { password: form.get("password"), code: form.get("code") || undefined, otp_attempt: form.get("otp_attempt") });
       // A sign-up that awaits approval stays on this page.
+      setApplied(isNew && needsApproval);
       if (isNew && needsApproval) choose(false);
       setBusy(false);
       if (place.value.path === "/signup" || isOldLink) go("/", { replace: true });
@@ -69,7 +70,7 @@ export function Login({ children }) {
 
   return html`<section class="login" aria-label="Log in">
     <div class="welcome">
-      ${mark()}
+      <${SiteIcon} />
       <h1 tabindex="-1">${instance?.title ?? "Gaggle"}</h1>
       <${Tagline} />
     </div>
@@ -126,7 +127,7 @@ export function Login({ children }) {
           </p>
         </details>`
       }
-      ${(error || reason) && html`<p role="alert">${error || reason}</p>`}
+      ${(error || reason) && html`<p role="alert" class=${hasApplied && !error ? "hint" : undefined}>${error || reason}</p>`}
       <button class="button" data-action=${isNew ? "register" : "log-in"} disabled=${isBusy}>
         ${isNew ? "Create account" : "Log in"}
       </button>

@@ -17,24 +17,32 @@ import { findMe, leaving, me, setMe } from "./me.js";
 import { Mesh } from "./mesh.js";
 import { Messages } from "./messages.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
+import { onDemand } from "./on-demand.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
-import { PERSONAL_VIEWS, PersonalView } from "./personal.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
 import { FollowRequests } from "./requests.js";
 import { place, start, useArrival } from "./router.js";
-import { ScheduledPosts } from "./schedule.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
-import { AdminOffer, Announcements, OnDemand, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site.js";
+import { AdminOffer, Announcements, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site.js";
 import { Tag } from "./tag.js";
 import { Thread } from "./thread.js";
 import { Top } from "./top.js";
 import { VisibilityMark } from "./visibility.js";
 
 const HOME = "/api/v1/timelines/home";
+
+const About = onDemand(() => import("./about.js"));
+const Administration = onDemand(() => import("./admin.js"));
+const Explore = onDemand(() => import("./explore/view.js"));
+const Filters = onDemand(() => import("./personal/filters.js"));
+const Lists = onDemand(() => import("./personal/lists.js"));
+const NotificationPolicy = onDemand(() => import("./personal/policy.js"));
+const ScheduledPosts = onDemand(() => import("./scheduled.js"));
+const Waiting = onDemand(() => import("./waiting.js"));
 
 /** A list of posts with a title. */
 function Timeline({ title, path, stream, empty, isMine }) {
@@ -55,7 +63,7 @@ function Home() {
     <${Suggestions} />`;
   return html`
     <${Top} title="Home" />
-    <${AdminOffer} /><${Announcements} />
+    <${AdminOffer} />${isStaff() && html`<${Waiting} />`}<${Announcements} />
     <div class="compose-here"><${Compose} /></div>
     <${Feed} list=${list} label="Home" empty=${empty} render=${(id) => html`<${Post} id=${id} />`} />
   `;
@@ -69,14 +77,6 @@ const Everybody = () =>
     isMine=${(status) => status.visibility === "public" && !isAnswer(status)}
     empty="No posts yet. Be the first!"
   />`;
-
-/** Loads on demand. */
-function Explore() {
-  const [module, setModule] = useState(null);
-  const fail = () => notice.set("This could not be loaded. Check your connection and reload.");
-  useEffect(() => void import("./explore/view.js").then(setModule, fail), []);
-  return module && html`<${module.View} />`;
-}
 
 const never = () => false;
 
@@ -93,7 +93,7 @@ const MARKED = {
 /** What an address shows, and what it is called in the window's title. */
 function open({ path, query, key }, account, mayRead, isKnown) {
   if (!isKnown) return ["Welcome", null];
-  if (path === "/about") return ["About", html`<${OnDemand} key="about" load=${() => import("./about.js")} />`];
+  if (path === "/about") return ["About", html`<${About} />`];
   if (!mayRead) return ["Welcome", html`<${Login} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
   // A permanent link has a case-sensitive slug instead of a numeric id.
@@ -112,14 +112,18 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return ["Search", html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
   if (!account) return ["Welcome", html`<${Login}><${Everybody} /><//>`];
-  const personal = PERSONAL_VIEWS[path];
-  if (personal) return [personal[0], html`<${PersonalView} key=${`${path}?${query}`} load=${personal[1]} query=${query} />`];
-  if (/^\/admin(\/|$)/.test(path)) return ["Administration", html`<${OnDemand} key="admin" load=${() => import("./admin.js")} />`];
+  if (/^\/admin(\/|$)/.test(path)) return ["Administration", html`<${Administration} />`];
   const marked = MARKED[path];
   if (marked) return [marked.title, html`<${Timeline} key=${path} isMine=${never} ...${marked} />`];
   switch (path) {
     case "/notifications":
       return ["Notifications", html`<${Notifications} />`];
+    case "/notifications/requests":
+      return ["Filtered notifications", html`<${NotificationPolicy} />`];
+    case "/lists":
+      return ["Lists", html`<${Lists} key=${String(query)} query=${query} />`];
+    case "/filters":
+      return ["Filters", html`<${Filters} />`];
     case "/conversations":
       return ["Messages", html`<${Messages} />`];
     case "/follow_requests":
@@ -139,7 +143,8 @@ function open({ path, query, key }, account, mayRead, isKnown) {
 }
 
 function NavLink({ to, sign, text, badge = 0 }) {
-  const isOpen = useSignal(place).path === to;
+  const { path } = useSignal(place);
+  const isOpen = path === to || path.startsWith(`${to}/`);
   return html`<a href=${to} title=${text} aria-current=${isOpen ? "page" : undefined} data-place=${to}>
     <span class="sign">
       ${icon(sign)} ${badge > 0 && html`<span class="badge" aria-hidden="true">${shownCount(badge)}</span>`}

@@ -6,7 +6,7 @@ import { plain } from "./content.js";
 import { ownContent } from "./embeds.js";
 import { withEmoji } from "./emoji.js";
 import { attachmentSummary } from "./gallery.js";
-import { Menu, openDialog } from "./dialog.js";
+import { Menu, confirm, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
@@ -14,6 +14,7 @@ import { filtersOf } from "./personal.js";
 import { Post, addressOf } from "./post.js";
 import { keepPerson, keepPost, notice, recount, shunned, signalOf } from "./posts.js";
 import { RequestState, RequestsLink } from "./requests.js";
+import { go } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 import { Ago } from "./time.js";
 import { Choice, Top } from "./top.js";
@@ -142,6 +143,26 @@ function Notification({ ids }) {
   </article>`;
 }
 
+/** Links to the notifications that the policy has held back, if there are any. */
+function FilteredLink() {
+  const [count, setCount] = useState(0);
+  useEffect(() => void get("/api/v2/notifications/policy").then(({ summary }) => setCount(summary.pending_notifications_count), () => {}), []);
+  return count > 0 && html`<a class="view-link" href="/notifications/requests">${icon("filter")} ${count} filtered notification${count > 1 && "s"}</a>`;
+}
+
+async function clearAll() {
+  await post("/api/v1/notifications/clear");
+  for (const list of [listAt(ALL, keep), listAt(MENTIONS, keep)]) {
+    list.reset();
+    list.more();
+  }
+}
+
+const OPTIONS = [
+  ["filter", "Filtered notifications", () => go("/notifications/requests")],
+  ["trash", "Clear all", () => confirm("Clear all notifications?", "Clear", () => clearAll().catch((error) => notice.set(error.message)))],
+];
+
 export function Notifications() {
   const [onlyMentions, setOnlyMentions] = useAnswer("mentions", false);
   const list = useList(onlyMentions ? MENTIONS : ALL, { keep, isKept: true });
@@ -155,9 +176,9 @@ export function Notifications() {
     return () => document.removeEventListener("visibilitychange", look);
   }, [ids[0]]);
   return html`
-    <${Top} title="Notifications"><a class="quiet-button" href="/notifications/requests">Filtered</a><//>
+    <${Top} title="Notifications"><${Menu} label="Options for all notifications" items=${OPTIONS} /><//>
     <${Choice} options=${{ All: false, Mentions: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />
-    <${RequestsLink} />
+    <${RequestsLink} /><${FilteredLink} />
     <${Feed}
       key=${list.path}
       list=${list}

@@ -8,37 +8,31 @@ import { place } from "./router.js";
 
 /** @typedef {{ title: string, context: string[], filter_action: string }} Filter */
 
-/** @type {Record<string, [string, () => Promise<{ View: Function }>]>} The title and the module of each path. */
-export const PERSONAL_VIEWS = {
-  "/lists": ["Lists", () => import("./personal/lists.js")],
-  "/filters": ["Filters", () => import("./personal/filters.js")],
-  "/notifications/requests": ["Filtered notifications", () => import("./personal/policy.js")],
-};
-
 const OFFLINE = "This could not be loaded. Check your connection and reload.";
 
-/** @param {{ load: () => Promise<{ View: Function }>, query: URLSearchParams }} props */
-export function PersonalView({ load, query }) {
-  const [module, setModule] = useState(null);
-  useEffect(() => void load().then(setModule, () => notice.set(OFFLINE)), []);
-  return module && html`<${module.View} query=${query} />`;
-}
-
 /**
- * The items that a profile's menu gets.
- * @param {object} account
- * @param {{ following: boolean, muting: boolean }} relation
+ * @typedef {import("./personal/account.js").Account} Account
+ * @typedef {import("./personal/account.js").Relation} Relation
  */
-export function accountItems(account, relation) {
-  /** @param {string} name */
-  const open = (name) => () =>
-    import("./personal/account.js").then((dialogs) => dialogs[name](account, relation), () => notice.set(OFFLINE));
-  return [
-    ...(relation.following ? [["list", "Add to lists", open("editLists")], ["bell", "Follow options", open("editFollow")]] : []),
-    ["bookmark", "Private note", open("editNote")],
-    ...(relation.muting ? [] : [["moon", "Mute with options", open("editMute")]]),
-  ];
-}
+
+/** @type {(name: "editLists" | "editFollow" | "editNote" | "editMute" | "toggleFeatured", account: Account, relation: Relation) => () => void} */
+const open = (name, account, relation) => () =>
+  import("./personal/account.js").then((actions) => actions[name](account, relation), () => notice.set(OFFLINE));
+
+/** @type {(account: Account, relation: Relation) => unknown[]} The items that a profile's menu gets. */
+export const accountItems = (account, relation) => [
+  ["note", "Private note", open("editNote", account, relation)],
+  ...(relation.following
+    ? [
+        ["list", "Add to lists", open("editLists", account, relation)],
+        ["bell", "Follow options", open("editFollow", account, relation)],
+        ["pin", relation.endorsed ? "Stop featuring" : "Feature on profile", open("toggleFeatured", account, relation)],
+      ]
+    : []),
+];
+
+/** @type {(account: Account, relation: Relation) => unknown[]} */
+export const timedMuteItem = (account, relation) => ["moon", "Mute with options", open("editMute", account, relation)];
 
 /** @param {{ id: string, muted: boolean }} status */
 export function threadItem({ id, muted }) {
@@ -57,7 +51,7 @@ function context() {
   if (path === "/" || path === "/lists") return "home";
   if (path.startsWith("/notifications")) return "notifications";
   if (path.startsWith("/@")) return /^\/@[^/]+\/(\d+|[0-9a-f]{32}[-_].+)$/.test(path) ? "thread" : "account";
-  return path === "/everybody" || path === "/search" || path.startsWith("/tags/") ? "public" : "";
+  return ["/everybody", "/explore", "/search"].includes(path) || path.startsWith("/tags/") ? "public" : "";
 }
 
 /**
@@ -69,20 +63,20 @@ export const filtersOf = (status) => (status.filtered ?? []).map((one) => one.fi
 
 /**
  * A profile's featured hashtags and accounts.
- * @param {{ id: string }} props
+ * @param {{ account: Account }} props
  */
-export function Featured({ id }) {
+export function Featured({ account: { id, acct: owner } }) {
   const [links, setLinks] = useState([]);
   useEffect(() => {
     Promise.all(["featured_tags", "endorsements"].map((part) => get(`/api/v1/accounts/${id}/${part}`))).then(
       ([tags, accounts]) =>
         setLinks([
-          ...tags.map(({ name }) => [`#${name}`, `/tags/${encodeURIComponent(name)}`]),
-          ...accounts.map(({ acct }) => [`@${acct}`, `/@${acct}`]),
+          ...tags.map((/** @type {{ name: string }} */ { name }) => [`#${name}`, `/@${owner}/tagged/${encodeURIComponent(name)}`]),
+          ...accounts.map((/** @type {Account} */ { acct }) => [`@${acct}`, `/@${acct}`]),
         ]),
       () => {},
     );
   }, [id]);
   if (links.length === 0) return null;
-  return html`<p class="counts featured"><span>Featured</span>${links.map(([text, to]) => html`<a href=${to}>${text}</a>`)}</p>`;
+  return html`<p class="counts featured"><span>Featured</span>${links.map((/** @type {string[]} */ [text, to]) => html`<a href=${to}>${text}</a>`)}</p>`;
 }

@@ -14,7 +14,7 @@ import { keepPost, notice } from "./posts.js";
  * @typedef {{ options: string[], multiple: boolean, hide_totals?: boolean, expires_in?: number }} PollDraft
  * @typedef {{ title: string, votes_count: number | null }} Option
  * @typedef {{ id: string, options: Option[], multiple: boolean, expired: boolean, expires_at: string, voted: boolean,
- *   own_votes: number[], voters_count: number, emojis: object[] }} PollEntity
+ *   own_votes: number[], voters_count: number, emojis: import("./entities.js").Emoji[] }} PollEntity
  * @typedef {import("./signal.js").Signal} Signal
  */
 
@@ -69,7 +69,7 @@ export function Poll({ status: { id, poll } }) {
     setBusy(false);
   };
   /** @param {number} index */
-  const choose = (index) => setChosen(!poll.multiple ? [index] : chosen.includes(index) ? chosen.filter((one) => one !== index) : [...chosen, index]);
+  const choose = (index) => setChosen(!poll.multiple ? [index] : chosen.includes(index) ? chosen.filter((/** @type {number} */ one) => one !== index) : [...chosen, index]);
   const [isOpen, isHidden] = [!poll.expired && !poll.voted, poll.options[0].votes_count === null];
   const isVoting = isOpen && !isPeeking;
   const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label="Poll options">
@@ -130,12 +130,12 @@ export function PollFields({ draft, poll, isEdit }) {
           value=${option}
           placeholder=${`Option ${index + 1}`}
           aria-label=${`Option ${index + 1}`}
-          onInput=${({ target }) => set({ options: poll.options.with(index, target.value) })}
+          onInput=${(/** @type {{ target: HTMLInputElement }} */ { target }) => set({ options: poll.options.with(index, target.value) })}
         />`,
     )}
     <p>
       ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>Add option</button>`}
-      <select aria-label="Poll duration" value=${poll.expires_in ?? ""} onChange=${({ target }) => set({ expires_in: Number(target.value) || undefined })}>
+      <select aria-label="Poll duration" value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
         ${!poll.expires_in && html`<option value="">Keep the end</option>`}
         ${Object.entries(DURATIONS).map(([text, seconds]) => html`<option value=${seconds}>${text}</option>`)}
       </select>

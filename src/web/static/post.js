@@ -63,8 +63,9 @@ function menuOf(status) {
   if (account.id !== me.value.id) {
     return [
       ...items,
-      ["mute", `Mute @${account.acct}`, () => shun(account, "mute")],
       threadItem(status),
+      null,
+      ["mute", `Mute @${account.acct}`, () => shun(account, "mute")],
       ["block", `Block @${account.acct}`, () => confirmBlock(account, () => shun(account, "block"))],
       ...moderationItems(account, status),
     ];
@@ -73,6 +74,7 @@ function menuOf(status) {
     ...items,
     ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? "Unpin from profile" : "Pin to profile", () => flip(status, "pin")]]),
     threadItem(status),
+    null,
     ["edit", "Edit", () => edit(id)],
     ["trash", "Delete", () => confirm("Delete this post?", "Delete", () => (goOn(), deletePost(id)))],
   ];
@@ -101,7 +103,7 @@ function Actions({ status, more }) {
       act=${() => flip(status, "like")}
     />
     <${Action} name="bookmark" label="Bookmark" isOn=${status.bookmarked} act=${() => flip(status, "bookmark")} />
-    <${Menu} label="More" items=${[...menuOf(status), ...more]} />
+    <${Menu} label="More" items=${[...more, ...menuOf(status)]} />
   </div>`;
 }
 

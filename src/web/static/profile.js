@@ -13,7 +13,7 @@ import { me, setMe } from "./me.js";
 import { writeMessage } from "./messages.js";
 import { pins } from "./outbox.js";
 import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
-import { Featured, accountItems } from "./personal.js";
+import { Featured, accountItems, timedMuteItem } from "./personal.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
 import { ProfilePictures, isUploaded } from "./profile-pictures.js";
@@ -116,9 +116,10 @@ function menuOf(account, relation) {
     );
   return [
     ["edit", `Mention @${account.acct}`, () => write(`@${account.acct} `)],
-    ...(relation.followed_by ? [["user", "Remove follower", removeFollower]] : []),
     ...accountItems(account, relation),
-    relation.muting ? ["mute", "Unmute", () => change("unmute")] : ["mute", "Mute", () => change("mute")],
+    null,
+    ...(relation.followed_by ? [["user", "Remove follower", removeFollower]] : []),
+    ...(relation.muting ? [["mute", "Unmute", () => change("unmute")]] : [["mute", "Mute", () => change("mute")], timedMuteItem(account, relation)]),
     relation.blocking ? ["block", "Unblock", () => change("unblock")] : ["block", "Block", block],
     ...moderationItems(account),
   ];
@@ -186,7 +187,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       >
       <span>Joined ${monthOf(account.created_at)}</span>
     </p>
-    <${Featured} id=${account.id} />
+    <${Featured} account=${account} />
   </section>`;
 }
 
@@ -246,6 +247,7 @@ export function Profile({ name, part }) {
   const tab = (text, address, isOpen) =>
     html`<a href=${`/@${account.acct}${address}`} aria-current=${isOpen ? "page" : undefined}>${text}</a>`;
   const relation = relations[account.id];
+  const tagged = /^tagged\/(.+)/.exec(part)?.[1];
   const isList = part === "followers" || part === "following";
   return html`
     ${top}
@@ -253,6 +255,7 @@ export function Profile({ name, part }) {
     <nav class="tabs" aria-label="Profile">
       ${tab("Posts", "", !part)} ${tab("Posts and replies", "/with_replies", part === "with_replies")}
       ${tab("Media", "/media", part === "media")}
+      ${tagged && tab(`#${tagged}`, `/${part}`, true)}
       ${isList && tab(part === "followers" ? "Followers" : "Following", `/${part}`, true)}
     </nav>
     ${
@@ -260,7 +263,7 @@ export function Profile({ name, part }) {
         ? html`<${Related} key=${account.id + part} account=${account} kind=${part} />`
         : relation?.blocking || relation?.muting
           ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so their posts are hidden.</p>`
-          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} tagged=${/^tagged\/(.+)/.exec(part)?.[1]} />`
+          : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} tagged=${tagged} />`
     }
   `;
 }

@@ -94,7 +94,7 @@ function Controls() {
   </div>`;
 }
 
-export function View() {
+export default function View() {
   const isSupported = "serviceWorker" in navigator && "PushManager" in window && "Notification" in window;
   const advice = "This browser cannot receive push notifications here. On an iPhone or iPad, add this site to your Home Screen first.";
   return html`<section class="settings" data-about="push">

@@ -29,7 +29,7 @@ function Policy({ status }) {
     closeDialog();
   });
   return html`<form class="form" onSubmit=${onSubmit}>
-    <label>Who can quote this post <select value=${policy} onChange=${({ target }) => setPolicy(target.value)}>${policyOptions()}</select></label>
+    <label>Who can quote this post <select value=${policy} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => setPolicy(target.value)}>${policyOptions()}</select></label>
     <p class="hint">Existing quotes stay. You can remove your post from each in its menu.</p>
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices"><button class="button" disabled=${isBusy}>Save</button></div>
@@ -49,11 +49,11 @@ export function quoteItems(status) {
   const quoted = status.quote?.quoted_status;
   /** @param {Status} post */
   const isOwn = (post) => post.account.id === me.value?.id;
-  const revoke = () => act(`/api/v1/statuses/${quoted.id}/quotes/${status.id}/revoke`);
+  const revoke = () => act(`/api/v1/statuses/${quoted?.id}/quotes/${status.id}/revoke`);
   return [
     me.value && status.quote_approval.current_user === "automatic" && ["quote", "Quote", () => quote(status)],
     status.quotes_count > 0 && ["search", `View quotes (${status.quotes_count})`, () => showQuotes(status)],
     isOwn(status) && ["public", "unlisted"].includes(status.visibility) && ["lock", "Who can quote", () => openDialog("Quote settings", () => html`<${Policy} status=${status} />`)],
-    quoted && isOwn(quoted) && !isOwn(status) && ["close", "Remove my post from this quote", () => confirm("Remove your post from this quote?", "Remove", revoke)],
+    quoted && isOwn(quoted) && !isOwn(status) && ["undo", "Remove my post from this quote", () => confirm("Remove your post from this quote?", "Remove", revoke)],
   ].filter(Boolean);
 }

@@ -38,13 +38,9 @@ export function Save() {
     }
     setProgress("");
   };
-  return html`<section class="settings">
-    <h2>Export your data</h2>
-    <p>Download your posts and the list of accounts you follow as a JSON file.</p>
-    <p class="choices" role="status">
-      <button class="quiet-button" data-action="save-posts" disabled=${progress !== ""} onClick=${save}>
-        ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || "Download"}
-      </button>
-    </p>
-  </section>`;
+  return html`<span role="status">
+    <button class="quiet-button" data-action="save-posts" disabled=${progress !== ""} onClick=${save}>
+      ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || "Posts and follows as JSON"}
+    </button>
+  </span>`;
 }

@@ -1,10 +1,11 @@
 // The site's name and icon, and the entry points of what loads on demand: announcements, reports and administration.
 
-import { html, useEffect, useState } from "./vendor/preact-htm.js";
+import { html, useEffect } from "./vendor/preact-htm.js";
 import { get, post, remove } from "./api.js";
 import { openAnswer } from "./dialog.js";
 import { isLive } from "./live.js";
 import { findMe, me } from "./me.js";
+import { onDemand } from "./on-demand.js";
 import { notice } from "./posts.js";
 import { go } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
@@ -31,19 +32,7 @@ export const isAdmin = () => me.value?.role?.name === "Admin";
 export const SiteIcon = () => html`<img class="mark" src=${useSignal(site).icon ?? "/icon.svg"} alt="" width="32" height="32" />`;
 
 export const Tagline = () =>
-  html`<p dir="auto">${useSignal(site).description ?? "A microblog that does not go down."} <a href="/about">About this site</a></p>`;
-
-/**
- * Shows the default export of a module, once it is loaded. Give it a `key`.
- * @param {{ load: () => Promise<{ default: Function }> }} props
- */
-export function OnDemand({ load }) {
-  const [loaded, setLoaded] = useState(null);
-  useEffect(() => void load().then(setLoaded, () => setLoaded({})), []);
-  if (!loaded) return null;
-  if (!loaded.default) return html`<p class="empty" role="alert">This part could not be loaded. Reload the page to try again.</p>`;
-  return html`<${loaded.default} />`;
-}
+  html`<p dir="auto">${useSignal(site).description ?? "A microblog that does not go down."}</p><p><a href="/about">About this site</a></p>`;
 
 export const focusTitle = () => /** @type {HTMLElement | null} */ (document.querySelector("main h1"))?.focus({ preventScroll: true });
 
@@ -84,12 +73,14 @@ export function takeAnnouncementEvent(event) {
   if (event === "open" || event.startsWith("announcement")) loadAnnouncements();
 }
 
+const Unread = onDemand(() => import("./announcements.js"));
+
 export function Announcements() {
   const isConnected = useSignal(isLive);
   // A stream that resumes does not deliver the announcements that it missed.
   useEffect(() => void (isConnected && loadAnnouncements()), [isConnected]);
   const hasUnread = useSignal(announcements).some((/** @type {{ read: boolean }} */ { read }) => !read);
-  return hasUnread && html`<${OnDemand} key="announcements" load=${() => import("./announcements.js")} />`;
+  return hasUnread && html`<${Unread} />`;
 }
 
 /**
@@ -104,5 +95,5 @@ export function moderationItems(account, status) {
   const report = ["flag", status ? "Report post" : "Report account", open(`Report @${account.acct}`, "ReportForm")];
   if (!isStaff()) return [report];
   const moderate = ["shield", `Moderate @${account.acct}`, () => go(`/admin/accounts?q=${encodeURIComponent(account.acct)}`)];
-  return status ? [report, ["trash", "Remove post", open("Remove this post?", "RemoveForm")], moderate] : [report, moderate];
+  return [report, null, moderate, ...(status ? [["trash", "Remove post", open("Remove this post?", "RemoveForm")]] : [])];
 }

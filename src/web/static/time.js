@@ -9,11 +9,13 @@ setInterval(() => now.set(Date.now()), 30_000);
 
 const DAY = 86_400;
 const full = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "short" });
+const medium = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const day = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short" });
 const dayAndYear = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", year: "numeric" });
 const month = new Intl.DateTimeFormat(undefined, { month: "long", year: "numeric" });
 
 export const fullTime = (text) => full.format(new Date(text));
+export const shortTime = (text) => medium.format(new Date(text));
 export const monthOf = (text) => month.format(new Date(text));
 
 function short(date) {

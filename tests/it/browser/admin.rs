@@ -1,4 +1,4 @@
-//! An admin's first day, without a shell.
+//! An admin's first day, without a shell. It begins on a desktop and continues on a phone.
 
 use serde_json::json;
 
@@ -9,11 +9,17 @@ use crate::harness::single::Single;
 use crate::media::samples;
 
 impl Page {
-    fn wait_for_text(&self, text: &str) {
+    pub(super) fn wait_for_text(&self, text: &str) {
         self.wait_until(&format!("document.body.innerText.includes({text:?})"));
     }
 
-    fn follow_link(&self, path: &str) {
+    /// Opens the first menu inside an element, and chooses the item with this icon.
+    pub(super) fn choose(&self, within: &str, icon: &str) {
+        self.click(&format!("{within} [aria-haspopup=menu]"));
+        self.click(&format!("[role=menuitem][data-action={icon}]"));
+    }
+
+    pub(super) fn follow_link(&self, path: &str) {
         let link = format!("document.querySelector('a[href=\"{path}\"]')");
         self.wait_until(&link);
         self.ask(&format!("{link}.click()"));
@@ -71,8 +77,7 @@ fn report(bob: &Page, gateway: &str) {
     let cat = App::register(vec![gateway.to_owned()], "cat");
     cat.post("Buy my feathers");
     bob.open(&format!("{gateway}/@cat"));
-    bob.click("main article .menu button");
-    bob.click("[data-action=flag]");
+    bob.choose("main article", "flag");
     bob.click("dialog [value=violation]");
     bob.click("dialog label:last-child [name=rule]");
     bob.write("dialog [name=comment]", "Every <b>day</b>");
@@ -82,6 +87,8 @@ fn report(bob: &Page, gateway: &str) {
 }
 
 fn moderate(ann: &Page) {
+    ann.follow_link("/");
+    ann.wait_for_text("1 open report");
     ann.follow_link("/admin/reports");
     ann.wait_for("[data-action=remove]");
     for text in ["Rule: No spam", "Every <b>day</b>", "Buy my feathers"] {
@@ -102,12 +109,12 @@ fn moderate(ann: &Page) {
     ann.wait_for_text("No posts are removed");
 
     ann.follow_link("/admin/accounts");
-    ann.click("li:has([data-account=bob]) [data-action=role]");
+    ann.choose("[data-account=bob]", "shield");
     ann.click("dialog [value=moderator]");
     ann.click("[data-action=confirm]");
     ann.wait_until("document.querySelector('[data-account=bob] .tag')");
     ann.check_accessibility("admin-accounts");
-    ann.click("[data-action=unsuspend]");
+    ann.choose("[data-account=cat]", "check");
     ann.wait_for_text("@cat is active again");
 
     ann.follow_link("/admin/log");
@@ -126,6 +133,9 @@ async fn the_first_user_sets_the_site_up_and_handles_a_report() {
         let [ann, bob] = ["ann", "bob"].map(|name| Page::sign_up(&driver, gateway, name, PASSWORD));
         assert_eq!(bob.ask("return document.querySelector('[data-action=accept-offer]')"), json!(null));
         set_the_site_up(&ann);
+        for page in [&ann, &bob] {
+            page.set_size(390, 844);
+        }
         announce(&ann, &bob);
         report(&bob, gateway);
         moderate(&ann);

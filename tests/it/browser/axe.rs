@@ -30,17 +30,17 @@ const RUN: &str =
 
 impl Page {
     /// Checks the open view on a phone in the dark scheme, and on a desktop in the light one: axe-core must find nothing, and
-    /// the view must not scroll sideways.
+    /// the view must not scroll sideways. The page keeps its size.
     pub(super) fn check_accessibility(&self, view: &str) {
         if let Some(source) = AXE.as_ref().filter(|_| self.ask("return !window.axe") == true) {
             self.ask(source);
         }
+        let [width, height] = serde_json::from_value(self.ask("return [innerWidth, innerHeight]")).unwrap();
         let emulate = |command: &str, params| {
             self.send("/goog/cdp/execute", &json!({"cmd": format!("Emulation.{command}"), "params": params}));
         };
         for (screen, [width, height], scheme) in SCREENS {
-            let metrics = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
-            emulate("setDeviceMetricsOverride", metrics);
+            self.set_size(width, height);
             emulate("setEmulatedMedia", json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]}));
             self.wait_until(&format!("innerWidth === {width}"));
             if let Some(folder) = std::env::var_os("GAGGLE_SCREENSHOTS") {
@@ -54,7 +54,7 @@ impl Page {
                 assert_eq!(self.ask(RUN), json!([]), "axe-core on {view}, on a {screen}");
             }
         }
-        emulate("clearDeviceMetricsOverride", json!({}));
+        self.set_size(width, height);
         emulate("setEmulatedMedia", json!({"features": []}));
     }
 }

@@ -37,6 +37,9 @@ fn join(page: &Page, gateway: &str, invite: &str, [width, height]: [u32; 2]) {
 /// Turns two-factor authentication on, and logs in with it at a post's URL.
 fn protect(page: &Page, gateway: &str) {
     page.open(&format!("{gateway}/settings"));
+    page.wait_for("[data-action=totp]");
+    page.wait_for("[data-action=import]");
+    page.check_accessibility("settings");
     page.click("[data-action=totp]");
     page.write("dialog [name=current_password]", PASSWORD);
     page.check_accessibility("two-factor-setup");
@@ -60,6 +63,23 @@ fn protect(page: &Page, gateway: &str) {
     page.check_accessibility("log-in");
     page.click("[data-action=log-in]");
     page.check(&["hello from the phone".into()]);
+}
+
+/// The admin lets a member back in who has lost the password and the authenticator.
+fn recover(admin: &Page, member: &Page, gateway: &str) {
+    admin.open(&format!("{gateway}/admin/accounts"));
+    admin.choose("[data-account=bob]", "link");
+    admin.click("dialog [data-action=confirm]");
+    admin.wait_for("dialog [name=link]");
+    admin.check_accessibility("reset-link");
+    let link = text(&admin.ask("return document.querySelector('dialog [name=link]').value"));
+    member.wait_for(".login [name=username]");
+    member.open(link.trim_start_matches("http://"));
+    member.click(".card button");
+    member.write("dialog [name=password]", "another horse");
+    member.click("dialog [data-action=set-password]");
+    member.wait_until("!document.querySelector('dialog')");
+    member.check(&["hello from the phone".into()]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -89,7 +109,9 @@ async fn an_invited_member_chooses_a_password_and_posts_on_a_phone_and_on_a_desk
             body: new URLSearchParams('username=cat&password=correct+horse&reason=I+play+on+Tuesdays') })";
         ann.wait_until("(await (await fetch('/api/v2/instance')).json()).registrations.approval_required");
         assert_eq!(ann.ask(&format!("return {apply}.then(({{ ok }}) => ok)")), true);
-        ann.open(&format!("{gateway}/admin/invites"));
+        ann.open(&gateway);
+        ann.wait_for_text("1 pending sign-up");
+        ann.follow_link("/admin/invites");
         ann.wait_for("[data-action=approve]");
         ann.check_accessibility("admin-invites");
         ann.click("[data-action=approve]");
@@ -102,5 +124,6 @@ async fn an_invited_member_chooses_a_password_and_posts_on_a_phone_and_on_a_desk
         bob.click("dialog [data-action=send]");
         bob.check(&["hello from the phone".into()]);
         protect(&bob, &gateway);
+        recover(&ann, &bob, &gateway);
     });
 }

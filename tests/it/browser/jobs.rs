@@ -54,6 +54,8 @@ fn check_push(ann: &Page, door: &str) {
     let stored = "(fetch('/api/v1/push/subscription').then((got) => got.json()).then((got) => window.stored = got), window.stored)";
     ann.wait_until(&format!("{stored}?.standard && stored.alerts.mention && !stored.alerts.favourite"));
 
+    ann.check_accessibility("push");
+
     devtools("ServiceWorker.enable", json!({}));
     let data = json!({"title": "bob mentioned you", "body": "hello", "notification_id": 7}).to_string();
     let shown = "return navigator.serviceWorker.ready.then((worker) => worker.getNotifications()).then((all) => all.map((one) => one.title))";

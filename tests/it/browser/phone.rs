@@ -11,6 +11,16 @@ impl Page {
         self.send("/goog/cdp/execute", &json!({"cmd": "Emulation.setDeviceMetricsOverride", "params": size}));
     }
 
+    /// Scrolls an element out from under a phone's navigation bar, where chromedriver would take it for visible.
+    pub(super) fn uncover(&self, selector: &str) {
+        self.ask(&format!(
+            "const element = document.querySelector({selector:?});
+            const bar = document.querySelector('.main-nav')?.getBoundingClientRect();
+            if (bar?.top > 0 && element?.closest('main') && element.getBoundingClientRect().bottom > bar.top)
+                element.scrollIntoView({{ block: 'nearest' }})"
+        ));
+    }
+
     fn reload(&self) {
         self.send("/refresh", &json!({}));
     }

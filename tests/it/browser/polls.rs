@@ -1,21 +1,10 @@
-//! Polls, quotes and the Explore view.
+//! Polls, quotes, scheduling them, and the Explore view.
 
 use super::{Page, in_browser};
 use crate::polls::users;
 
 fn shows(page: &Page, selector: &str, text: &str) {
     page.wait_until(&format!("document.querySelector({selector:?})?.innerText.includes({text:?})"));
-}
-
-/// Follows a link without reloading the page.
-fn follow(page: &Page, link: &str) {
-    page.wait_until(&format!("document.querySelector({link:?})"));
-    page.ask(&format!("document.querySelector({link:?}).click()"));
-}
-
-fn choose(page: &Page, action: &str) {
-    page.click("main .post [aria-haspopup=menu]");
-    page.click(&format!("[role=menuitem][data-action={action}]"));
 }
 
 fn check_poll(ann: &Page, bob: &Page, gateway: &str) {
@@ -27,16 +16,16 @@ fn check_poll(ann: &Page, bob: &Page, gateway: &str) {
     }
     ann.open(gateway);
     ann.wait_for(".poll-fields input");
-    look(ann, "poll-composer");
+    ann.check_accessibility("poll-composer");
     ann.click("main [data-action=send]");
     shows(ann, "main .poll", "0 people");
     bob.open(&format!("{gateway}/everybody"));
     bob.click(".poll label:nth-child(2) input");
-    look(bob, "poll-voting");
+    bob.check_accessibility("poll-voting");
     bob.click("[data-action=vote]");
     shows(bob, ".poll li:nth-child(2)", "100%");
     shows(bob, ".poll li:nth-child(2)", "<b>Coffee");
-    choose(ann, "edit");
+    ann.choose("main .post", "edit");
     ann.write("dialog textarea", " today");
     ann.click("dialog [data-action=send]");
     shows(ann, "main .post .text", "today");
@@ -45,44 +34,54 @@ fn check_poll(ann: &Page, bob: &Page, gateway: &str) {
 
 fn check_quote(ann: &Page, bob: &Page, gateway: &str) {
     bob.click("main .post [data-action=like]");
-    choose(bob, "quote");
+    bob.choose("main .post", "quote");
     bob.write("dialog textarea", "Please vote #drinks");
     bob.click("dialog [data-action=send]");
     shows(bob, "main .post .quote", "What shall we drink?");
     assert_eq!(bob.ask("return document.querySelector('main').innerText.includes('RE:')"), false);
-    look(bob, "quote-and-results");
+    bob.check_accessibility("quote-and-results");
+    check_scheduled(bob);
     ann.open(&format!("{gateway}/notifications"));
-    choose(ann, "close");
+    ann.choose("main .post", "undo");
     ann.click("dialog [data-action=confirm]");
     shows(ann, "main .embed", "removed their post");
 }
 
 fn check_explore(bob: &Page) {
-    follow(bob, "a[href='/explore']");
+    bob.follow_link("/explore");
     shows(bob, "main h1", "Explore");
     shows(bob, "main .post", "What shall we drink?");
     bob.click(".tabs button:nth-child(2)");
     shows(bob, "main .trend", "#drinks");
-    look(bob, "explore-hashtags");
+    bob.check_accessibility("explore-hashtags");
     bob.click(".tabs button:nth-child(4)");
     bob.wait_until("document.querySelectorAll('main .person').length === 2");
-    look(bob, "explore-people");
+    bob.check_accessibility("explore-people");
     bob.click("main [data-action=dismiss]");
     bob.wait_until("document.querySelectorAll('main .person').length === 1");
 }
 
-/// Checks that nothing overflows on a phone. With `GAGGLE_SCREENSHOTS=FOLDER` it saves screenshots.
-fn look(page: &Page, name: &str) {
-    for (width, height) in [(360, 640), (1280, 800)] {
-        page.set_size(width, height);
-        page.wait_until("document.documentElement.scrollWidth <= innerWidth");
-        if let Ok(folder) = std::env::var("GAGGLE_SCREENSHOTS") {
-            let shot =
-                page.send("/goog/cdp/execute", &serde_json::json!({"cmd": "Page.captureScreenshot", "params": {}}));
-            let png = data_encoding::BASE64.decode(shot["data"].as_str().unwrap().as_bytes()).unwrap();
-            std::fs::write(format!("{folder}/{name}-{width}.png"), png).unwrap();
-        }
-    }
+/// A scheduled post keeps its poll, or what it quotes.
+fn check_scheduled(bob: &Page) {
+    let schedule = |text: &str| {
+        bob.write("dialog textarea", text);
+        bob.click("dialog [data-action=schedule]");
+        bob.check_accessibility("schedule");
+        bob.click("dialog [data-action=send]");
+        bob.wait_until("!document.querySelector('dialog')");
+    };
+    bob.choose("main [data-author=ann]", "quote");
+    schedule("Last call");
+    bob.click("[data-action=write]");
+    bob.click("dialog [data-action=poll]");
+    bob.write("dialog [aria-label='Option 1']", "Scones");
+    bob.write("dialog [aria-label='Option 2']", "Toast");
+    schedule("And to eat?");
+    bob.follow_link("/@bob");
+    bob.choose(".profile", "clock");
+    shows(bob, "[data-scheduled] .quote", "What shall we drink?");
+    bob.wait_for_text("Scones");
+    bob.check_accessibility("scheduled");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -90,6 +89,7 @@ async fn members_vote_quote_and_explore() {
     in_browser(|driver, gateway| {
         users(gateway, ["cat"]);
         let [ann, bob] = ["ann", "bob"].map(|name| Page::register(driver, gateway, name, "correct horse"));
+        bob.set_size(360, 640);
         check_poll(&ann, &bob, gateway);
         check_quote(&ann, &bob, gateway);
         check_explore(&bob);

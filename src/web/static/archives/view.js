@@ -3,6 +3,7 @@
 import { html, useState } from "../vendor/preact-htm.js";
 import { account, pause, query, sleep } from "../api.js";
 import { forgetLists } from "../lists.js";
+import { Save } from "../save.js";
 import { Signal, useSignal } from "../signal.js";
 
 /**
@@ -84,7 +85,8 @@ function send(path, file, owner) {
 /** @param {SubmitEvent & { target: HTMLFormElement }} event */
 async function start(event) {
   event.preventDefault();
-  const { file, list, visibility } = Object.fromEntries(new FormData(event.target));
+  const { list, visibility, ...fields } = Object.fromEntries(new FormData(event.target));
+  const file = /** @type {File} */ (fields.file);
   const [path, owner] = [`/api/gaggle/import?${query({ name: file.name, list, visibility })}`, account];
   let result = await send(path, file, owner);
   for (let attempt = 1; !result && attempt < ATTEMPTS; attempt++) {
@@ -99,7 +101,7 @@ async function start(event) {
 const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 
 /** @param {{ state: State }} props */
-function Progress({ state: { sent, kind, total, imported, existing, skipped, notes, waiting, finished, error } }) {
+function Progress({ state: { sent, kind, total, imported = 0, existing = 0, skipped = 0, notes, waiting, finished, error } }) {
   const counts = kind && `${capitalized(kind)}: ${imported} of ${total} imported, ${existing} already here, ${skipped} skipped.`;
   const value = sent ?? (total ? (imported + existing + skipped) / total : 0);
   return html`
@@ -117,7 +119,7 @@ function Progress({ state: { sent, kind, total, imported, existing, skipped, not
   `;
 }
 
-export function Archives() {
+export default function Archives() {
   const latest = useSignal(current);
   const state = latest?.owner === account ? latest : null;
   const [name, setName] = useState("");
@@ -131,7 +133,7 @@ export function Archives() {
       <form class="form" onSubmit=${start}>
         <label>
           File
-          <input type="file" name="file" required accept=".zip,.gz,.tgz,.csv,.tsv,.txt" onChange=${({ target }) => setName(target.value)} />
+          <input type="file" name="file" required accept=".zip,.gz,.tgz,.csv,.tsv,.txt" onChange=${(/** @type {{ target: HTMLInputElement }} */ { target }) => setName(target.value)} />
         </label>
         ${
           isArchive &&
@@ -162,10 +164,11 @@ export function Archives() {
       ${state && html`<${Progress} state=${state} />`}
     </section>
     <section class="settings" data-about="archive">
-      <h2>Download your archive</h2>
-      <p>The files are in Mastodon's formats. The posts include your private ones.</p>
+      <h2>Export</h2>
+      <p>The archive and the lists are in Mastodon's formats. Your private posts are included.</p>
       <p class="choices">
         ${DOWNLOADS.map(([file, label]) => html`<a class="quiet-button" href="/api/gaggle/export/${file}" target="_self" download>${label}</a>`)}
+        <${Save} />
       </p>
     </section>`;
 }

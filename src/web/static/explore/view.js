@@ -41,6 +41,7 @@ function People({ items, onChange }) {
   );
 }
 
+/** @type {Record<string, { path: string, List: Function, keep?: (item: any) => unknown, empty: string }>} */
 const TABS = {
   Posts: { path: "trends/statuses?limit=40", List: Posts, keep: keepPost, empty: "Public posts appear here when people like or boost them." },
   Hashtags: { path: "trends/tags?limit=20", List: Tags, empty: "Hashtags appear here when several people use them." },
@@ -48,7 +49,7 @@ const TABS = {
   People: { path: "suggestions", List: People, keep: keepPerson, empty: "There is nobody new to follow." },
 };
 
-/** @param {{ name: keyof TABS }} props */
+/** @param {{ name: string }} props */
 function Tab({ name }) {
   const { path, List, keep = () => {}, empty } = TABS[name];
   const [items, setItems] = useAnswer(`explore ${name}`, null);
@@ -58,7 +59,7 @@ function Tab({ name }) {
   return items && (items.length > 0 ? html`<${List} items=${items} onChange=${setItems} />` : html`<p class="empty">${empty}</p>`);
 }
 
-export function View() {
+export default function View() {
   const [name, setName] = useAnswer("explore", "Posts");
   const names = Object.keys(TABS).filter((one) => me.value || one !== "People");
   return html`<${Top} title="Explore" />

@@ -5,12 +5,12 @@ import { get, post, remove } from "../api.js";
 import { openAnswer, openDialog } from "../dialog.js";
 import { invalidateListsOf } from "../lists.js";
 import { changed } from "../people.js";
-import { forgetPostsOf } from "../posts.js";
-import { Check, DURATIONS, Form, Select } from "./forms.js";
+import { forgetPostsOf, notice } from "../posts.js";
+import { Check, DURATIONS, Form, Select, report } from "./forms.js";
 
 /**
  * @typedef {{ id: string, acct: string }} Account
- * @typedef {{ showing_reblogs: boolean, notifying: boolean, endorsed: boolean, languages: string[] | null, note: string }} Relation
+ * @typedef {{ following: boolean, showing_reblogs: boolean, notifying: boolean, endorsed: boolean, languages: string[] | null, note: string }} Relation
  */
 
 /** @type {(account: Account, action: string, body?: object) => Promise<void>} */
@@ -19,7 +19,7 @@ const change = async ({ id }, action, body) => changed.set(await post(`/api/v1/a
 /** @param {Account} account */
 export function editLists(account) {
   const loading = Promise.all([get("/api/v1/lists"), get(`/api/v1/accounts/${account.id}/lists`)]);
-  openAnswer(`Lists with @${account.acct}`, loading, ([lists, joined]) => {
+  openAnswer(`Lists with @${account.acct}`, loading, (/** @type {{ id: string, title: string }[][]} */ [lists, joined]) => {
     /** @param {string} id */
     const isIn = (id) => joined.some((list) => list.id === id);
     /** @param {FormData} data */
@@ -31,7 +31,7 @@ export function editLists(account) {
       invalidateListsOf(account.id);
     };
     return html`<${Form} save=${save}>
-      ${lists.length === 0 && html`<p class="hint">You have no lists. Create one under Lists in the account menu.</p>`}
+      ${lists.length === 0 && html`<p class="hint">You have no lists. <a href="/lists">Create one</a> first.</p>`}
       ${lists.map(({ id, title }) => html`<${Check} name=${id} label=${title} checked=${isIn(id)} />`)}
     <//>`;
   });
@@ -43,7 +43,6 @@ export function editFollow(account, relation) {
   const save = async (data) => {
     const languages = String(data.get("languages")).split(/[\s,]+/).filter(Boolean);
     await change(account, "follow", { reblogs: data.has("reblogs"), notify: data.has("notify"), languages });
-    if (data.has("endorsed") !== relation.endorsed) await change(account, relation.endorsed ? "unendorse" : "endorse");
     invalidateListsOf(account.id);
   };
   openDialog(
@@ -51,17 +50,22 @@ export function editFollow(account, relation) {
     () => html`<${Form} save=${save}>
       <${Check} name="reblogs" label="Show their boosts" checked=${relation.showing_reblogs} />
       <${Check} name="notify" label="Notify me when they post" checked=${relation.notifying} />
-      <${Check} name="endorsed" label="Feature them on my profile" checked=${relation.endorsed} />
       <label>Only posts in these languages <input name="languages" placeholder="en, de" defaultValue=${relation.languages?.join(", ")} /></label>
     <//>`,
   );
 }
 
 /** @type {(account: Account, relation: Relation) => void} */
+export function toggleFeatured(account, { endorsed }) {
+  const done = () => notice.set(`@${account.acct} is ${endorsed ? "no longer" : "now"} featured on your profile.`);
+  change(account, endorsed ? "unendorse" : "endorse").then(done, report);
+}
+
+/** @type {(account: Account, relation: Relation) => void} */
 export const editNote = (account, relation) =>
   openDialog(
     `Note on @${account.acct}`,
-    () => html`<${Form} save=${(data) => change(account, "note", { comment: data.get("comment") })}>
+    () => html`<${Form} save=${(/** @type {FormData} */ data) => change(account, "note", { comment: data.get("comment") })}>
       <label>Only you can see this note <textarea name="comment" dir="auto" rows="4" maxlength="1000" defaultValue=${relation.note}></textarea></label>
     <//>`,
   );
@@ -76,7 +80,7 @@ export function editMute(account) {
   openDialog(
     `Mute @${account.acct}`,
     () => html`<${Form} save=${save} action="Mute">
-      <${Select} name="duration" label="Ends" options=${DURATIONS} />
+      <${Select} name="duration" label="Ends" options=${DURATIONS} value="86400" />
       <${Check} name="notifications" label="Mute their notifications too" checked />
     <//>`,
   );

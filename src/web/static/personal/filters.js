@@ -4,7 +4,7 @@ import { html } from "../vendor/preact-htm.js";
 import { post, put, remove } from "../api.js";
 import { Menu, confirm, openDialog } from "../dialog.js";
 import { readPostsAnew } from "../posts.js";
-import { fullTime } from "../time.js";
+import { shortTime } from "../time.js";
 import { Top } from "../top.js";
 import { Check, DURATIONS, Form, Select, report, useItems } from "./forms.js";
 
@@ -44,7 +44,7 @@ function edit(filter, onSaved) {
     await (filter.id ? put(`${PATH}/${filter.id}`, body) : post(PATH, body));
     await onSaved();
   };
-  const ends = filter.expires_at ? [["", fullTime(filter.expires_at)], ...DURATIONS] : DURATIONS;
+  const ends = filter.expires_at ? [["", shortTime(filter.expires_at)], ...DURATIONS] : DURATIONS;
   const actions = filter.filter_action === "blur" ? [...ACTIONS, ["blur", "Blur media in apps"]] : ACTIONS;
   openDialog(
     filter.id ? "Edit filter" : "New filter",
@@ -65,7 +65,7 @@ function edit(filter, onSaved) {
   );
 }
 
-export function View() {
+export default function View() {
   const [filters, reload] = useItems(PATH);
   const onSaved = () => Promise.all([reload(), readPostsAnew()]);
   /** @param {Filter} filter */
@@ -75,7 +75,7 @@ export function View() {
       ["edit", "Edit", () => edit(filter, onSaved)],
       ["trash", "Delete", () => confirm(`Delete the filter ${filter.title}?`, "Delete", drop)],
     ];
-    const end = filter.expires_at && `${new Date(filter.expires_at) < new Date() ? "Expired" : "Expires"} ${fullTime(filter.expires_at)}`;
+    const end = filter.expires_at && `${new Date(filter.expires_at) < new Date() ? "Expired" : "Expires"} ${shortTime(filter.expires_at)}`;
     return html`<div class="entry" key=${filter.id}>
       <div dir="auto">
         <b>${filter.title}</b>

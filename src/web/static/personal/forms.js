@@ -38,7 +38,7 @@ export function Select({ name, label, options, value = options[0][0] }) {
   const [chosen, setChosen] = useState(value);
   return html`<label>
     ${label}
-    <select name=${name} value=${chosen} onChange=${({ target }) => setChosen(target.value)}>
+    <select name=${name} value=${chosen} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => setChosen(target.value)}>
       ${options.map(([option, text]) => html`<option value=${option}>${text}</option>`)}
     </select>
   </label>`;
@@ -49,7 +49,7 @@ export function Select({ name, label, options, value = options[0][0] }) {
  * @param {{ save: (data: FormData) => Promise<unknown>, action?: string, children: unknown }} props
  */
 export function Form({ save, action = "Save", children }) {
-  const { onSubmit, isBusy, error } = useForm(async (form) => {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     await save(new FormData(form));
     if (form.closest("dialog")) closeDialog();
   });

@@ -45,11 +45,11 @@ function edit(list, onSaved) {
 function editMembers(list, onSaved) {
   const path = `${PATH}/${list.id}/accounts`;
   const loading = Promise.all([getAll(`${path}?limit=0`), getAll(`/api/v1/accounts/${me.value.id}/following?limit=80`)]);
-  openAnswer(`Members of ${list.title}`, loading, ([members, followed]) => {
+  openAnswer(`Members of ${list.title}`, loading, (/** @type {{ id: string }[][]} */ [members, followed]) => {
     const before = members.map(({ id }) => id);
     /** @param {FormData} data */
     const save = async (data) => {
-      const after = data.getAll("member");
+      const after = data.getAll("member").map(String);
       const [added, removed] = [after.filter((id) => !before.includes(id)), before.filter((id) => !after.includes(id))];
       while (added.length > 0) await post(path, { account_ids: added.splice(0, BATCH) });
       while (removed.length > 0) await remove(path, undefined, { account_ids: removed.splice(0, BATCH) });
@@ -66,7 +66,8 @@ function editMembers(list, onSaved) {
 
 /** @param {{ list: List, reload: () => Promise<void> }} props */
 function Timeline({ list, reload }) {
-  const posts = useList(`/api/v1/timelines/list/${list.id}`, { stream: `list:${list.id}`, isKept: false });
+  const options = { stream: `list:${list.id}`, isKept: false };
+  const posts = useList(`/api/v1/timelines/list/${list.id}`, options);
   const onSaved = () => {
     posts.reset();
     posts.more();
@@ -81,11 +82,11 @@ function Timeline({ list, reload }) {
       <button class="quiet-button" data-action="members" onClick=${() => editMembers(list, onSaved)}>Members</button>
       <${Menu} label="List options" items=${items} />
     <//>
-    <${Feed} list=${posts} label=${list.title} empty="Posts by the members of this list appear here." render=${(id) => html`<${Post} id=${id} />`} />`;
+    <${Feed} list=${posts} label=${list.title} empty="Posts by the members of this list appear here." render=${(/** @type {string} */ id) => html`<${Post} id=${id} />`} />`;
 }
 
 /** @param {{ query: URLSearchParams }} props */
-export function View({ query }) {
+export default function View({ query }) {
   const [lists, reload] = useItems(PATH);
   const open = lists?.find(({ id }) => id === query.get("id"));
   if (open) return html`<${Timeline} list=${open} reload=${reload} />`;

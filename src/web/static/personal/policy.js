@@ -23,7 +23,7 @@ const VERDICTS = [
   ["drop", "Ignore"],
 ];
 
-export function View() {
+export default function View() {
   const [requests, reload] = useItems(REQUESTS);
   const [policy, setPolicy] = useState(null);
   useEffect(() => void get(POLICY).then(setPolicy, report), []);

@@ -19,6 +19,7 @@ async fn an_archive_is_imported_in_settings_and_downloaded_again() {
         import("archive.zip", &samples::zip(&samples::mastodon()), "5 of 7 imported, 0 already here, 2 skipped");
         ann.ask("document.querySelector('[data-about=import] summary').click()");
         ann.wait_until("document.querySelector('[data-about=import] details[open]').innerText.includes('statuses/7')");
+        ann.check_accessibility("import");
         ann.ask("fetch(document.querySelector('[data-about=archive] a').href).then((r) => r.text()).then((t) => (window.zip = t))");
         ann.wait_until("window.zip?.startsWith('PK') && zip.includes('media_attachments/')");
         ann.open(&format!("{door}/@ann"));
