@@ -26,7 +26,36 @@ macro_rules! embed {
 }
 
 /// The name and content of every asset under `src/web/static`. The list comes from `build.rs`.
-const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"));
+const SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"));
+
+/// The assets as they are served. Comments would be a sixth of the first page load, so our scripts and styles lose them.
+static FILES: LazyLock<Vec<(&str, Vec<u8>)>> = LazyLock::new(|| {
+    let is_own_code =
+        |name: &str| matches!(name.rsplit('.').next(), Some("css" | "js")) && !name.starts_with("vendor/");
+    let served = |&(name, bytes): &(&'static str, &[u8])| match std::str::from_utf8(bytes) {
+        Ok(code) if is_own_code(name) => (name, without_comments(code).into_bytes()),
+        Ok(_) | Err(_) => (name, bytes.to_vec()),
+    };
+    SOURCES.iter().map(served).collect()
+});
+
+/// Removes the comments that begin a line, and keeps the line numbers. It does not parse, so no line inside a template
+/// literal may begin with `//` or `/*`.
+fn without_comments(code: &str) -> String {
+    let (mut kept, mut is_in_block) = (String::new(), false);
+    for line in code.lines() {
+        let start = line.trim_start();
+        if is_in_block || start.starts_with("/*") {
+            let rest = start.split_once("*/").map(|(_, rest)| rest);
+            is_in_block = rest.is_none();
+            kept.push_str(rest.unwrap_or_default());
+        } else if !start.starts_with("//") {
+            kept.push_str(line);
+        }
+        kept.push('\n');
+    }
+    kept
+}
 
 /// The paths that the web UI routes itself, apart from profiles, posts and hashtags.
 const UI_PATHS: &[&str] = &[
@@ -63,7 +92,7 @@ const MODULES_MARK: &str = "{modules}";
 /// The hash of all assets.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut hasher = blake3::Hasher::new();
-    for (name, bytes) in FILES {
+    for (name, bytes) in FILES.iter() {
         hasher.update(name.as_bytes()).update(&bytes.len().to_le_bytes()).update(bytes);
     }
     hasher.finalize().to_hex()[..12].to_owned()
@@ -130,7 +159,7 @@ fn content_type(name: &str) -> &'static str {
 }
 
 fn find(name: &str) -> Option<&'static [u8]> {
-    FILES.iter().find(|(known, _)| *known == name).map(|(_, bytes)| *bytes)
+    FILES.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes.as_slice())
 }
 
 fn respond(name: &str, bytes: impl IntoResponse, cache: &Cache) -> Response {
@@ -272,6 +301,12 @@ mod tests {
         assert_eq!(parts.headers[header::CONTENT_ENCODING], "gzip");
         assert_eq!(parts.headers[header::CONTENT_TYPE], content_type("page.css"));
         assert_eq!(text, ask("/static/old/page.css", "").await.2);
+    }
+
+    #[test]
+    fn only_comments_that_begin_a_line_are_removed() {
+        let code = "// a\n/**\n * b\n */\n  /** c */ (d).e();\nf('https://g', 'image/*');\n* {}\n";
+        assert_eq!(without_comments(code), "\n\n\n\n (d).e();\nf('https://g', 'image/*');\n* {}\n");
     }
 
     #[test]
