@@ -156,6 +156,8 @@ async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\n[outbound]\nallow_private = true";
     let mut site = Site::new(&["A1", "B1"].map(|id| (id, Some(Ipv4Addr::LOCALHOST))), settings);
     site.start(&["A1", "B1"]).await;
+    // Until a host has read the key of the other's gateway, it takes that for an anonymous client.
+    site.wait("A1", "health", |status| status["degraded"] == false).await;
     let (service, doors) = (PushService::start().await, vec![site.gateway("B1").to_string()]);
     let vapid =
         |id| App::at(vec![site.gateway(id).to_string()], "").get("/api/v2/instance")["configuration"]["vapid"].take();
