@@ -2,8 +2,10 @@
 //! kind of notification, collection or field of an entry, and would reconnect without end.
 
 use super::client::{FeedFrame, Response, ServerFrame};
-use crate::limits::VERSION_7;
+use crate::limits::{VERSION_6, VERSION_7};
+use crate::social::model::export::ExportItem;
 use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, Post, Revision};
 use crate::social::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
 
 impl ServerFrame {
@@ -15,7 +17,8 @@ impl ServerFrame {
             if let QueryResponse::Notifications { found, .. } = response {
                 found.retain_mut(fit_notification);
             } else if let QueryResponse::Exported { items, .. } = response {
-                items.retain_mut(|item| fit_payload(&mut item.payload));
+                let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
+                *items = std::mem::take(items).into_iter().filter_map(fit).collect();
             }
         }
         self
@@ -52,16 +55,24 @@ fn fit_notification(notification: &mut Notification) -> bool {
     }
 }
 
-/// Removes the fields of version 7. Returns whether the rest is older.
-fn fit_payload(payload: &mut Payload) -> bool {
-    match payload {
-        Payload::Post(post) => {
-            let fields = &mut post.extension;
+/// The payload without the fields that came after this version, or `None` if all of it did.
+fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
+    let has_media = version >= VERSION_6;
+    match &mut payload {
+        Payload::Post(Post { extension: fields, .. }) => {
             (fields.created, fields.poll, fields.quote, fields.quote_policy) = (None, None, None, None);
+            if !has_media {
+                (fields.attachments, fields.replaced, fields.syntax) = (None, None, None);
+            }
         }
-        Payload::Revision(revision) => revision.change.poll = None,
-        Payload::Record(record) => return record.since() < VERSION_7,
-        Payload::Register(_) | Payload::Trim(_) => {}
+        Payload::Revision(Revision { change, .. }) => {
+            change.poll = None;
+            if !has_media {
+                *change = Change { attachments: None, ..change.requested() };
+            }
+        }
+        Payload::Record(record) if record.since() > version => return None,
+        Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {}
     }
-    true
+    if has_media { Some(payload) } else { payload.within_v1_limits() }
 }

@@ -172,7 +172,7 @@ fn a_quoted_account_is_muted_only_until_the_mute_ends() {
 }
 
 #[test]
-fn a_client_of_version_6_gets_nothing_of_version_7() {
+fn an_older_client_gets_nothing_of_a_later_version() {
     let mut host = source();
     let since = host.store_state().vector;
     host.run(BOB, Operation::set(Collection::NotifyOfPosts, RecordKey::Account("ann".into()), Value::On));
@@ -197,9 +197,15 @@ fn a_client_of_version_6_gets_nothing_of_version_7() {
     assert_eq!(kinds(VERSION_7), [NotificationKind::Status, NotificationKind::Quote]);
     assert_eq!(kinds(VERSION_6), [NotificationKind::Mention]);
 
+    host.publish(ANN, new_post(Visibility::Public, "ask @bob.sky.example"));
+    host.run(ANN, Operation::post(PostText::stored("❤️".repeat(600)).unwrap()));
+    host.run(ANN, Operation::set_own(Collection::DisplayName, Value::Text(PostText::stored("❤️".repeat(50)).unwrap())));
     let items = export(&host, Scope::All);
     let all = QueryResponse::Exported { items: items.clone(), cursor: ExportCursor::default(), more: false };
     assert_eq!(sent(&all, VERSION_7), all);
     let QueryResponse::Exported { items: old, .. } = sent(&all, VERSION_6) else { panic!() };
     assert!(old.len() + 1 == items.len() && old.iter().all(|item| item.payload.since() < VERSION_7), "{old:?}");
+    assert_eq!(old.iter().filter(|item| item.payload.since() == VERSION_6).count(), 3);
+    let QueryResponse::Exported { items: older, .. } = sent(&all, VERSION_6 - 1) else { panic!() };
+    assert!(older.len() + 1 == old.len() && older.iter().all(|item| item.payload.since() < VERSION_6), "{older:?}");
 }

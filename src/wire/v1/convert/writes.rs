@@ -141,8 +141,8 @@ impl From<v1::Payload> for Payload {
 }
 
 impl Payload {
-    /// The payload as a version 1 client can decode and import it: a long post is cut, so that its replies and likes remain.
-    pub(super) fn within_v1_limits(mut self) -> Option<Self> {
+    /// The payload as a client before wire version 6 can decode and import it: a long post is cut, so that its replies and likes remain.
+    pub(crate) fn within_v1_limits(mut self) -> Option<Self> {
         let (text, presentation) = match &mut self {
             Self::Post(post) => (&mut post.text, &post.presentation),
             Self::Revision(Revision { change: Change { text: Some(text), presentation, .. }, .. }) => {
