@@ -51,6 +51,7 @@ pub(super) type FeedPermit = mpsc::OwnedPermit<FeedBatch>;
 
 /// From the driver's tasks to the driver.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "nearly every event is the large one")]
 pub(super) enum Event {
     /// The request stream is open.
     Connected { conn: ConnId, link: Link, frames: FrameSender },
