@@ -315,3 +315,38 @@ async fn a_backup_of_version_6_keeps_its_pictures_and_texts() {
     start(&mut cluster).await;
     check_pictures(&cluster).await;
 }
+
+/// Checks what the scenario `version-7` wrote.
+async fn check_club(cluster: &Cluster) {
+    login(cluster, &["ann", "bob"]).await;
+    assert_eq!(read(cluster, "admin list", &["name", "role"]).await, json!([["ann", "admin"]]));
+    assert_eq!(read(cluster, "timeline --list Friends --as bob", &["text"]).await, json!([["when?"]]));
+    let app = App::at(cluster.doors().into(), "");
+    let newest = |name: &str| {
+        let id = text(&app.get(&format!("/api/v1/accounts/lookup?acct={name}"))["id"]);
+        app.get(&format!("/api/v1/accounts/{id}/statuses"))[0].take()
+    };
+    let options = json!([{"title": "Monday", "votes_count": 0}, {"title": "Friday", "votes_count": 1}]);
+    assert_eq!(newest("ann")["poll"]["options"], options);
+    assert_eq!(newest("dan")["quote"]["quoted_status"]["content"], "<p>first</p>");
+    let records = read(cluster, "export", &["setting"]).await;
+    for collection in ["scheduled_post", "filter"] {
+        assert!(records.as_array().unwrap().contains(&json!([collection])), "{collection}: {records}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_7_keeps_its_polls_and_lists() {
+    let mut cluster = unpack("host-version-7.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_version_7_keeps_its_polls_and_lists() {
+    let mut cluster = without_store(unpack("host-version-7.txt"));
+    start(&mut cluster).await;
+    once_upgraded(&cluster, &["import", "export.jsonl"]).await;
+    cluster.wait("converged", Status::is_converged).await;
+    check_club(&cluster).await;
+}

@@ -27,6 +27,8 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-version-5.txt", "b41742edd85e3a75010595e2972cf394cd50fb1fecc0d1551fe74f9ccc2dd8ac"),
     ("wire-6.txt", "062649cc075fe4ba07523d0086125d9152c6ae65deb3e66d38ab52a7b6ced8e4"),
     ("host-version-6.txt", "dae1653ec5298afecbfe3ad252eee42b4584344d700762410342c3b08446b2a4"),
+    ("wire-7.txt", "208717a1757bbb6be41fede01b4294b78b5185afb1dfaf70e17e353874578e8a"),
+    ("host-version-7.txt", "d4add24d5b89d76b3d01528660822c89beaa654d18e1fae170a6feea2248e023"),
 ];
 
 #[test]
