@@ -73,9 +73,6 @@ pub enum Timeline {
     /// [`Self::Home`] with what the followed accounts posted before they were followed.
     #[n(11)]
     HomeWithHistory,
-    /// The posts that quote a post, or did until its author revoked that.
-    #[n(50)]
-    Quotes(#[n(0)] PostId),
     /// The post with this permanent id.
     #[n(12)]
     One(#[n(0)] PostId),
@@ -88,6 +85,9 @@ pub enum Timeline {
     /// The messages of one conversation.
     #[n(15)]
     Conversation(#[n(0)] ConversationId),
+    /// The posts that quote a post, or did until its author revoked that.
+    #[n(50)]
+    Quotes(#[n(0)] PostId),
     /// The posts and boosts of the members of one of the viewer's lists.
     #[n(80)]
     List(#[n(0)] u64),
