@@ -286,8 +286,11 @@ fn fits(pattern: &str, path: &str) -> bool {
 
 /// The rows for a path. As in the router, a fixed segment takes precedence over a placeholder.
 fn rows(path: &str) -> impl Iterator<Item = &'static Route> + use<> {
-    let patterns = ROUTES.iter().map(|route| route.1).filter(|pattern| fits(pattern, path));
-    let pattern = patterns.max_by_key(|pattern| pattern.find('{').unwrap_or(usize::MAX));
+    let patterns = || ROUTES.iter().map(|route| route.1);
+    // The busiest routes have no placeholder, and comparing whole paths is much cheaper than splitting every pattern.
+    let pattern = patterns().find(|pattern| *pattern == path && !pattern.contains('{')).or_else(|| {
+        patterns().filter(|pattern| fits(pattern, path)).max_by_key(|pattern| pattern.find('{').unwrap_or(usize::MAX))
+    });
     ROUTES.iter().filter(move |route| Some(route.1) == pattern)
 }
 
