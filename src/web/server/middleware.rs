@@ -51,15 +51,17 @@ const EXPOSED_HEADERS: &str =
 
 /// Wraps the routes in all middleware.
 pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
-    let routes = routes
-        .layer(middleware::from_fn_with_state(gateway.tasks.clone(), run_to_completion))
-        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), buffer_body))
-        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), limit_responses))
-        .layer(middleware::from_fn(errors_as_json))
-        .layer(middleware::from_fn_with_state(Arc::clone(&gateway), rate_limit_headers))
-        .layer(middleware::from_fn(security_headers))
-        .layer(CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()))
-        .with_state(gateway);
+    // The outermost comes first. Each call of `layer` would box the stack again, and every request clones those boxes.
+    let layers = (
+        CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()),
+        middleware::from_fn(security_headers),
+        middleware::from_fn_with_state(Arc::clone(&gateway), rate_limit_headers),
+        middleware::from_fn(errors_as_json),
+        middleware::from_fn_with_state(Arc::clone(&gateway), limit_responses),
+        middleware::from_fn_with_state(Arc::clone(&gateway), buffer_body),
+        middleware::from_fn_with_state(gateway.tasks.clone(), run_to_completion),
+    );
+    let routes = routes.layer(layers).with_state(gateway);
     // A router's layers run after routing, so the path is rewritten between two routers.
     Router::new().fallback_service(MapRequestLayer::new(normalize_path).layer(routes))
 }
