@@ -13,11 +13,18 @@ pub(crate) fn json(body: &impl Serialize) -> ApiResult {
     Ok((JSON, serde_json::to_vec(body).map_err(ApiError::internal)?).into_response())
 }
 
-/// A response with a list whose items take about `item_bytes` each. A growing buffer would be copied several times.
-pub(crate) fn json_list(items: &[impl Serialize], item_bytes: usize) -> ApiResult {
-    let mut body = Vec::with_capacity(items.len() * item_bytes);
-    serde_json::to_writer(&mut body, items).map_err(ApiError::internal)?;
-    Ok((JSON, body).into_response())
+/// A response with a list of items that are serialized already.
+pub(crate) fn json_list(items: &[impl AsRef<[u8]>]) -> Response {
+    let mut body = Vec::with_capacity(items.iter().map(|item| item.as_ref().len() + 1).sum::<usize>() + 2);
+    body.push(b'[');
+    for item in items {
+        if body.len() > 1 {
+            body.push(b',');
+        }
+        body.extend_from_slice(item.as_ref());
+    }
+    body.push(b']');
+    (JSON, body).into_response()
 }
 
 /// The response `{}`.

@@ -98,6 +98,8 @@ pub(crate) fn statuses<'a>(posts: &'a [PostView], accounts: &'a Accounts, base: 
 }
 
 /// The status of a post or boost. `None` if its author is not in `accounts`.
+///
+/// Gateways cache the result. Only a poll and the viewer's filters may depend on anything but the arguments, such as the time.
 pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let original = original(post, accounts, base)?;
     let Some(booster) = &post.details.boosted_by else { return Some(original) };

@@ -5,7 +5,7 @@
 //! and date of the last post ignore restricted posts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -21,11 +21,26 @@ const ACCOUNTS_MAX: usize = 10_000;
 /// The most accounts in one query.
 const QUERY_MAX: usize = 50;
 
-/// Accounts by base URL, which is part of their JSON, and by lowercase name.
+/// Accounts by lowercase name and by base URL, which is part of their JSON.
 #[derive(Debug, Default)]
 pub(super) struct AccountCache(Mutex<Known>);
 
-type Known = BTreeMap<(Arc<str>, String), (Instant, Arc<Account>)>;
+type Key = (String, Arc<str>);
+type Known = BTreeMap<Key, (Instant, Arc<Account>)>;
+
+/// One version of an account. It does not keep that version in memory.
+pub(super) struct AccountRef(Key, Weak<Account>);
+
+impl AccountRef {
+    pub(super) fn new(account: &Arc<Account>, base: &Arc<str>) -> Self {
+        Self((account.profile.name.to_lowercase(), Arc::clone(base)), Arc::downgrade(account))
+    }
+}
+
+/// The cached account, unless it has expired or was made with other emoji.
+fn current<'a>(known: &'a Known, key: &Key, site: &Arc<SitePictures>, now: Instant) -> Option<&'a Arc<Account>> {
+    known.get(key).filter(|(at, user)| now - *at < TTL && Arc::ptr_eq(&user.site, site)).map(|(_, user)| user)
+}
 
 impl AccountCache {
     fn lock(&self) -> MutexGuard<'_, Known> {
@@ -45,10 +60,10 @@ impl AccountCache {
         {
             let (known, now) = (self.lock(), Instant::now());
             for name in names {
-                let key = (Arc::clone(base), name.to_lowercase());
-                match known.get(&key).filter(|(at, user)| now - *at < TTL && Arc::ptr_eq(&user.site, site)) {
-                    Some((_, user)) => drop(found.insert(key.1, Some(Arc::clone(user)))),
-                    None => unknown.push(key.1),
+                let key = (name.to_lowercase(), Arc::clone(base));
+                match current(&known, &key, site, now) {
+                    Some(user) => drop(found.insert(key.0, Some(Arc::clone(user)))),
+                    None => unknown.push(key.0),
                 }
             }
         }
@@ -64,6 +79,13 @@ impl AccountCache {
         Ok(found)
     }
 
+    /// Whether [`Self::find`] would return this very version.
+    pub(super) fn is_current(&self, account: &AccountRef, base: &str, site: &Arc<SitePictures>, now: Instant) -> bool {
+        let AccountRef(key, version) = account;
+        *key.1 == *base
+            && current(&self.lock(), key, site, now).is_some_and(|user| Arc::as_ptr(user) == version.as_ptr())
+    }
+
     fn remember(&self, base: &Arc<str>, names: &[String], found: &Accounts) {
         let mut known = self.lock();
         if known.len() + names.len() > ACCOUNTS_MAX {
@@ -71,13 +93,13 @@ impl AccountCache {
         }
         for name in names {
             let user = found.get(name).cloned().flatten().map(|user| (Instant::now(), user));
-            known.extend(user.map(|user| ((Arc::clone(base), name.clone()), user)));
+            known.extend(user.map(|user| ((name.clone(), Arc::clone(base)), user)));
         }
     }
 
     /// Drops an account whose profile has changed.
     pub(crate) fn forget(&self, name: &str) {
         let name = name.to_lowercase();
-        self.lock().retain(|(_, known), _| *known != name);
+        self.lock().retain(|(known, _), _| *known != name);
     }
 }

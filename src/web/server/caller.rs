@@ -8,11 +8,13 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::Instant;
 
 use crate::client::v2::{Client, PostView, Profile};
 use crate::client::{Place, token_key};
 use crate::topology::Readers;
 use crate::web::entities::account::Accounts;
+use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::server::app_tokens::AppToken;
@@ -20,6 +22,7 @@ use crate::web::server::bearer::explicit_token;
 use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
 use crate::web::server::rate_limits::{Principal, address};
 use crate::web::server::state::Gateway;
+use crate::web::server::status_cache::StatusJson;
 use crate::web::token::Token;
 
 /// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
@@ -211,6 +214,17 @@ impl Caller {
     /// Looks up accounts by name.
     pub(crate) async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
         self.gateway.accounts.find(&self.client, &self.base, &self.gateway.site().await, names).await
+    }
+
+    /// The serialized statuses of posts that the cluster has returned to this caller, in order.
+    pub(crate) async fn statuses(&self, posts: &[PostView]) -> ApiResult<Vec<StatusJson>> {
+        let (gateway, site, now) = (&self.gateway, self.gateway.site().await, Instant::now());
+        let cached =
+            gateway.statuses.get(posts, |account| gateway.accounts.is_current(account, &self.base, &site, now));
+        let names = status::names(posts.iter().zip(&cached).filter(|(_, json)| json.is_none()).map(|(post, _)| post));
+        let accounts = gateway.accounts.find(&self.client, &self.base, &site, names).await?;
+        let render = |post| gateway.statuses.render(post, &accounts, &self.base).transpose();
+        posts.iter().zip(cached).filter_map(|(post, json)| json.map(Ok).or_else(|| render(post))).collect()
     }
 }
 

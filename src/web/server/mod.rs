@@ -15,6 +15,7 @@ pub(crate) mod restart;
 mod site_cache;
 pub(crate) mod staff;
 pub(crate) mod state;
+mod status_cache;
 pub(crate) mod tls;
 pub(crate) mod upload_slots;
 pub(crate) mod versions;

@@ -25,6 +25,7 @@ use crate::web::server::file_cache::{FileCache, SharedLookups};
 use crate::web::server::passwords::PasswordHasher;
 use crate::web::server::rate_limits::{Principal, RateLimits};
 use crate::web::server::site_cache::SiteCache;
+use crate::web::server::status_cache::StatusCache;
 use crate::web::server::upload_slots::UploadSlots;
 use crate::web::token::Token;
 
@@ -52,6 +53,7 @@ pub(crate) struct Gateway {
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
     pub(super) accounts: AccountCache,
+    pub(super) statuses: StatusCache,
     pub(crate) rate_limits: RateLimits,
     /// Background tasks. They end with the process.
     pub(crate) tasks: TaskTracker,
@@ -85,6 +87,7 @@ impl Gateway {
             started: Instant::now(),
             names,
             accounts: AccountCache::default(),
+            statuses: StatusCache::default(),
             tokens: Mutex::default(),
             file_cache: FileCache::default(),
             file_lookups: SharedLookups::default(),

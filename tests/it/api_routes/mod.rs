@@ -3,6 +3,7 @@
 //! Each test has one process behind a declared proxy, so that its base URL is HTTPS.
 
 mod admin;
+mod cache;
 mod documented;
 mod jobs;
 mod oauth;

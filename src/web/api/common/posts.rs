@@ -19,8 +19,6 @@ use crate::web::server::caller::Caller;
 
 /// A post older than this is assumed to have reached every host.
 const REPLICATING: Duration = Duration::from_secs(5);
-/// The usual size of a status with its account.
-const STATUS_BYTES: usize = 2_400;
 /// The first pause before a recent post is looked up again.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// After this many queries, a page that has any posts is returned incomplete. An empty page is not, because apps would take
@@ -83,8 +81,7 @@ pub(crate) async fn status_response(caller: &Caller, post: &PostView) -> ApiResu
 
 /// Responds with a list of statuses.
 pub(crate) async fn statuses_response(caller: &Caller, posts: &[PostView]) -> ApiResult {
-    let accounts = caller.accounts(status::names(posts)).await?;
-    json_list(&status::statuses(posts, &accounts, &caller.base), STATUS_BYTES)
+    Ok(json_list(&caller.statuses(posts).await?))
 }
 
 /// Responds with one page of these lists merged, keeping the posts that the request's filter accepts.

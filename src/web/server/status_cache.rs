@@ -1,0 +1,181 @@
+//! A cache of serialized statuses. A post appears in the timelines of all its author's followers, and rendering it is most
+//! of what a timeline costs the gateway.
+//!
+//! The cache decides nothing about who sees what. The cluster returns each post for each request, through the `Viewer`, and
+//! a cached status is used only if it was rendered from an equal post and from accounts that are still current. So nothing
+//! needs to be invalidated: an edit or a like makes the post differ, and a deleted post is never looked up.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::client::v2::PostView;
+use crate::time::Hlc;
+use crate::web::entities::account::Accounts;
+use crate::web::entities::status;
+use crate::web::error::{ApiError, ApiResult};
+use crate::web::server::account_cache::AccountRef;
+
+/// The most memory for statuses: about 4,000 short ones. At the limit, those of the oldest posts are dropped.
+const BYTES_MAX: usize = 16 << 20;
+/// The memory of an entry apart from its texts, and of each of its accounts.
+const ENTRY_BYTES: usize = 1 << 10;
+const ACCOUNT_BYTES: usize = 512;
+/// The usual size of a status with its account.
+const STATUS_BYTES: usize = 2_400;
+
+/// A serialized `Status` entity.
+pub(crate) type StatusJson = Arc<[u8]>;
+
+/// Statuses by the timestamp of their post or boost.
+#[derive(Default)]
+pub(super) struct StatusCache(Mutex<Entries>);
+
+#[derive(Default)]
+struct Entries {
+    all: BTreeMap<Hlc, Box<Entry>>,
+    bytes: usize,
+}
+
+/// A status, and everything that it was rendered from.
+struct Entry {
+    json: StatusJson,
+    post: PostView,
+    accounts: Vec<AccountRef>,
+}
+
+impl StatusCache {
+    fn lock(&self) -> MutexGuard<'_, Entries> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The cached status of each post, if it has a valid one.
+    pub(super) fn get(&self, posts: &[PostView], is_current: impl Fn(&AccountRef) -> bool) -> Vec<Option<StatusJson>> {
+        let entries = self.lock();
+        let get = |post: &PostView| {
+            let entry = entries.all.get(&post.timestamp.hlc)?;
+            (is_same(&entry.post, post) && entry.accounts.iter().all(&is_current)).then(|| Arc::clone(&entry.json))
+        };
+        posts.iter().map(get).collect()
+    }
+
+    /// Renders a status, and keeps it if other readers can use it. `None` if its author is not in `accounts`.
+    pub(super) fn render(
+        &self,
+        post: &PostView,
+        accounts: &Accounts,
+        base: &Arc<str>,
+    ) -> ApiResult<Option<StatusJson>> {
+        let Some(status) = status::status(post, accounts, base) else { return Ok(None) };
+        let mut json = Vec::with_capacity(STATUS_BYTES);
+        serde_json::to_writer(&mut json, &status).map_err(ApiError::internal)?;
+        let json = StatusJson::from(json);
+        // A mention of an unknown name becomes a link as soon as somebody registers it.
+        let account = |name: String| Some(AccountRef::new(accounts.get(&name.to_lowercase())?.as_ref()?, base));
+        if is_reusable(post)
+            && let Some(accounts) = status::names([post]).into_iter().map(account).collect()
+        {
+            self.lock().insert(Entry { json: Arc::clone(&json), post: post.clone(), accounts });
+        }
+        Ok(Some(json))
+    }
+}
+
+impl Entries {
+    fn insert(&mut self, entry: Entry) {
+        self.bytes += entry.bytes();
+        self.bytes -= self.all.insert(entry.post.timestamp.hlc, Box::new(entry)).map_or(0, |old| old.bytes());
+        while self.bytes > BYTES_MAX
+            && let Some((_, oldest)) = self.all.pop_first()
+        {
+            self.bytes -= oldest.bytes();
+        }
+    }
+}
+
+impl Entry {
+    fn bytes(&self) -> usize {
+        ENTRY_BYTES + self.json.len() + self.post.content_bytes() + self.accounts.len() * ACCOUNT_BYTES
+    }
+}
+
+/// Whether two posts are equal apart from their cursors, which no status contains.
+fn is_same(PostView { id, author, timestamp, seq, text, cursor: _, details }: &PostView, other: &PostView) -> bool {
+    (id, author, timestamp, seq, text, details)
+        == (&other.id, &other.author, &other.timestamp, &other.seq, &other.text, &other.details)
+}
+
+/// Whether a status is worth keeping, and stays the same as time passes. Polls and filters expire. A restricted post has few
+/// readers, and a post with one reader's marks would displace the version that all others get.
+fn is_reusable(post: &PostView) -> bool {
+    let details = &post.details;
+    details.poll.is_none()
+        && details.annotations.is_none()
+        && details.audience.is_none()
+        && details.marks.is_empty()
+        && post.quoted().is_none_or(is_reusable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::v2::{Collection, PostDetails, Profile, Timestamp};
+    use crate::id::{Seq, VersionVector};
+    use crate::web::entities::account::Account;
+
+    fn post(number: u64, text: &str) -> PostView {
+        let timestamp = Timestamp::first_of(Hlc(number)).unwrap();
+        let (id, author, text) = ("a".parse().unwrap(), "Ann".to_owned(), text.to_owned());
+        PostView {
+            id,
+            author,
+            timestamp,
+            seq: Seq::ZERO,
+            text,
+            cursor: VersionVector::new(),
+            details: PostDetails::default(),
+        }
+    }
+
+    fn render(cache: &StatusCache, post: &PostView) -> Option<StatusJson> {
+        let profile = Profile { name: "Ann".to_owned(), ..Profile::default() };
+        let ann = Arc::new(Account::new(profile, "http://g", Arc::default()).unwrap());
+        cache.render(post, &Accounts::from([("ann".to_owned(), Some(ann))]), &"http://g".into()).unwrap()
+    }
+
+    fn get(cache: &StatusCache, post: &PostView) -> Option<StatusJson> {
+        cache.get(std::slice::from_ref(post), |_| true).remove(0)
+    }
+
+    #[test]
+    fn a_status_is_reused_only_for_an_equal_post_with_current_accounts() {
+        let (cache, first) = (StatusCache::default(), post(1, "first"));
+        let json = render(&cache, &first);
+        assert!(json.is_some());
+        assert_eq!(get(&cache, &first), json);
+        let with = |details| PostView { details, ..first.clone() };
+        let liked = with(PostDetails { likes: 1, ..PostDetails::default() });
+        let bookmarked = with(PostDetails { marks: vec![Collection::Bookmark], ..PostDetails::default() });
+        assert_eq!([&post(1, "edited"), &liked, &bookmarked].map(|post| get(&cache, post)), [None, None, None]);
+        assert_ne!(render(&cache, &bookmarked), json);
+        assert_eq!(get(&cache, &first), json, "one reader's version displaces nothing");
+        assert_eq!(cache.get(&[first], |_| false), [None]);
+    }
+
+    #[test]
+    fn a_status_with_an_unknown_mention_is_not_kept() {
+        let (cache, post) = (StatusCache::default(), post(1, "hello @bob"));
+        assert!(render(&cache, &post).is_some());
+        assert_eq!(get(&cache, &post), None);
+    }
+
+    #[test]
+    fn a_full_cache_drops_the_oldest_posts() {
+        let mut entries = Entries::default();
+        let json = StatusJson::from(vec![0; BYTES_MAX / 3]);
+        for number in [2, 1, 3, 3] {
+            entries.insert(Entry { json: Arc::clone(&json), post: post(number, ""), accounts: Vec::new() });
+        }
+        assert_eq!(entries.bytes, entries.all.values().map(|entry| entry.bytes()).sum::<usize>());
+        assert_eq!(entries.all.into_keys().collect::<Vec<_>>(), [Hlc(2), Hlc(3)]);
+    }
+}
