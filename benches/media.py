@@ -11,19 +11,18 @@ import json
 import os
 import re
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from servers import Cluster, free_ports, is_listening, read_words, run, start_cluster, wait_until
 
 PARTS = ["pictures", "serving", "video"]
 PHOTOS = 7
@@ -55,93 +54,21 @@ http {
 """
 
 
-@dataclass
-class Cluster:
-    """A running cluster, and the gateway that gets all requests."""
-
-    folder: Path
-    port: int
-    gateway_pid: int
-
-    def request(self, path: str, body: dict[str, Any], token: str = "") -> dict[str, Any]:
-        headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})
-        request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", json.dumps(body).encode(), headers)
-        return json.load(urllib.request.urlopen(request))
-
-    def register(self, name: str) -> str:
-        """Returns the token of a new account."""
-        app = self.request("/api/v1/apps", {"client_name": "b", "redirect_uris": "urn:none", "scopes": "read write"})
-        grant = {key: app[key] for key in ["client_id", "client_secret"]}
-        grant |= {"grant_type": "client_credentials", "scope": "read write"}
-        account = {"username": name, "password": "correct horse", "agreement": True}
-        app_token = self.request("/oauth/token", grant)["access_token"]
-        return self.request("/api/v1/accounts", account, app_token)["access_token"]
-
-    def upload(self, token: str, file: Path) -> dict[str, Any]:
-        """Returns when the file is processed and synced on two hosts. It has no `id` if the upload was rejected."""
-        url = f"http://127.0.0.1:{self.port}/api/v1/media"
-        return json.loads(run("curl", "-sS", "-H", f"Authorization: Bearer {token}", "-F", f"file=@{file}", url))
-
-    def large_files(self) -> dict[Path, float]:
-        """The stored videos of all hosts, each with the time at which its host had received it."""
-        files = ((path, path.stat()) for path in self.folder.glob("data/*/media/??/*"))
-        return {path: stat.st_mtime for path, stat in files if stat.st_size > 50_000_000}
+def upload_file(cluster: Cluster, token: str, file: Path) -> dict[str, Any]:
+    """Returns when the file is processed and synced on two hosts. It has no `id` if the upload was rejected."""
+    url = f"http://127.0.0.1:{cluster.port}/api/v1/media"
+    return json.loads(run("curl", "-sS", "-H", f"Authorization: Bearer {token}", "-F", f"file=@{file}", url))
 
 
-def run(*command: str | Path) -> str:
-    return subprocess.check_output(command, text=True)
+def large_files(cluster: Cluster) -> dict[Path, float]:
+    """The stored videos of all hosts, each with the time at which its host had received it."""
+    files = ((path, path.stat()) for path in cluster.folder.glob("data/*/media/??/*"))
+    return {path: stat.st_mtime for path, stat in files if stat.st_size > 50_000_000}
 
 
 def ffmpeg(arguments: str, output: Path) -> Path:
     run("ffmpeg", "-nostdin", "-v", "error", "-y", *arguments.split(), output)
     return output
-
-
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [bound.getsockname()[1] for bound in sockets]
-    for bound in sockets:
-        bound.close()
-    return ports
-
-
-def wait_until(what: str, is_done: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 120
-    while not is_done():
-        if time.monotonic() > deadline:
-            sys.exit(f"timed out waiting for {what}")
-        time.sleep(0.1)
-
-
-def is_listening(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
-@contextmanager
-def start_cluster(binary: Path, folder: Path) -> Iterator[Cluster]:
-    text = (Path(__file__).parent.parent / "topology/lenss.toml").read_text()
-    old = re.findall(r"127\.0\.0\.1:(\d+)", text)
-    ports = dict(zip(old, free_ports(len(old)), strict=True))
-    text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), text)
-    (folder / "topology").mkdir()
-    tables = '[web]\nbehind_proxy = true\nurl = "https://bench.example"\n[people]\nregistration = "open"\n'
-    (folder / "topology/lenss.toml").write_text(f"{text}\n{tables}")
-    env = os.environ | {"GAGGLE_HOME": str(folder / "home")}
-    command = [binary, "up", "--topology", "topology/lenss.toml"]
-    with subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as up:
-        try:
-            if not any(line.startswith(b"open") for line in up.stdout or []):
-                sys.exit("the cluster did not start")
-            children = (pid for task in Path(f"/proc/{up.pid}/task").iterdir() for pid in read_words(task / "children"))
-            gateway = next(pid for pid in children if "M1" in read_words(Path(f"/proc/{pid}/cmdline")))
-            yield Cluster(folder, ports["6080"], int(gateway))
-        finally:
-            up.terminate()
-
-
-def read_words(path: Path) -> list[str]:
-    return path.read_text().replace("\0", " ").split()
 
 
 def seconds(work: Callable[..., object], *arguments: object) -> float:
@@ -171,7 +98,7 @@ def measure_pictures(cluster: Cluster, token: str, photos: list[Path], meta: dic
             run("vipsthumbnail", photo, "--size", size, "-o", f"{cluster.folder}/{size}.jpg[Q=85,strip]")
 
     def upload(photo: Path) -> None:
-        accepted(cluster.upload(token, photo))
+        accepted(upload_file(cluster, token, photo))
 
     pairs = [(seconds(upload, photo), seconds(vips, photo)) for photo in photos]
     ours, theirs = (statistics.median(times) * 1000 for times in zip(*pairs, strict=True))
@@ -188,7 +115,7 @@ def requests_per_second(script: Path, url: str) -> float:
 
 
 def measure_serving(cluster: Cluster, token: str, media: dict[str, Any]) -> None:
-    cluster.request("/api/v1/statuses", {"media_ids": [media["id"]]}, token)
+    cluster.request("/api/v1/statuses", {"media_ids[]": media["id"]}, token)
     folder, [port] = cluster.folder / "nginx", free_ports(1)
     folder.mkdir()
     (folder / "nginx.conf").write_text(NGINX.replace("PORT", str(port)))
@@ -250,14 +177,14 @@ def measure_video(cluster: Cluster) -> None:
         idle += post_until(cluster, token, lambda end=end: time.monotonic() > end)
     with ThreadPoolExecutor() as pool:
         for token, video in zip(tokens, videos, strict=True):
-            known, resident = {path.name for path in cluster.large_files()}, memory_mb(cluster.gateway_pid, "VmRSS")
+            known, resident = {path.name for path in large_files(cluster)}, memory_mb(cluster.gateway_pid, "VmRSS")
             # Resets the peak.
             Path(f"/proc/{cluster.gateway_pid}/clear_refs").write_text("5")
-            upload = pool.submit(cluster.upload, token, video)
+            upload = pool.submit(upload_file, cluster, token, video)
             posts = post_until(cluster, token, upload.done)
             accepted(upload.result())
             growth.append(memory_mb(cluster.gateway_pid, "VmHWM") - resident)
-            first_copy = min(stored for path, stored in cluster.large_files().items() if path.name not in known)
+            first_copy = min(stored for path, stored in large_files(cluster).items() if path.name not in known)
             uploading += posts
             replicating += [(start, end) for start, end in posts if end > first_copy]
     base = p99_ms(idle)
@@ -276,8 +203,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, start_cluster(Path(sys.argv[1]).resolve(), Path(name)) as cluster:
         first, *photos = make_photos(cluster.folder)
         token = cluster.register("photos")
-        wait_until("a cluster version with media", lambda: "id" in cluster.upload(token, first))
-        media = accepted(cluster.upload(token, first))
+        wait_until("a cluster version with media", lambda: "id" in upload_file(cluster, token, first))
+        media = accepted(upload_file(cluster, token, first))
         if "pictures" in parts:
             measure_pictures(cluster, token, photos, media["meta"])
         if "serving" in parts:

@@ -1,0 +1,187 @@
+"""The servers that the HTTP benchmarks measure, each on free ports of 127.0.0.1 and in a temporary folder."""
+
+import http.client
+import json
+import os
+import re
+import socket
+import subprocess
+import sys
+import time
+import urllib.parse
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+APP = {"client_name": "bench", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob", "scopes": "read write"}
+SETTINGS = """
+[web]
+behind_proxy = true
+url = "https://bench.example"
+[people]
+registration = "open"
+registrations_per_hour = 100000
+"""
+
+
+@dataclass
+class Server:
+    """A running server with the Mastodon API."""
+
+    folder: Path
+    port: int
+    binary: Path
+
+    def send(self, path: str, form: dict[str, Any] | None = None, token: str = "") -> bytes:
+        """GETs a path, or POSTs a form to it. Exits unless the request succeeds."""
+        headers = {"Authorization": f"Bearer {token}"} if token else {}
+        headers |= {} if form is None else {"Content-Type": "application/x-www-form-urlencoded"}
+        body = None if form is None else urllib.parse.urlencode(form).encode()
+        with closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
+            connection.request("GET" if form is None else "POST", path, body, headers)
+            response = connection.getresponse()
+            content = response.read()
+        if response.status != 200:
+            sys.exit(f"{path} returned {response.status}: {content[:200]!r}")
+        return content
+
+    def request(self, path: str, form: dict[str, Any] | None = None, token: str = "") -> dict[str, Any]:
+        return json.loads(self.send(path, form, token))
+
+
+@dataclass
+class Cluster(Server):
+    """The reference cluster. One gateway gets all requests."""
+
+    gateway_pid: int
+    pids: list[int]
+
+    def register(self, name: str) -> str:
+        """Returns the token of a new account."""
+        app = self.request("/api/v1/apps", APP)
+        grant = {key: app[key] for key in ["client_id", "client_secret"]}
+        grant |= {"grant_type": "client_credentials", "scope": "read write"}
+        account = {"username": name, "password": "correct horse", "agreement": "true"}
+        app_token = self.request("/oauth/token", grant)["access_token"]
+        return self.request("/api/v1/accounts", account, app_token)["access_token"]
+
+    def follow(self, token: str, account_id: str) -> None:
+        self.request(f"/api/v1/accounts/{account_id}/follow", {}, token)
+
+    def account_id(self, token: str) -> str:
+        return self.request("/api/v1/accounts/verify_credentials", token=token)["id"]
+
+    def gaggle(self, *arguments: str) -> str:
+        """Runs a command as an operator, and returns its output."""
+        command = [self.binary, "--topology", "topology/lenss.toml", *arguments]
+        return subprocess.check_output(command, cwd=self.folder, env=environment(self.folder), text=True)
+
+    def cpu_seconds(self) -> tuple[float, float]:
+        """The CPU time that the gateway's process has used, and that of the other processes."""
+        gateway = cpu_seconds(self.gateway_pid)
+        return gateway, sum(cpu_seconds(pid) for pid in self.pids if pid != self.gateway_pid)
+
+
+@dataclass
+class Snac(Server):
+    """snac2 with its default settings. It delivers follows and posts to itself, in the background."""
+
+    pid: int
+
+    def register(self, name: str) -> str:
+        """Returns the token of a new account."""
+        password = re.findall(r"password is (\S+)", run(self.binary, "adduser", self.folder, name))[0]
+        app, redirect = self.request("/api/v1/apps", APP), APP["redirect_uris"]
+        login = {"login": name, "passwd": password, "redir": redirect, "cid": app["client_id"]}
+        grant = {key: app[key] for key in ["client_id", "client_secret"]}
+        grant |= {"grant_type": "authorization_code", "redirect_uri": redirect}
+        grant |= {"code": self.send("/oauth/x-snac-login", login).decode()}
+        return self.request("/oauth/token", grant)["access_token"]
+
+    def follow(self, name: str, other: str) -> None:
+        """Its API can only follow accounts that it has already fetched."""
+        run(self.binary, "follow", self.folder, name, f"http://127.0.0.1:{self.port}/{other}")
+
+    def count(self, pattern: str) -> int:
+        """The number of these files in the folders of all users."""
+        return len(list(self.folder.glob(f"user/*/{pattern}")))
+
+
+def run(*command: str | Path) -> str:
+    return subprocess.check_output(command, text=True)
+
+
+def environment(folder: Path) -> dict[str, str]:
+    return os.environ | {"GAGGLE_HOME": str(folder / "home")}
+
+
+def read_words(path: Path) -> list[str]:
+    return path.read_text().replace("\0", " ").split()
+
+
+def cpu_seconds(pid: int) -> float:
+    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def free_ports(count: int) -> list[int]:
+    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    ports = [bound.getsockname()[1] for bound in sockets]
+    for bound in sockets:
+        bound.close()
+    return ports
+
+
+def wait_until(what: str, is_done: Callable[[], bool], seconds: float = 120) -> None:
+    deadline = time.monotonic() + seconds
+    while not is_done():
+        if time.monotonic() > deadline:
+            sys.exit(f"timed out waiting for {what}")
+        time.sleep(0.1)
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+@contextmanager
+def start_cluster(binary: Path, folder: Path) -> Iterator[Cluster]:
+    text = (Path(__file__).parent.parent / "topology/lenss.toml").read_text()
+    old = re.findall(r"127\.0\.0\.1:(\d+)", text)
+    ports = dict(zip(old, free_ports(len(old)), strict=True))
+    text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), text)
+    (folder / "topology").mkdir()
+    (folder / "topology/lenss.toml").write_text(text + SETTINGS)
+    command, env = [binary, "up", "--topology", "topology/lenss.toml"], environment(folder)
+    with subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as up:
+        try:
+            if not any(line.startswith(b"open") for line in up.stdout or []):
+                sys.exit("the cluster did not start")
+            tasks = Path(f"/proc/{up.pid}/task").iterdir()
+            pids = [int(pid) for task in tasks for pid in read_words(task / "children")]
+            gateway = next(pid for pid in pids if "M1" in read_words(Path(f"/proc/{pid}/cmdline")))
+            yield Cluster(folder, ports["6080"], binary, gateway, pids)
+        finally:
+            up.terminate()
+
+
+@contextmanager
+def start_snac(binary: Path, folder: Path) -> Iterator[Snac]:
+    """The folder must not exist yet."""
+    [port] = free_ports(1)
+    replies = f"127.0.0.1\n{port}\n127.0.0.1:{port}\n\n\n"
+    subprocess.run([binary, "init", folder], input=replies, text=True, stdout=subprocess.DEVNULL, check=True)
+    settings = folder / "server.json"
+    settings.write_text(json.dumps(json.loads(settings.read_text()) | {"protocol": "http"}))
+    with subprocess.Popen([binary, "httpd", folder], stderr=subprocess.DEVNULL) as snac:
+        try:
+            wait_until("snac", lambda: is_listening(port))
+            yield Snac(folder, port, binary, snac.pid)
+        finally:
+            # It may be stopped, and it would finish its queue before it exits.
+            snac.kill()
+            snac.wait()
+            Path(f"/dev/shm/127.0.0.1:{port}_snac_state").unlink(missing_ok=True)
