@@ -1,6 +1,7 @@
 //! How long searches take, without and with an index: `cargo bench --bench search` (`-- --help` for options).
 //!
 //! The posts are of made-up words, which are as frequent as in a language: the second half as much as the first, and so on.
+//! With `--unique 90`, most are random letters instead, like the ids in links: the worst case for the index.
 
 #![expect(clippy::unwrap_used, reason = "a measurement that cannot go on has nothing to say")]
 #![expect(clippy::disallowed_methods, reason = "a measurement reads the clock")]
@@ -11,7 +12,7 @@ mod fill;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use gaggle::id::{PublicKey, UserId};
+use gaggle::id::{PublicKey, UserId, VersionVector};
 use gaggle::service::answer::answer;
 use gaggle::service::commit::{Write, WriteId, store_state};
 use gaggle::service::query::{Answer, PostList, Query, Question};
@@ -36,6 +37,9 @@ struct Arguments {
     /// Number of different words.
     #[arg(long, default_value_t = 50_000)]
     vocabulary: u32,
+    /// The percentage of words that are random letters, and so occur only once.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(..=100))]
+    unique: u8,
     /// Keep the log.
     #[arg(long)]
     log: bool,
@@ -53,7 +57,7 @@ fn main() {
     let (store, epoch) = fill::fill(&arguments, folder.path(), "lenss3");
     measure(&arguments, &store, "without an index");
     let commit = |write| store.commit(epoch, Wall(0), vec![(WriteId(0), write)]).unwrap().store_state;
-    let before = commit(Write::RaiseVersion(gaggle::wire::VERSION)).disk.used;
+    let before = commit(Write::Truncate(VersionVector::new())).disk.used;
     let mut steps = Vec::new();
     loop {
         let begun = Instant::now();
@@ -75,9 +79,11 @@ fn main() {
 }
 
 fn measure(arguments: &Arguments, store: &LmdbStore, how: &str) {
-    // The most frequent, one that is in few posts, and one that is in none.
-    for number in [0, arguments.vocabulary / 2, arguments.vocabulary + 1] {
-        let of = PostList::Search(word(number));
+    // The most frequent, one that is in few posts, two that are in none, and the first of the oldest post.
+    let ranked = [0, arguments.vocabulary / 2, arguments.vocabulary + 1].map(word);
+    let oldest = text(arguments, arguments.people + 1).split(' ').next().map(str::to_owned);
+    for word in ranked.into_iter().chain([letters(b"in no post")]).chain(oldest) {
+        let of = PostList::Search(word.clone());
         let question = Question::Timeline { of, limit: 20, since: None, before: None, after: None };
         let query = Query { user: UserId::of(&PublicKey(*blake3::hash(&1_u64.to_be_bytes()).as_bytes())), question };
         let (mut times, mut found) = (Vec::new(), 0);
@@ -93,7 +99,7 @@ fn measure(arguments: &Arguments, store: &LmdbStore, how: &str) {
         }
         times.sort_unstable();
         let median: Duration = times[ROUNDS / 2];
-        println!("{} posts, {how}: {median:?} to find {found} posts with {:?}", arguments.posts, word(number));
+        println!("{} posts, {how}: {median:?} to find {found} posts with {word:?}", arguments.posts);
     }
 }
 
@@ -101,6 +107,9 @@ fn measure(arguments: &Arguments, store: &LmdbStore, how: &str) {
 fn text(arguments: &Arguments, seq: u64) -> String {
     let word = |place: u64| {
         let chance = blake3::hash(&[seq.to_be_bytes(), place.to_be_bytes()].concat());
+        if u32::from(chance.as_bytes()[4]) * 100 < u32::from(arguments.unique) * 256 {
+            return letters(&chance.as_bytes()[5..14]);
+        }
         let chance = u32::from_be_bytes(chance.as_bytes()[..4].try_into().unwrap());
         // The logarithm of its rank is anything with the same chance.
         let rank = f64::from(arguments.vocabulary).powf(f64::from(chance) / f64::from(u32::MAX));
@@ -108,6 +117,11 @@ fn text(arguments: &Arguments, seq: u64) -> String {
         word(rank as u32 - 1)
     };
     (0..arguments.words).map(word).collect::<Vec<_>>().join(" ")
+}
+
+/// A word with one letter for each byte.
+fn letters(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| char::from(b'a' + byte % 26)).collect()
 }
 
 /// The word of this rank: frequent ones are short.

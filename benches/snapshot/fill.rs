@@ -24,11 +24,12 @@ pub(crate) fn origin() -> Origin {
     Origin { host: "lenss3".parse().unwrap(), incarnation: 7 }
 }
 
-/// Opens a host's folder and takes an epoch.
+/// Opens a host's folder, takes an epoch and raises the cluster version to the newest.
 pub(crate) fn open(folder: &Path, host: &str) -> (LmdbStore, Epoch) {
     let identity = StoreIdentity { cluster: "lenss".to_owned(), host: host.parse().unwrap() };
     let store = LmdbStore::open(folder, &identity).unwrap();
     let epoch = store.take_epoch(&WriterMark { process: "W0".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
+    store.commit(epoch, Wall(0), vec![(WriteId(0), Write::RaiseVersion(gaggle::wire::VERSION))]).unwrap();
     (store, epoch)
 }
 
