@@ -9,6 +9,8 @@ use crate::service::kind::WriteOp;
 use crate::service::post::PostId;
 use crate::service::search_index::has_row;
 use crate::service::trim::RetentionLimits;
+use crate::social::search::dictionary;
+use crate::social::tables::search_state::SearchState;
 
 /// Words of which some stand in others.
 const WORDS: [&str; 8] = ["goose", "GEESE", "mongoose", "go", "wild-geese", "Gänse", "雁が飛ぶ", "a.b"];
@@ -23,8 +25,17 @@ fn index_rows(host: &Host) -> Vec<(Vec<u8>, Vec<u8>)> {
     host.rows.table(Table::Meta).into_iter().filter(|(key, _)| has_row(Table::Meta, key)).collect()
 }
 
+/// The terms of all dictionaries.
 fn all_words(host: &Host) -> String {
-    index_rows(host).iter().map(|(_, value)| std::str::from_utf8(&value[8..]).unwrap()).collect::<Vec<_>>().join(" ")
+    let (mut all, mut term) = (Vec::new(), Vec::new());
+    for (_, page) in index_rows(host).iter().filter(|(key, _)| key.starts_with(b"j")) {
+        for (shared, own) in dictionary::entries(page) {
+            term.truncate(shared);
+            term.extend(own);
+            all.push(String::from_utf8(term.clone()).unwrap());
+        }
+    }
+    all.join(" ")
 }
 
 fn found(host: &Host, word: &str) -> Vec<ShownPost> {
@@ -36,7 +47,7 @@ fn assert_finds_all(host: &Host) {
     let mut plain = Host::new("x", 1);
     plain.rows = host.rows.clone();
     index_rows(host).iter().for_each(|(key, _)| plain.rows.delete(Table::Meta, key));
-    for word in WORDS.into_iter().chain(["oo", "\"geese go\"", "go mongoose", "鴨", "-", "late"]) {
+    for word in WORDS.into_iter().chain(["oo", "\"geese go\"", "go mongoose", "鴨", "が飛ぶ", "ぶ", "-", "late"]) {
         let posts = found(host, word);
         assert_eq!(posts, found(&plain, word), "{word}");
         if let Some(middle) = posts.get(posts.len() / 2) {
@@ -99,7 +110,7 @@ fn words_that_are_deleted_or_changed_stand_nowhere_any_more() {
 fn posts_are_indexed_once_many_are_new() {
     let mut host = three_people();
     assert!(!host.store_state().is_index_due, "an older program may still write here");
-    host.write(Write::RaiseVersion(6));
+    host.write(Write::RaiseVersion(7));
     let post =
         |host: &mut Host, numbers: std::ops::Range<u64>| numbers.for_each(|n| _ = host.post(2, &format!("n{n}")));
     let index_all = |host: &mut Host| {
@@ -129,7 +140,7 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     }
     assert!(!host.store_state().is_index_due, "an older process may still read the index");
     assert_eq!(found(&host, "ganse").len(), 9);
-    host.write(Write::RaiseVersion(6));
+    host.write(Write::RaiseVersion(7));
     while host.store_state().is_index_due {
         index(&mut host);
         assert_eq!(found(&host, "GÄNSE").len(), 9);
@@ -137,11 +148,37 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     assert_eq!(all_words(&host), "ganse ganse");
 }
 
+#[test]
+fn the_index_of_version_6_is_used_and_kept_correct_until_it_is_replaced() {
+    let mut host = three_people();
+    host.write(Write::RaiseVersion(6));
+    let first = host.say(2, "goose unlisted", None);
+    (0..8).for_each(|_| _ = host.post(2, "goose"));
+    let end = Hlc(host.store_state().hlc.0 + 1);
+    host.rows.put(Table::Meta, b"search format 2", &[2]);
+    host.rows.put(Table::Meta, b"i\0\0\0\0\0\0\0\0", &[&end.0.to_be_bytes()[..], b"goose"].concat());
+    SearchState::update(&mut host.rows, |state, _| state.upto = end);
+    assert_eq!(["goo", "unlisted"].map(|word| found(&host, word).len()), [9, 0]);
+    assert!(!host.store_state().is_index_due, "an older process may still read the index");
+
+    let old = host.rows.clone();
+    host.ask(2, WriteOp::delete(first));
+    assert_eq!(index_rows(&host), []);
+
+    host.rows = old;
+    host.write(Write::RaiseVersion(7));
+    while host.store_state().is_index_due {
+        index(&mut host);
+    }
+    assert_eq!(all_words(&host), "goose unlisted goose");
+    assert_finds_all(&host);
+}
+
 /// Each edit of an old post had its block indexed again, while others waited to post.
 #[test]
 fn blocks_are_indexed_again_together() {
     let mut host = three_people();
-    host.write(Write::RaiseVersion(6));
+    host.write(Write::RaiseVersion(7));
     let posts: Vec<PostId> = (0..70).map(|n| host.say(2, &format!("n{n}"), None)).collect();
     let index_all = |host: &mut Host| {
         let steps = std::iter::from_fn(|| host.store_state().is_index_due.then(|| index(host)));

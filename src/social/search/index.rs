@@ -1,15 +1,17 @@
 //! The search index: the words of older posts, by which a search skips most of them.
 //!
-//! A search looks at a million posts in a fifth of a second, so the newest need no index. The older ones are divided into blocks
-//! by time. A block has a row, which holds each word of its posts once. A search walks through these rows, and looks
-//! only at the posts of blocks that may hold what it wants.
+//! A search scans a million posts in a fifth of a second, so the newest need no index. The older ones are divided into
+//! blocks by time. A block has a row with its range, and a [`Dictionary`] of its posts' terms. A search walks through the
+//! blocks, and scans only the posts of those whose dictionary has all of its terms.
 //!
-//! When a post of a block comes, goes or changes, the row goes in the same transaction: so deleted text is stored nowhere any
+//! When a post of a block comes, goes or changes, its rows go in the same transaction: so deleted text is stored nowhere any
 //! more. The block is a hole then, whose posts are looked at one by one, until there are several, and they are indexed again.
 
+use super::dictionary::Dictionary;
 use super::words::{self, Words};
 use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
+use crate::social::model::text::terms;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::search_state::SearchState;
 use crate::time::Hlc;
@@ -25,19 +27,25 @@ const HOLES_MAX: usize = 16;
 const TEXT_BYTES: usize = 1 << 19;
 /// Rows of an older format that one step deletes.
 const OUTDATED_ROWS: usize = 64;
-/// Prefix of the rows; the clock of the first post follows. No other key of Meta begins with it. The value begins with the clock after the
-/// last one.
+/// The prefix of the blocks' rows; the clock of the first post follows. The value is the clock after the last post. Before
+/// version 7, the block's words followed it. No other key of Meta starts with this prefix or the next.
 const ROW: &[u8] = b"i";
+/// The prefix of the dictionaries; the clock of the block's first post follows.
+const DICTIONARY: &[u8] = b"j";
 /// Bytes of a clock.
 const CLOCK: usize = 8;
 
 /// Whether the index is in this row: a backup does without.
 pub(crate) fn has_row(table: Table, key: &[u8]) -> bool {
-    table == Table::Meta && key.starts_with(ROW)
+    table == Table::Meta && (key.starts_with(ROW) || key.starts_with(DICTIONARY))
 }
 
 fn row_key(from: &[u8]) -> Vec<u8> {
     [ROW, from].concat()
+}
+
+fn dictionary(from: &[u8]) -> Dictionary {
+    Dictionary([DICTIONARY, from].concat())
 }
 
 impl SearchState {
@@ -52,6 +60,7 @@ impl SearchState {
             });
             if let Some((from, to)) = found {
                 rows.delete(Table::Meta, &row_key(&keys::timestamp_of(from)));
+                dictionary(&keys::timestamp_of(from)).delete(rows);
                 self.holes.insert(from, to);
             }
         }
@@ -90,8 +99,8 @@ impl SearchState {
             return;
         };
         if count > 0 {
-            let value = [&keys::timestamp_of(to)[..], words_of(&text).as_bytes()].concat();
-            rows.put(Table::Meta, &row_key(&keys::timestamp_of(from)), &value);
+            rows.put(Table::Meta, &row_key(&keys::timestamp_of(from)), &keys::timestamp_of(to));
+            dictionary(&keys::timestamp_of(from)).write(rows, terms(&text));
         }
         match hole {
             Some((_, end)) if to < end => _ = self.holes.insert(to, end),
@@ -112,17 +121,6 @@ fn delete_outdated(rows: &mut dyn RowsMut) -> bool {
     outdated.len() < OUTDATED_ROWS
 }
 
-/// Each word of a text once. One that others begin with is found in them.
-fn words_of(text: &str) -> String {
-    // Most words differ in their first letters, and numbers are compared faster than texts.
-    let first = |word: &str| word.bytes().chain([0; 8]).take(8).fold(0, |first, byte| first << 8 | u64::from(byte));
-    let mut words: Vec<(u64, &str)> = words::runs(text).map(|word| (first(word), word)).collect();
-    words.sort_unstable();
-    let mut kept: Vec<&str> = words.into_iter().rev().map(|(_, word)| word).collect();
-    kept.dedup_by(|word, longer| longer.starts_with(*word));
-    kept.join(" ")
-}
-
 /// Where posts may be that hold these words: ranges of the keys of Posts, the newest first.
 pub(super) struct Candidates<'a> {
     rows: &'a dyn Rows,
@@ -135,7 +133,15 @@ pub(super) struct Candidates<'a> {
 impl<'a> Candidates<'a> {
     /// Among the posts before this key.
     pub(super) fn new(rows: &'a dyn Rows, words: &'a Words, before: Vec<u8>) -> Self {
-        Self { rows, words, to: Some(before), has_index: SearchState::is_current(rows) }
+        Self { rows, words, to: Some(before), has_index: SearchState::is_readable(rows) }
+    }
+
+    /// Whether the block that starts at `from` has all terms. `listed` is the list of words in a row from before version 7.
+    fn has_terms(&self, from: &[u8], listed: &[u8]) -> bool {
+        self.words.terms.iter().all(|term| match listed {
+            [] => dictionary(from).has_prefix(self.rows, term),
+            _ => memchr::memmem::find(listed, term.as_bytes()).is_some(),
+        })
     }
 }
 
@@ -149,10 +155,10 @@ impl Iterator for Candidates<'_> {
         }
         self.rows.descend(Table::Meta, ROW, &row_key(&to), &mut |key, value| {
             let from = &key[ROW.len()..];
-            let Some((end, words)) = value.split_at_checked(CLOCK) else { return Walk::On };
+            let Some((end, listed)) = value.split_at_checked(CLOCK) else { return Walk::On };
             if end < &to[..] {
                 self.to = Some(end.to_vec());
-            } else if self.words.may_be_among(words) {
+            } else if self.has_terms(from, listed) {
                 self.to = Some(from.to_vec());
             } else {
                 to = from.to_vec();

@@ -1,5 +1,6 @@
 //! Search for posts by their words, and for hashtags by a prefix.
 
+pub(crate) mod dictionary;
 pub(crate) mod hashtags;
 pub(crate) mod index;
 mod words;

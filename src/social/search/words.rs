@@ -5,12 +5,10 @@
 
 use std::cell::Cell;
 
-use memchr::memmem::Finder;
-
 use crate::error::{ErrorCode, Refusal};
 use crate::id::PostText;
 use crate::limits;
-use crate::social::model::text::{fold, has_word, is_variant};
+use crate::social::model::text::{fold, has_word, is_variant, terms};
 use crate::social::tables::posts::PostRow;
 
 /// Letters and digits from the most frequent to the rarest, roughly as texts have them.
@@ -22,8 +20,8 @@ pub(crate) struct Words {
     all: Vec<Word>,
     /// Those that must be adjacent, whatever punctuation is between them.
     phrases: Vec<String>,
-    /// What they consist of.
-    runs: Vec<Finder<'static>>,
+    /// What to look up in the index.
+    pub(super) terms: Vec<String>,
     /// The place of the word that was missing last: it is probably the rarest.
     missing: Cell<usize>,
 }
@@ -58,13 +56,9 @@ impl Words {
         }
         let phrases = phrases.into_iter().map(without_signs).collect();
         // They only rule blocks of posts out, so the first ones will do.
-        let runs = all
-            .iter()
-            .flat_map(|word| runs(&word.text))
-            .take(limits::SEARCH_WORDS_MAX)
-            .map(|run| Finder::new(run).into_owned())
-            .collect();
-        Ok(Self { all, phrases, runs, missing: Cell::new(0) })
+        let terms =
+            all.iter().flat_map(|word| terms(&word.text)).take(limits::SEARCH_WORDS_MAX).map(str::to_owned).collect();
+        Ok(Self { all, phrases, terms, missing: Cell::new(0) })
     }
 
     /// Whether there are none: the text had only spaces or empty quotes.
@@ -95,11 +89,6 @@ impl Words {
         let missing = self.all.iter().position(|word| !word.may_be_in(row));
         missing.inspect(|missing| self.missing.set(*missing)).is_none()
     }
-
-    /// Whether a text with just these runs of letters and digits may hold all of them.
-    pub(crate) fn may_be_among(&self, known: &[u8]) -> bool {
-        self.runs.iter().all(|run| run.find(known).is_some())
-    }
 }
 
 fn too_many() -> Refusal {
@@ -117,7 +106,7 @@ pub(crate) fn searched(post: &PostRow<'_>) -> String {
 }
 
 /// The letters and digits of a text that stand together.
-pub(crate) fn runs(text: &str) -> impl Iterator<Item = &str> {
+fn runs(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric()).filter(|run| !run.is_empty())
 }
 

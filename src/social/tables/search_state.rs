@@ -9,10 +9,13 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::time::Hlc;
 
 const KEY: &[u8] = b"search";
-/// Present once the index has no row from before version 6, whose words were folded differently.
+/// Present once the index has no row from before version 6, whose words were folded differently. The value is
+/// the format: 2 for lists of words, or [`FORMAT`].
 const FORMAT_KEY: &[u8] = b"search format 2";
+/// The format with dictionaries.
+const FORMAT: [u8; 1] = [3];
 /// The cluster version since which posts are indexed. An older process would misread the index.
-const SINCE: u16 = limits::VERSION_6;
+const SINCE: u16 = limits::VERSION_7;
 
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -45,15 +48,20 @@ impl SearchState {
         rows.delete(Table::Meta, KEY);
     }
 
-    /// Whether the rows of the index are in the current format. Searches ignore them otherwise.
-    pub(crate) fn is_current(rows: &dyn Rows) -> bool {
+    /// Whether searches can use the rows of the index.
+    pub(crate) fn is_readable(rows: &dyn Rows) -> bool {
         rows.get(Table::Meta, FORMAT_KEY).is_some()
+    }
+
+    /// Whether the rows of the index are in the current format. They are replaced otherwise.
+    pub(crate) fn is_current(rows: &dyn Rows) -> bool {
+        rows.get(Table::Meta, FORMAT_KEY).is_some_and(|format| format == FORMAT)
     }
 
     /// Starts over in the current format, after all older rows were deleted.
     pub(crate) fn restart(&mut self, rows: &mut dyn RowsMut) {
         *self = Self::default();
-        rows.put(Table::Meta, FORMAT_KEY, &[2]);
+        rows.put(Table::Meta, FORMAT_KEY, &FORMAT);
     }
 
     /// Whether posts wait to be indexed.

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use unicode_normalization::char::{decompose_compatible, is_combining_mark};
 use unicode_normalization::{IsNormalized, UnicodeNormalization, is_nfc_quick};
 
-use super::part::is_unspaced;
+use super::part::{is_unspaced, run};
 use crate::id::spelling;
 
 /// The characters that [`fold`] may change by more than their case and composition, in ascending order: Latin letters and their
@@ -80,7 +80,6 @@ pub(crate) fn tag_key(tag: &str) -> String {
 
 /// Whether a folded text has a word that starts with `start`. In scripts without spaces, a word may start anywhere.
 pub(crate) fn has_word(text: &str, start: &str) -> bool {
-    let is_spaced_letter = |char: char| char.is_alphanumeric() && !is_unspaced(char);
     let Some(first) = start.chars().next().filter(|first| is_spaced_letter(*first)) else {
         return text.contains(start);
     };
@@ -92,4 +91,27 @@ pub(crate) fn has_word(text: &str, start: &str) -> bool {
         from = at + first.len_utf8();
     }
     false
+}
+
+fn is_spaced_letter(char: char) -> bool {
+    char.is_alphanumeric() && !is_unspaced(char)
+}
+
+/// What the search index keeps of a text: its words and, in scripts without spaces, the three letters from each position.
+///
+/// Whenever [`has_word`] finds something in a text, each of its terms is a prefix of a term of the text.
+pub(crate) fn terms(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        text = &text[text.find(|char: char| char.is_alphanumeric() && !is_combining_mark(char))?..];
+        let first = text.chars().next()?;
+        let (term, step) = if is_unspaced(first) {
+            let three = &text[..text.char_indices().nth(3).map_or(text.len(), |(at, _)| at)];
+            (run(three, |char| char.is_alphanumeric() && is_unspaced(char)), first.len_utf8())
+        } else {
+            let word = run(text, is_spaced_letter);
+            (word, word.len())
+        };
+        text = &text[step..];
+        Some(term)
+    })
 }

@@ -17,7 +17,7 @@ mod tests;
 
 pub(crate) use compose::{NO_TEXT, check_length};
 pub use compose::{TextError, compose};
-pub(crate) use fold::{VARIANTS, fold, has_word, is_variant, tag_key};
+pub(crate) use fold::{VARIANTS, fold, has_word, is_variant, tag_key, terms};
 pub use length::length;
 pub(crate) use length::{graphemes, shorten_local_mentions};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::fold::{fold, has_word, tag_key};
+use super::fold::{fold, has_word, tag_key, terms};
 use super::length::{length, shorten_local_mentions};
 use super::part::Part;
 use super::syntax::Syntax;
@@ -247,5 +247,17 @@ proptest! {
     #[test]
     fn folding_twice_changes_nothing(text in TEXTS) {
         prop_assert_eq!(fold(&fold(&text)), fold(&text));
+    }
+}
+
+proptest::proptest! {
+    /// The alphabet has letters and marks of scripts with and without spaces; only some of the marks count as letters.
+    #[test]
+    fn the_terms_of_a_match_are_prefixes_of_the_terms_of_the_text(text in "[ab1 .雁がक\u{93f}\u{94d}ก\u{e34}\u{e48}]{0,10}") {
+        let bounds: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
+        let parts = bounds.iter().flat_map(|from| bounds.iter().filter_map(|to| text.get(*from..*to)));
+        for wanted in parts.filter(|part| has_word(&text, part)).flat_map(terms) {
+            assert!(terms(&text).any(|term| term.starts_with(wanted)), "{wanted:?} in {text:?}");
+        }
     }
 }
