@@ -297,6 +297,9 @@ pub const STORE_BYTES_MAX: usize = 1 << 38;
 /// Bytes of the journal, in which commits wait for their way into the tables. All that is in it is read again when a process
 /// takes over, and a commit that finds it full takes longer.
 pub const JOURNAL_BYTES: usize = 128 << 10;
+/// Rows of each large table that wait to be packed. With more, a list's block is written less often, but each transfer of
+/// the journal writes more pages of these rows.
+pub(crate) const PLAIN_ROWS: u64 = 2_048;
 /// Bytes of a primary's last commits that are kept for its cache. If more is written between two timelines, the cache begins anew.
 pub const HISTORY_BYTES_MAX: usize = 1 << 20;
 /// Bytes of posts that a primary keeps for timelines, some 20,000, and as many of their authors' lists. Then it begins anew.

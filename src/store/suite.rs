@@ -1,10 +1,11 @@
 //! The tests that every store must pass. `on_disk.rs` has those that need a disk, `formats.rs` those of the disk
-//! format, `early.rs` those of the migration, `cache.rs` those of the cache.
+//! format, `early.rs` those of the migration, `cache.rs` those of the cache, `packed.rs` those of blocks.
 
 mod cache;
 mod early;
 mod formats;
 mod on_disk;
+mod packed;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -82,11 +83,14 @@ const MAP_BYTES: usize = 4 << 20;
 const JOURNALS: [usize; 3] = [0, 100, 256 << 10];
 
 fn lmdb(folder: &Path) -> LmdbStore {
-    with_journal(folder, JOURNALS[2])
+    let options = Options { map: MAP_BYTES, journal: JOURNALS[2], journal_since: 0, ..Options::default() };
+    LmdbStore::open_with(folder, &identity(), options).unwrap()
 }
 
+/// A store that packs nearly all rows that leave the journal.
 fn with_journal(folder: &Path, journal: usize) -> LmdbStore {
-    LmdbStore::open_with(folder, &identity(), Options { map: MAP_BYTES, journal, journal_since: 0 }).unwrap()
+    let options = Options { map: MAP_BYTES, journal, journal_since: 0, packed_since: 0, plain_rows: 1 };
+    LmdbStore::open_with(folder, &identity(), options).unwrap()
 }
 
 /// Runs a test over every store.

@@ -186,7 +186,8 @@ async fn refuse_the_old(cluster: &Cluster, mut nodes: BTreeMap<&str, Up>, old: &
     let started = Up::node(old, &cluster.topology(), "W6", log.clone());
     assert_eq!(block_in_place(|| started.wait(PATIENCE)), Some(1));
     let log = std::fs::read_to_string(log).unwrap();
-    assert!(log.contains("start a newer program"), "{log}");
+    // A release reports the disk format first, if the test wrote enough for packed rows.
+    assert!(log.contains("start a newer program") || log.contains("has disk format 2"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

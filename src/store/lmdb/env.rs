@@ -1,8 +1,8 @@
 //! Opens a data folder: the LMDB environment and its databases.
 //!
 //! The environment is in `store/` below the data folder. It has one database for each table, and one named `identity`
-//! with the disk format, the cluster and the host. Opening an existing store takes no write lock, because a stopped
-//! process may hold it.
+//! with the disk format, the cluster, the host and the [packed rows](super::tables). Opening an existing store takes no
+//! write lock, because a stopped process may hold it.
 //!
 //! Never open `lock.mdb` by other means while the environment is open: closing any descriptor of it drops all POSIX
 //! locks that this process has on it, and with them the slots of its readers.
@@ -17,14 +17,14 @@ use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, MdbError, RoTxn, 
 use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
 use super::journal::{JOURNAL, Journal, SYNCED};
-use super::rows::{Db, Dbs};
+use super::tables::{Db, Dbs, FORMAT_PACKED, KEY_FORMAT};
 use crate::error::REPLACE_DATA;
 use crate::id::HostId;
 use crate::limits;
 use crate::service::rows::Table;
 use crate::store::interface::OpenError;
 
-/// The disk format that this version writes, and the newest that it reads.
+/// The disk format of a store without packed rows. Backups always have it.
 pub(in crate::store) const FORMAT: u32 = 1;
 /// Read transactions that a host can have at the same time. Each needs a slot of 64 bytes in `lock.mdb`.
 const READERS_MAX: u32 = 4_096;
@@ -36,7 +36,6 @@ const DATABASES_MAX: u32 = 32;
 pub(crate) const SUBFOLDER: &str = "store";
 
 const IDENTITY: &str = "identity";
-const KEY_FORMAT: &[u8] = b"format";
 const KEY_CLUSTER: &[u8] = b"cluster";
 const KEY_HOST: &[u8] = b"host";
 /// Says that the store has a journal: without its file, it is not whole.
@@ -120,7 +119,7 @@ pub(super) struct Opened {
     pub(super) env: StoreEnv,
     pub(super) dbs: Dbs,
     pub(super) journal: Journal,
-    pub(super) journal_since: u16,
+    pub(super) options: Options,
     pub(super) files: Files,
 }
 
@@ -168,11 +167,21 @@ pub(in crate::store) struct Options {
     pub(in crate::store) journal: usize,
     /// The version of the cluster since which commits go to the journal: an older process of the host would not see them.
     pub(in crate::store) journal_since: u16,
+    /// The cluster version since which rows are packed, for the same reason.
+    pub(in crate::store) packed_since: u16,
+    /// Rows of each table that are not packed.
+    pub(in crate::store) plain_rows: u64,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { map: limits::STORE_BYTES_MAX, journal: limits::JOURNAL_BYTES, journal_since: 2 }
+        Self {
+            map: limits::STORE_BYTES_MAX,
+            journal: limits::JOURNAL_BYTES,
+            journal_since: 2,
+            packed_since: limits::VERSION_7,
+            plain_rows: limits::PLAIN_ROWS,
+        }
     }
 }
 
@@ -246,7 +255,7 @@ pub(super) fn open(
         .try_for_each(|named| File::open(named)?.sync_all())
         .map_err(|error| opener.unusable(error))?;
     let files = Files::find(place).map_err(|error| opener.unusable(error))?;
-    Ok(Found::Current(Box::new(Opened { env, dbs, journal, journal_since: options.journal_since, files })))
+    Ok(Found::Current(Box::new(Opened { env, dbs, journal, options, files })))
 }
 
 /// Makes sure that `lock.mdb` has all its blocks on disk. LMDB would create a sparse file, and on a full disk a read
@@ -307,10 +316,10 @@ impl Opener<'_> {
             if identity.get(txn, KEY_JOURNAL)?.is_none() {
                 return Ok(CommitOrAbort::Abort(()));
             }
-            self.open_tables(opener, txn).map(CommitOrAbort::Commit)
+            self.open_tables(opener, txn).map(|plain| CommitOrAbort::Commit((plain, identity)))
         })?;
         match found {
-            CommitOrAbort::Commit(dbs) => Ok(Some(dbs)),
+            CommitOrAbort::Commit((plain, identity)) => Ok(Some(Dbs { plain, identity })),
             CommitOrAbort::Abort(()) if early_tables(env)?.is_some() => Ok(None),
             CommitOrAbort::Abort(()) => match self.if_missing {
                 IfMissing::Create => self.create(env).map(Some),
@@ -357,10 +366,10 @@ impl Opener<'_> {
                 dbs.push(opener.create_database::<Bytes, Bytes>(txn, Some(name(table)))?);
             }
             let dbs: [Db<'_>; Table::ALL.len()] = dbs.try_into().map_err(|_| self.missing(Table::Meta))?;
-            Ok::<_, DatabaseError>(CommitOrAbort::Commit(dbs))
+            Ok::<_, DatabaseError>(CommitOrAbort::Commit((dbs, identity)))
         })?;
         match created {
-            CommitOrAbort::Commit(dbs) => Ok(dbs),
+            CommitOrAbort::Commit((plain, identity)) => Ok(Dbs { plain, identity }),
             CommitOrAbort::Abort(()) => Err(self.missing(Table::Meta)),
         }
     }
@@ -374,8 +383,12 @@ impl Opener<'_> {
         let Ok(format) = format.try_into().map(u32::from_be_bytes) else {
             return Err(DatabaseError::Refused(self.unusable("its disk format number is invalid")));
         };
-        if format > FORMAT {
-            return Err(DatabaseError::Refused(OpenError::Newer { path: self.path(), found: format, newest: FORMAT }));
+        if format > FORMAT_PACKED {
+            return Err(DatabaseError::Refused(OpenError::Newer {
+                path: self.path(),
+                found: format,
+                newest: FORMAT_PACKED,
+            }));
         }
         let found = format!("{}/{}", text(KEY_CLUSTER)?, text(KEY_HOST)?);
         let wanted = self.identity.to_string();
@@ -417,10 +430,14 @@ pub(super) fn early_tables(env: &StoreEnv) -> heed::Result<Option<Dbs>> {
         for table in Table::ALL {
             dbs.extend(opener.open_database::<Bytes, Bytes>(txn, Some(early_name(table)))?);
         }
-        Ok(<[Db<'_>; Table::ALL.len()]>::try_from(dbs).map_or(CommitOrAbort::Abort(()), CommitOrAbort::Commit))
+        let identity = opener.open_database::<Bytes, Bytes>(txn, Some(IDENTITY))?;
+        Ok(<[Db<'_>; Table::ALL.len()]>::try_from(dbs)
+            .ok()
+            .zip(identity)
+            .map_or(CommitOrAbort::Abort(()), CommitOrAbort::Commit))
     })?;
     Ok(match found {
-        CommitOrAbort::Commit(dbs) => Some(dbs),
+        CommitOrAbort::Commit((plain, identity)) => Some(Dbs { plain, identity }),
         CommitOrAbort::Abort(()) => None,
     })
 }
@@ -441,18 +458,6 @@ pub(in crate::store) fn create_early(folder: &Path, identity: &StoreIdentity, ro
         db.put(txn, KEY_CLUSTER, identity.cluster.as_bytes())?;
         db.put(txn, KEY_HOST, identity.host.to_string().as_bytes())?;
         Ok(CommitOrAbort::<_, ()>::Commit(db))
-    });
-    done.unwrap();
-}
-
-/// Changes the disk format that a folder claims to have.
-#[cfg(test)]
-pub(super) fn set_format(opened: &StoreEnv, format: u32) {
-    let txn = opened.write_txn().unwrap();
-    let done = opened.create_databases_and_commit(txn, |opener, txn| -> heed::Result<_> {
-        let identity = opener.create_database::<Bytes, Bytes>(txn, Some(IDENTITY))?;
-        identity.put(txn, KEY_FORMAT, &format.to_be_bytes())?;
-        Ok(CommitOrAbort::<_, ()>::Commit(identity))
     });
     done.unwrap();
 }

@@ -8,10 +8,11 @@ use std::time::Instant;
 use heed::MdbError;
 use rustix::io::Errno;
 
-use super::env::{self, Files, SUBFOLDER, StoreEnv, explain};
+use super::env::{self, Files, Options, SUBFOLDER, StoreEnv, explain};
 use super::history::History;
 use super::journal::{self, Journal, Place};
-use super::rows::{Dbs, FirstError, Newer, RowError, View, WriteView};
+use super::rows::{FirstError, Newer, RowError, View, WriteView};
+use super::tables::Dbs;
 use crate::error::REPLACE_DATA;
 use crate::id::Epoch;
 use crate::limits;
@@ -19,7 +20,7 @@ use crate::service::DigestSum;
 use crate::service::commit::{
     self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
 };
-use crate::service::rows::{Rows, RowsMut, Table, Walk};
+use crate::service::rows::{Rows, RowsMut, RowsVersion, Table, Walk};
 use crate::store::interface::{Store, StoreError, disk_bytes};
 use crate::time::Wall;
 
@@ -36,8 +37,7 @@ pub struct LmdbStore {
     dbs: Dbs,
     journal: Journal,
     history: History,
-    /// See [`env::Options`].
-    journal_since: u16,
+    options: Options,
     files: Files,
     /// The first failure. After it, nothing is written.
     failed: OnceLock<String>,
@@ -79,9 +79,9 @@ impl LmdbStore {
         if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or outdated: {REPLACE_DATA}"))) }
     }
 
-    pub(super) fn of(env::Opened { env, dbs, journal, journal_since, files }: env::Opened) -> Self {
+    pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
         let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
-        Self { env, dbs, journal, history, journal_since, files, failed, cleared_at }
+        Self { env, dbs, journal, history, options, files, failed, cleared_at }
     }
 
     /// Runs a batch in a write transaction, and returns its result with what the store has of its disk.
@@ -121,7 +121,7 @@ impl LmdbStore {
         // As the tables have it: that is all that an older program would see.
         let (dbs, version, history) = (&self.dbs, last.version(), &self.history);
         let tables = View { dbs, txn: &txn, newer: Newer::default(), version, history, error: &error };
-        let has_journal = commit::version(&tables) >= self.journal_since;
+        let has_journal = commit::version(&tables) >= self.options.journal_since;
         let view = View { newer: std::mem::take(&mut last.newer), ..tables };
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
@@ -158,7 +158,12 @@ impl LmdbStore {
 
     /// Takes newer rows into the tables, after which the journal begins anew.
     fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
-        newer.write(&self.dbs, &mut txn).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
+        let (dbs, history, error) = (&self.dbs, &self.history, FirstError::default());
+        // A version that cannot be read counts as 0.
+        let version = RowsVersion(0, 0);
+        let rows = View { dbs, txn: &txn, newer: newer.clone(), version, history, error: &error };
+        let plain_rows = (commit::version(&rows) >= self.options.packed_since).then_some(self.options.plain_rows);
+        newer.write(dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
     }
 
     /// A killed backup leaves a reader slot behind, and is no process of the host whose death anybody reports.
@@ -225,10 +230,10 @@ impl LmdbStore {
     }
 
     /// Bytes of the pages that have rows.
-    fn taken(&self) -> Result<u64, StoreError> {
+    pub(in crate::store) fn taken(&self) -> Result<u64, StoreError> {
         let txn = self.read_txn()?;
         let mut bytes = 0;
-        for db in &self.dbs {
+        for db in self.dbs.plain.iter().chain([&self.dbs.identity]) {
             let stat = db.stat(&txn).map_err(|error| self.classify(error))?;
             let pages = stat.branch_pages + stat.leaf_pages + stat.overflow_pages;
             bytes += pages as u64 * u64::from(stat.page_size);
@@ -341,7 +346,7 @@ impl LmdbStore {
     pub(in crate::store) fn put_raw(&self, table: Table, key: &[u8], stored: &[u8]) {
         self.flush();
         let mut txn = self.env.write_txn().unwrap();
-        self.dbs[table as usize].put(&mut txn, key, stored).unwrap();
+        self.dbs.write(&mut txn, table, [(key, Some(stored.to_vec()))].into_iter()).unwrap();
         txn.commit().unwrap();
     }
 
@@ -351,7 +356,7 @@ impl LmdbStore {
         let txn = self.env.read_txn().unwrap();
         let mut rows = Vec::new();
         for table in Table::ALL {
-            let all = self.dbs[table as usize].iter(&txn).unwrap().map(Result::unwrap);
+            let all = self.dbs.range(&txn, table, (&[], &[]), std::cmp::Ordering::Less).unwrap().map(Result::unwrap);
             rows.extend(all.map(|(key, value)| (table, key.to_vec(), value.to_vec())));
         }
         rows
@@ -359,6 +364,18 @@ impl LmdbStore {
 
     /// Changes the disk format that the folder claims to have.
     pub(in crate::store) fn set_format(&self, format: u32) {
-        env::set_format(&self.env, format);
+        self.flush();
+        let mut txn = self.env.write_txn().unwrap();
+        self.dbs.identity.put(&mut txn, super::tables::KEY_FORMAT, &format.to_be_bytes()).unwrap();
+        txn.commit().unwrap();
+    }
+
+    pub(in crate::store) fn format(&self) -> u32 {
+        let txn = self.env.read_txn().unwrap();
+        u32::from_be_bytes(self.dbs.identity.get(&txn, super::tables::KEY_FORMAT).unwrap().unwrap().try_into().unwrap())
+    }
+
+    pub(in crate::store) fn plain_rows(&self, table: Table) -> u64 {
+        self.dbs.plain[table as usize].len(&self.env.read_txn().unwrap()).unwrap()
     }
 }

@@ -6,12 +6,15 @@
 //! Every write checks that the files are still those that other processes find. After a failure other than a full disk,
 //! this handle writes nothing more: once a sync has failed, a later one that succeeds proves nothing.
 
+mod block;
 mod env;
 mod handle;
 mod history;
 mod journal;
 mod open;
+mod packed;
 mod rows;
+mod tables;
 
 pub(super) use env::FORMAT;
 pub(crate) use env::SUBFOLDER;

@@ -1,55 +1,26 @@
-//! What a transaction shows to the service, and the checksum of every row.
+//! What a transaction shows to the service.
 //!
-//! On disk each value is followed by the CRC-32 of the table's number, the key and the value (four bytes,
-//! little-endian). [`Rows`] returns no errors, so [`FirstError`] keeps the first one of a transaction. From then on all
-//! tables look empty, and the transaction fails at its end: nothing that was read after an error is committed or
-//! answered.
+//! [`Rows`] returns no errors, so [`FirstError`] keeps the first one of a transaction. From then on all tables look empty,
+//! and the transaction fails at its end: nothing that was read after an error is committed or answered.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
-use heed::types::Bytes;
-use heed::{AnyTls, Database, MdbError, RoTxn, RwTxn};
+use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
+use super::block::Row;
 use super::history::History;
+use super::tables::{Dbs, open_value, seal_value};
 use crate::convert;
 use crate::error::REPLACE_DATA;
-use crate::service::rows::{Changed, KEY_BYTES_MAX, KeyRange, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
-
-/// An LMDB database from bytes to bytes.
-pub(super) type Db<'t> = Database<'t, Bytes, Bytes>;
-
-/// The database of each table, at the table's number.
-pub(super) type Dbs = [Db<'static>; Table::ALL.len()];
-
-/// Bytes of the checksum after each value.
-const CHECKSUM_BYTES: usize = 4;
+use crate::service::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
 
 /// Whether a row can have this key. LMDB returns an error if it is asked for any other.
 fn is_valid_key(key: &[u8]) -> bool {
     (1..=KEY_BYTES_MAX).contains(&key.len())
-}
-
-/// The same range with bounds that are no longer than LMDB accepts. The only valid key between a bound and its
-/// shortened form is the shortened form itself, which is smaller than the bound.
-fn shorten<'a>((from, to): KeyRange<'a>) -> KeyRange<'a> {
-    let from = match from {
-        Bound::Included(key) | Bound::Excluded(key) if key.len() > KEY_BYTES_MAX => {
-            Bound::Excluded(&key[..KEY_BYTES_MAX])
-        }
-        Bound::Included(_) | Bound::Excluded(_) | Bound::Unbounded => from,
-    };
-    let to = match to {
-        Bound::Included(key) | Bound::Excluded(key) if key.len() > KEY_BYTES_MAX => {
-            Bound::Included(&key[..KEY_BYTES_MAX])
-        }
-        Bound::Included(_) | Bound::Excluded(_) | Bound::Unbounded => to,
-    };
-    (from, to)
 }
 
 /// Why a row cannot be read or written.
@@ -84,20 +55,6 @@ impl FirstError {
     }
 }
 
-fn checksum(table: Table, key: &[u8], value: &[u8]) -> [u8; CHECKSUM_BYTES] {
-    let mut hasher = crc32fast::Hasher::new();
-    hasher.update(&[table as u8]);
-    hasher.update(key);
-    hasher.update(value);
-    hasher.finalize().to_le_bytes()
-}
-
-/// The value of a stored row, if its checksum matches.
-fn open_value<'a>(table: Table, key: &[u8], stored: &'a [u8]) -> Option<&'a [u8]> {
-    let (value, sum) = stored.split_last_chunk::<CHECKSUM_BYTES>()?;
-    (*sum == checksum(table, key, value)).then_some(value)
-}
-
 fn damaged(table: Table, key: &[u8]) -> RowError {
     RowError::Damaged(format!("damaged row in {table:?} at {}: {REPLACE_DATA}", HEXLOWER.encode(key)))
 }
@@ -119,19 +76,14 @@ impl Newer {
         each_row(record, |table, key, value| self.set(table, key, value))
     }
 
-    /// Writes the rows into the tables.
-    pub(super) fn write(&self, dbs: &Dbs, txn: &mut RwTxn<'_>) -> heed::Result<()> {
-        let mut stored = Vec::new();
-        for (table, db) in Table::ALL.into_iter().zip(dbs) {
-            for (key, value) in &*self.0[table as usize] {
-                let Some(value) = value else {
-                    db.delete(txn, key)?;
-                    continue;
-                };
-                stored.clear();
-                stored.extend_from_slice(value);
-                stored.extend_from_slice(&checksum(table, key, value));
-                db.put(txn, key, &stored)?;
+    /// Writes the rows into the tables. If `plain_rows` is given, packs those in excess of it.
+    pub(super) fn write(&self, dbs: &Dbs, txn: &mut RwTxn<'_>, plain_rows: Option<u64>) -> heed::Result<()> {
+        for (table, rows) in Table::ALL.into_iter().zip(&self.0) {
+            let rows =
+                rows.iter().map(|(key, value)| (&**key, value.as_ref().map(|value| seal_value(table, key, value))));
+            let added = dbs.write(txn, table, rows)?;
+            if let Some(kept) = plain_rows {
+                dbs.pack(txn, table, kept, added)?;
             }
         }
         Ok(())
@@ -177,14 +129,14 @@ impl View<'_> {
     fn show_stored(
         &self,
         table: Table,
-        row: heed::Result<(&[u8], &[u8])>,
+        row: heed::Result<Row<'_>>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> Walk {
         let Some((key, stored)) = self.error.check(row) else { return Walk::Stop };
-        match open_value(table, key, stored) {
-            Some(value) => self.show(key, value, visit),
+        match open_value(table, &key, stored) {
+            Some(value) => self.show(&key, value, visit),
             None => {
-                self.error.set(damaged(table, key));
+                self.error.set(damaged(table, &key));
                 Walk::Stop
             }
         }
@@ -194,21 +146,22 @@ impl View<'_> {
     fn walk<'r>(
         &self,
         table: Table,
-        stored: impl Iterator<Item = heed::Result<(&'r [u8], &'r [u8])>>,
+        range: (&[u8], &[u8]),
         newer: impl Iterator<Item = (&'r Arc<[u8]>, &'r Option<Arc<[u8]>>)>,
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) {
+        let Some(stored) = self.error.check(self.dbs.range(self.txn, table, range, order)) else { return };
         let mut stored = stored.peekable();
         for (key, value) in newer {
             let is_due =
-                |row: &heed::Result<(&[u8], &[u8])>| row.as_ref().map_or(true, |(old, _)| old.cmp(&&**key) == order);
+                |row: &heed::Result<Row<'_>>| row.as_ref().map_or(true, |(old, _)| old[..].cmp(&key[..]) == order);
             while let Some(row) = stored.next_if(is_due) {
                 if self.show_stored(table, row, visit) == Walk::Stop {
                     return;
                 }
             }
-            stored.next_if(|row| row.as_ref().is_ok_and(|(old, _)| *old == &**key));
+            stored.next_if(|row| row.as_ref().is_ok_and(|(old, _)| old[..] == key[..]));
             if let Some(value) = value
                 && self.show(key, value, visit) == Walk::Stop
             {
@@ -225,11 +178,10 @@ impl View<'_> {
 
 impl Rows for View<'_> {
     fn count(&self, table: Table) -> u64 {
-        let db = &self.dbs[table as usize];
-        let mut count = self.error.check(db.len(self.txn)).unwrap_or(0);
+        let mut count = self.error.check(self.dbs.count(self.txn, table)).unwrap_or(0);
         for (key, value) in &*self.newer.0[table as usize] {
-            let is_stored = self.error.check(db.get(self.txn, key)).flatten().is_some();
-            count = count + u64::from(value.is_some()) - u64::from(is_stored);
+            let is_stored = self.error.check(self.dbs.get(self.txn, table, key)).flatten().is_some();
+            count = (count + u64::from(value.is_some())).saturating_sub(u64::from(is_stored));
         }
         count
     }
@@ -241,7 +193,7 @@ impl Rows for View<'_> {
         if let Some(value) = self.newer.0[table as usize].get(key) {
             return value.as_deref().map(<[u8]>::to_vec);
         }
-        let stored = self.error.check(self.dbs[table as usize].get(self.txn, key))??;
+        let stored = self.error.check(self.dbs.get(self.txn, table, key))??;
         let value = open_value(table, key, stored);
         if value.is_none() {
             self.error.set(damaged(table, key));
@@ -251,16 +203,14 @@ impl Rows for View<'_> {
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
         let Some(range) = key_range(from, to).filter(|_| self.error.is_none()) else { return };
-        let stored = self.error.check(self.dbs[table as usize].range(self.txn, &shorten(range)));
         let newer = self.newer.0[table as usize].range::<[u8], _>(range);
-        self.walk(table, stored.into_iter().flatten(), newer, Ordering::Less, visit);
+        self.walk(table, (from, to), newer, Ordering::Less, visit);
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
         let Some(range) = key_range(from, to).filter(|_| self.error.is_none()) else { return };
-        let stored = self.error.check(self.dbs[table as usize].rev_range(self.txn, &shorten(range)));
         let newer = self.newer.0[table as usize].range::<[u8], _>(range).rev();
-        self.walk(table, stored.into_iter().flatten(), newer, Ordering::Greater, visit);
+        self.walk(table, (from, to), newer, Ordering::Greater, visit);
     }
 
     fn version(&self) -> Option<RowsVersion> {
@@ -318,28 +268,5 @@ impl RowsMut for WriteView<'_> {
         if is_valid_key(key) {
             self.set(table, key, None);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_checksum_covers_table_key_and_value() {
-        let mut stored = b"value".to_vec();
-        stored.extend_from_slice(&checksum(Table::Posts, b"key", b"value"));
-        assert_eq!(open_value(Table::Posts, b"key", &stored), Some(b"value".as_slice()));
-        assert_eq!(open_value(Table::Settings, b"key", &stored), None);
-        assert_eq!(open_value(Table::Posts, b"kez", &stored), None);
-        stored[0] ^= 1;
-        assert_eq!(open_value(Table::Posts, b"key", &stored), None);
-        assert_eq!(open_value(Table::Posts, b"key", b"val"), None);
-    }
-
-    #[test]
-    fn the_checksum_does_not_change() {
-        // CRC-32 (IEEE) of 01 6b 76, little-endian: a change needs a new disk format.
-        assert_eq!(checksum(Table::Log, b"k", b"v"), crc32fast::hash(&[1, b'k', b'v']).to_le_bytes());
     }
 }

@@ -255,9 +255,9 @@ fn another_cluster_host_or_format_is_refused() {
         let Err(OpenError::Foreign { found, wanted, .. }) = outcome else { panic!("{outcome:?}") };
         assert_eq!((found, wanted), ("test/one".to_owned(), other.to_string()));
     }
-    lmdb(folder.path()).set_format(2);
+    lmdb(folder.path()).set_format(3);
     let outcome = LmdbStore::open(folder.path(), &identity());
-    assert!(matches!(outcome, Err(OpenError::Newer { found: 2, newest: 1, .. })), "{outcome:?}");
+    assert!(matches!(outcome, Err(OpenError::Newer { found: 3, newest: 2, .. })), "{outcome:?}");
 }
 
 #[test]
@@ -389,9 +389,9 @@ fn read_nested(store: &LmdbStore, count: usize) {
 }
 
 /// Tells a child process which folder to use.
-const CHILD_FOLDER: &str = "GAGGLE_SUITE_FOLDER";
+pub(super) const CHILD_FOLDER: &str = "GAGGLE_SUITE_FOLDER";
 /// What a child prints before each number that it reports.
-const CHILD_MARK: &str = "suite-child ";
+pub(super) const CHILD_MARK: &str = "suite-child ";
 
 /// Not a test: commits until it is killed.
 #[test]
@@ -440,9 +440,9 @@ fn child_that_reads() {
 }
 
 /// Starts a child and waits until it has reported a number at least this high.
-fn start_child(name: &str, folder: &Path, reached: u64) -> (Child, BufReader<std::process::ChildStdout>) {
+pub(super) fn start_child(name: &str, folder: &Path, reached: u64) -> (Child, BufReader<std::process::ChildStdout>) {
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", &format!("store::suite::on_disk::{name}"), "--ignored", "--nocapture"])
+        .args(["--exact", &format!("store::suite::{name}"), "--ignored", "--nocapture"])
         .env(CHILD_FOLDER, folder)
         .stdout(Stdio::piped())
         .spawn()
@@ -453,7 +453,7 @@ fn start_child(name: &str, folder: &Path, reached: u64) -> (Child, BufReader<std
 }
 
 /// The next number that a child reports.
-fn reported(out: &mut impl BufRead) -> Option<u64> {
+pub(super) fn reported(out: &mut impl BufRead) -> Option<u64> {
     loop {
         let mut line = String::new();
         if out.read_line(&mut line).unwrap() == 0 {
@@ -471,7 +471,7 @@ fn a_killed_writer_leaves_whole_batches_and_releases_the_lock() {
     let folder = tempfile::tempdir().unwrap();
     let store = lmdb(folder.path());
     for round in 0..3 {
-        let (mut child, mut out) = start_child("child_that_commits", folder.path(), 20 + round);
+        let (mut child, mut out) = start_child("on_disk::child_that_commits", folder.path(), 20 + round);
         child.kill().unwrap();
         child.wait().unwrap();
         let mut told = 20 + round;
@@ -502,7 +502,7 @@ fn a_killed_writer_leaves_whole_batches_and_releases_the_lock() {
 fn a_store_can_be_opened_and_read_while_the_write_lock_is_held() {
     let folder = tempfile::tempdir().unwrap();
     drop(lmdb(folder.path()));
-    let (mut child, _out) = start_child("child_that_holds_the_lock", folder.path(), 0);
+    let (mut child, _out) = start_child("on_disk::child_that_holds_the_lock", folder.path(), 0);
     let store = lmdb(folder.path());
     assert!(store.all(Table::Users).is_empty());
     std::thread::scope(|scope| {
@@ -522,7 +522,7 @@ fn freed_pages_are_used_again_after_a_reader_was_killed() {
     let store = LmdbStore::open(folder.path(), &identity()).unwrap();
     let value = vec![7; 1 << 20];
     store.put(Table::Posts, &[(b"a", &value)]).unwrap();
-    let (mut child, _out) = start_child("child_that_reads", folder.path(), 0);
+    let (mut child, _out) = start_child("on_disk::child_that_reads", folder.path(), 0);
     child.kill().unwrap();
     child.wait().unwrap();
     let size = || std::fs::metadata(folder.path().join("store/data.mdb")).unwrap().len();
