@@ -18,6 +18,8 @@ mod disk;
 mod drains;
 mod faults;
 mod history;
+#[cfg(test)]
+mod host_loss;
 mod leaks;
 mod load;
 mod losses;
