@@ -17,7 +17,7 @@ use crate::time::ClockBounds;
 use crate::topology::Readers;
 use crate::wire::client::{FeedFrame, Followed, Request, ServerFrame};
 use crate::wire::health::ProcessReport;
-use crate::wire::heartbeat::{Heartbeat, Life};
+use crate::wire::heartbeat::{Heartbeat, Life, Pulse};
 use crate::wire::peer::{PeerHello, PeerMessage};
 
 /// A read under way, numbered by the node.
@@ -289,6 +289,15 @@ pub enum Input {
         /// The step of each stream and the cursor reached, or why all of them end.
         result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
     },
+    /// Another host's relay sent a pulse.
+    Pulse {
+        /// The sender: the proven key.
+        from: ProcessId,
+        /// The boot id in the `Hello` of its connection.
+        boot_id: u64,
+        /// The pulse.
+        pulse: Pulse,
+    },
 }
 
 /// What a node wants done, in order.
@@ -429,6 +438,13 @@ pub enum Output {
         high_watermark: VersionVector,
         /// The streams.
         streams: Vec<StreamSubscription>,
+    },
+    /// Send a pulse, if there is a connection; start one if not.
+    Pulse {
+        /// The relay of another host.
+        to: ProcessId,
+        /// The pulse.
+        pulse: Pulse,
     },
 }
 

@@ -245,14 +245,10 @@ impl Node {
     fn dispatch(&mut self, now: Now, input: Input, out: &mut Outputs) {
         match input {
             Input::PeerUp { peer, hello } => self.on_link_up(now, peer, &hello, out),
-            Input::PeerDown { peer } => {
-                self.serving.on_link_down(now.mono, peer, out);
-                if !self.members.is_sibling(peer) {
-                    self.heartbeats.call_relays(now.mono);
-                }
-            }
+            Input::PeerDown { peer } => self.on_link_down(now, peer, out),
             Input::Peer { from, message } => self.on_message(now, from, message, out),
             Input::Heartbeat { from, heartbeat } => self.on_heartbeat(now, from, heartbeat, out),
+            Input::Pulse { from, boot_id, pulse } => self.on_pulse(now, from, boot_id, pulse, out),
             Input::Sibling { process, life, pid } => {
                 if self.members.on_life(now.mono, process, life, pid) == Ended::Yes {
                     self.duties.on_gone(process);

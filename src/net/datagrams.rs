@@ -2,7 +2,7 @@
 //!
 //! quinn allocates one buffer for all datagrams that the kernel has coalesced (GRO), up to 64 KiB, and one unread byte
 //! of a stream keeps all of it. Behind this wrapper a frame keeps at most [`DATAGRAM_BYTES_MAX`], which is what
-//! [`super::memory`] charges for it.
+//! [`super::memory`] charges for it. Datagrams that are too short for QUIC go to [`super::pulses`].
 
 use std::io::{self, IoSliceMut};
 use std::net::SocketAddr;
@@ -13,6 +13,8 @@ use std::task::{Context, Poll, ready};
 use quinn::udp::{BATCH_SIZE, RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::sync::Notify;
+
+use super::pulses::{PULSE_BYTES_MAX, PulseReaders};
 
 /// The longest datagram that an endpoint accepts, as it advertises in the handshake. Longer ones are dropped.
 pub(super) const DATAGRAM_BYTES_MAX: usize = 1_472;
@@ -25,6 +27,7 @@ pub(super) struct SingleDatagrams {
     socket: Arc<dyn AsyncUdpSocket>,
     batch: Mutex<Batch>,
     arrived: Arc<Notify>,
+    pulses: Arc<PulseReaders>,
 }
 
 /// What one read of the socket has returned.
@@ -77,10 +80,21 @@ impl Batch {
 
 impl SingleDatagrams {
     /// Wraps a socket. `arrived` is notified as data arrives, so that an idle process needs no timer to check its memory.
-    pub(super) fn new(socket: Arc<dyn AsyncUdpSocket>, arrived: Arc<Notify>) -> Self {
+    pub(super) fn new(socket: Arc<dyn AsyncUdpSocket>, arrived: Arc<Notify>, pulses: Arc<PulseReaders>) -> Self {
         let bytes = vec![0; DATAGRAM_BYTES_MAX * socket.max_receive_segments() * BATCH_SIZE].into();
         let batch = Batch { bytes, metas: [RecvMeta::default(); BATCH_SIZE], filled: 0, next: (0, 0), unreported: 0 };
-        Self { socket, batch: Mutex::new(batch), arrived }
+        Self { socket, batch: Mutex::new(batch), arrived, pulses }
+    }
+
+    /// Moves the next QUIC datagram into `buffer`, and delivers the pulses before it.
+    fn pop_quic(&self, batch: &mut Batch, buffer: &mut [u8]) -> Option<RecvMeta> {
+        loop {
+            let meta = batch.pop(buffer)?;
+            if meta.len > PULSE_BYTES_MAX {
+                return Some(meta);
+            }
+            self.pulses.deliver(&buffer[..meta.len]);
+        }
     }
 }
 
@@ -100,7 +114,10 @@ impl AsyncUdpSocket for SingleDatagrams {
             self.arrived.notify_one();
         }
         // The count may be zero. quinn then calls again, within its limit on work per poll.
-        let popped = buffers.iter_mut().zip(metas).map_while(|(buffer, meta)| batch.pop(buffer).map(|new| *meta = new));
+        let popped = buffers
+            .iter_mut()
+            .zip(metas)
+            .map_while(|(buffer, meta)| self.pop_quic(&mut batch, buffer).map(|new| *meta = new));
         Poll::Ready(Ok(popped.count()))
     }
 

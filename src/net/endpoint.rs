@@ -22,9 +22,11 @@ use crate::net::datagrams::SingleDatagrams;
 use crate::net::identity::Identity;
 use crate::net::link::{Alpn, Link};
 use crate::net::memory::Meter;
+use crate::net::pulses::{PulseReaders, PulseSender};
 use crate::net::socket::{self, BindError};
 use crate::net::{tls, transport};
 use crate::wire::files::ALPN_FILES;
+use crate::wire::heartbeat::Pulse;
 
 /// Established connections that wait for [`NodeEndpoint::accept`].
 const ACCEPTED_WAITING_MAX: usize = 256;
@@ -88,6 +90,8 @@ pub enum DialError {
 #[derive(Debug, Clone)]
 pub struct NodeEndpoint {
     endpoint: Endpoint,
+    socket: Arc<dyn AsyncUdpSocket>,
+    pulses: Arc<PulseReaders>,
     identity: Identity,
     accepted: Arc<Mutex<mpsc::Receiver<Link>>>,
     expected: Arc<OnceLock<BTreeSet<SocketAddr>>>,
@@ -104,8 +108,9 @@ impl NodeEndpoint {
     pub fn over(socket: Arc<dyn AsyncUdpSocket>, identity: Identity) -> Result<Self, BindError> {
         let server = server_config(&identity).map_err(BindError::Tls)?;
         let arrived = Arc::new(Notify::new());
-        let socket = Arc::new(SingleDatagrams::new(socket, Arc::clone(&arrived)));
-        let endpoint = socket::endpoint(socket, endpoint_config(&identity), Some(server.clone()))?;
+        let pulses = Arc::new(PulseReaders::default());
+        let wrapped = Arc::new(SingleDatagrams::new(Arc::clone(&socket), Arc::clone(&arrived), Arc::clone(&pulses)));
+        let endpoint = socket::endpoint(wrapped, endpoint_config(&identity), Some(server.clone()))?;
         let (sender, accepted) = mpsc::channel(ACCEPTED_WAITING_MAX);
         let expected = Arc::new(OnceLock::new());
         let accepting = accept_all(endpoint.clone(), server, arrived, sender, Arc::clone(&expected));
@@ -113,6 +118,8 @@ impl NodeEndpoint {
         let acceptor = AbortOnDropHandle::new(tokio::spawn(accepting));
         Ok(Self {
             endpoint,
+            socket,
+            pulses,
             identity,
             accepted: Arc::new(Mutex::new(accepted)),
             expected,
@@ -144,6 +151,16 @@ impl NodeEndpoint {
     /// Connects to another process, which must have the pinned key.
     pub async fn dial_peer(&self, addr: SocketAddr, pinned: PublicKey) -> Result<Link, DialError> {
         dial(&self.endpoint, addr, Alpn::Peer, Some(pinned), Some(&self.identity)).await
+    }
+
+    /// The sender of pulses for a connection that this endpoint has opened.
+    pub(crate) fn pulse_sender(&self, link: &Link) -> Option<PulseSender> {
+        PulseSender::new(Arc::clone(&self.socket), link.connection())
+    }
+
+    /// The pulses of a connection that this endpoint has accepted.
+    pub(crate) fn pulses(&self, link: &Link) -> Option<mpsc::Receiver<Pulse>> {
+        self.pulses.subscribe(link.connection())
     }
 
     /// Closes all connections, and accepts no more.

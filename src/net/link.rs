@@ -94,6 +94,10 @@ impl Link {
         self
     }
 
+    pub(super) fn connection(&self) -> &quinn::Connection {
+        &self.meter.connection
+    }
+
     /// The agreed protocol.
     pub fn alpn(&self) -> Alpn {
         self.alpn

@@ -23,6 +23,7 @@ use super::*;
 use crate::id::{ProcessId, PublicKey};
 use crate::limits;
 use crate::wire::frame::{self, FrameError};
+use crate::wire::heartbeat::Pulse;
 
 const SOON: Duration = Duration::from_secs(5);
 
@@ -221,6 +222,21 @@ async fn datagrams_pass_between_processes_only() {
     let client = client();
     let _link = client.dial(b_addr, Some(b_key), None).await.unwrap();
     assert_eq!(accept(&b).await.send_datagram(vec![1]), Err(DatagramError::Unsupported));
+}
+
+#[tokio::test]
+async fn pulses_arrive_with_their_own_connection() {
+    let ((a, ..), (b, addr, key)) = (node(), node());
+    let mut ends = Vec::new();
+    for number in [1, 2] {
+        let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
+        let (pulse, pulses) = (Pulse { number, is_quiet: true }, b.pulses(&taken).unwrap());
+        ends.push((a.pulse_sender(&dialed).unwrap(), pulse, pulses, taken));
+    }
+    for (sender, pulse, pulses, _) in &mut ends {
+        sender.send(*pulse).unwrap();
+        assert_eq!(timeout(SOON, pulses.recv()).await.unwrap(), Some(*pulse));
+    }
 }
 
 /// Tells a child process which key file to use.

@@ -358,6 +358,7 @@ impl Driver {
             Output::Send { to, message } => self.next.extend(self.channels.links.send(to, &message)),
             Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
             Output::Reply { client, frame } => self.reply(client, &frame.for_version(self.version_of(client))),
+            Output::Pulse { to, pulse } => self.channels.links.send_pulse(to, pulse),
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
                 // Others have served meanwhile.

@@ -106,6 +106,7 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
         ended = read_lane(shared, from, control) => ended,
         ended = read_bulk_lane(shared, from, link) => ended,
         ended = read_heartbeats(shared, from, link) => ended,
+        ended = read_pulses(shared, from, hello.boot_id, link) => ended,
     };
     if let Some((code, reason)) = reason {
         tracing::debug!(peer = %from, %code, reason, "closing a connection");
@@ -181,5 +182,14 @@ async fn read_heartbeats(shared: &Shared, from: ProcessId, link: &Link) -> Ended
             Ok(heartbeat) => shared.events.send(Event::Input(Input::Heartbeat { from, heartbeat })).await.ok()?,
             Err(error) => return Some((CloseCode::BadFrame, error.to_string())),
         }
+    }
+}
+
+/// Reads pulses until this process ends.
+async fn read_pulses(shared: &Shared, from: ProcessId, boot_id: u64, link: &Link) -> Ended {
+    let mut pulses = shared.endpoint.pulses(link)?;
+    loop {
+        let pulse = pulses.recv().await?;
+        shared.events.send(Event::Input(Input::Pulse { from, boot_id, pulse })).await.ok()?;
     }
 }

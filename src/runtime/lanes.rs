@@ -1,6 +1,6 @@
 //! The sending half of an open connection to a peer. The link's task hands it to the driver in an event.
 
-use crate::net::{FrameSender, Link};
+use crate::net::{FrameSender, Link, PulseSender};
 
 /// The two outgoing streams of a link that is up.
 #[derive(Debug)]
@@ -10,6 +10,7 @@ pub(super) struct Lanes {
     /// Log entries and snapshots.
     pub(super) bulk: FrameSender,
     pub(super) link: Link,
+    pub(super) pulses: PulseSender,
     /// The negotiated wire version.
     pub(super) version: u16,
     /// Changes when the peer restarts.

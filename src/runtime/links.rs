@@ -21,7 +21,7 @@ use crate::id::{ProcessId, VersionVector};
 use crate::limits;
 use crate::net::{CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Link, SendError};
 use crate::wire::frame;
-use crate::wire::heartbeat::Heartbeat;
+use crate::wire::heartbeat::{Heartbeat, Pulse};
 use crate::wire::peer::{Lane, PeerHello, PeerMessage};
 
 /// The first and the longest pause between two attempts to connect.
@@ -102,6 +102,15 @@ impl Links {
         }
         if let Err(error) = link.send_datagram(bytes) {
             tracing::debug!(peer = %to, %error, "cannot send a heartbeat");
+        }
+    }
+
+    /// Sends a pulse if the link is up, and opens it if not.
+    pub(super) fn send_pulse(&mut self, to: ProcessId, pulse: Pulse) {
+        if let Some(lanes) = self.want(to).and_then(|peer| peer.lanes.as_ref())
+            && let Err(error) = lanes.pulses.send(pulse)
+        {
+            tracing::debug!(peer = %to, %error, "cannot send a pulse");
         }
     }
 
@@ -294,7 +303,8 @@ impl Connector {
         // QUIC makes room in steps of 156 KB, which on a thin line are many seconds apart. A dead peer ends the link by its silence.
         let (bulk, bulk_writer) =
             FrameWriter::with_wait(bulk, limits::PEER_FRAMES_WAITING_MAX, limits::REPLICATION_STALL_MAX);
-        let lanes = Lanes { control, bulk, link, version, boot_id: hello.boot_id, serial };
+        let pulses = self.shared.endpoint.pulse_sender(&link).ok_or_else(|| text("TLS exported no key for pulses"))?;
+        let lanes = Lanes { control, bulk, link, pulses, version, boot_id: hello.boot_id, serial };
         Ok(Opened { hello, lanes, control: control_writer, bulk: bulk_writer })
     }
 

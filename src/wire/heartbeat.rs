@@ -148,3 +148,15 @@ pub struct Heartbeat {
     /// From a relay: to other relays its own host's record; to its siblings its view of one host in turn.
     pub view: Option<HostView>,
 }
+
+/// Takes the place of a heartbeat between relays while the sender's record is unchanged. Since version 7.
+///
+/// Its fields have no tags, because it must fit into 11 bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Pulse {
+    /// As [`Heartbeat::number`], in the same sequence.
+    pub number: u64,
+    /// Whether the sender's host has no sessions, so that the next one comes later.
+    pub is_quiet: bool,
+}

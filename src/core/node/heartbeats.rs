@@ -1,4 +1,7 @@
 //! Heartbeats: when each kind is due, and what they tell.
+//!
+//! Those between relays are frequent and cross the network, but the record in them rarely changes. So a relay sends it
+//! when it has changed, and again with each report in case it was lost. In between it sends a [`Pulse`].
 
 use std::time::Duration;
 
@@ -6,12 +9,14 @@ use super::Node;
 use super::schedule::Schedule;
 use crate::core::duties::Duties;
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::{Ended, relay_order};
+use crate::core::membership::{Changed, Ended, relay_order};
 use crate::core::status::all_entries;
-use crate::id::{Digest, Epoch, ProcessId, VersionVector};
+use crate::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use crate::limits;
 use crate::time::{Hlc, Instant, Now};
-use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord};
+use crate::wire::heartbeat::{
+    Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord, Pulse,
+};
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::HeardHost;
 
@@ -52,8 +57,10 @@ impl Node {
         }
         if self.relay.is_active() && now.mono >= self.heartbeats.relays {
             let record = self.own_record(now);
-            self.heartbeats.relays = now.mono + now.until_beat(relay_interval(&record));
-            self.send_to_relays(now, record, out);
+            self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
+            let pulse = Pulse { number: self.heartbeats.turn as u64, is_quiet: record.sessions == 0 };
+            self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
+            self.send_to_relays(now, record, pulse, out);
         }
     }
 
@@ -80,12 +87,16 @@ impl Node {
     }
 
     /// As the relay: one for every other host, to its relay if that is known, else to each of its processes in turn.
-    fn send_to_relays(&mut self, now: Now, record: HostRecord, out: &mut Outputs) {
+    fn send_to_relays(&mut self, now: Now, record: HostRecord, pulse: Pulse, out: &mut Outputs) {
+        let is_repeat = self.heartbeats.repeats(&record);
         let view = Some(HostView { record, up: true });
-        self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
-        let heartbeat = Heartbeat { number: self.heartbeats.turn as u64, view, ..self.heartbeat(now) };
+        let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
         for host in self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host) {
             let known = self.members.view(host).filter(|view| view.up).and_then(|view| view.record.relaying);
+            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= limits::VERSION_7) {
+                out.push(Output::Pulse { to, pulse });
+                continue;
+            }
             let order = relay_order(&self.config.topology, host);
             let to = known.or_else(|| order.get(self.heartbeats.turn / 4 % order.len().max(1)).copied());
             out.extend(to.map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
@@ -117,17 +128,35 @@ impl Node {
         }
         if let Some(host) = self.host_of(from).filter(|_| heartbeat.number > 0 && self.relay.is_active()) {
             let record = heartbeat.view.as_ref().map(|view| &view.record);
+            let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
-            let interval = record.map_or(limits::RELAY_HEARTBEAT, relay_interval);
-            if !self.members.knows_relay(host, heartbeat.boot_id) {
-                self.heartbeats.call_relays(now.mono);
-            }
-            self.members.on_relay_heartbeat(now.mono, host, heartbeat.boot_id, interval);
+            self.on_relay_heard(now, host, heartbeat.boot_id, Pulse { number: heartbeat.number, is_quiet });
         }
         if let Some(view) = heartbeat.view {
             self.on_view(now, from, view, out);
         }
         self.decide(now, out);
+    }
+
+    /// A pulse came. It confirms the known record of its host only if that names the sender as the relay.
+    pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
+        let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
+        self.hearing.on_heartbeat(now, host, pulse.number, None);
+        self.on_relay_heard(now, host, boot_id, pulse);
+        let is_relay = self.members.view(host).is_some_and(|view| view.record.relaying == Some(from));
+        if is_relay && self.members.on_remote_relay(now.mono, host) == Changed::Yes {
+            tracing::info!(%host, "host is reachable");
+            self.on_host_changed(now, host, out);
+            self.decide(now, out);
+        }
+    }
+
+    /// As the relay: feeds the failure detector of another host.
+    fn on_relay_heard(&mut self, now: Now, host: HostId, boot_id: u64, pulse: Pulse) {
+        if !self.members.knows_relay(host, boot_id) {
+            self.heartbeats.call_relays(now.mono);
+        }
+        self.members.on_relay_heartbeat(now.mono, host, boot_id, relay_interval(pulse));
     }
 
     /// Tells what is reported of hosts, if that is due.
@@ -157,6 +186,8 @@ impl Node {
         }
         if self.relay.is_active() {
             self.reports.relay(now.mono, &self.members, out);
+            // Sent together, the report and the record share a packet and its acknowledgement.
+            self.heartbeats.call_relays(now.mono);
         }
         self.spread_reports(self.process_reports.to_repeat(now.mono), out);
     }
@@ -234,6 +265,6 @@ impl Node {
 
 /// How often a host's relay sends heartbeats to those of other hosts. Copies may wait for what these tell, also those of the first post after
 /// some quiet hours.
-fn relay_interval(record: &HostRecord) -> Duration {
-    if record.sessions == 0 { limits::HEARTBEAT } else { limits::RELAY_HEARTBEAT }
+fn relay_interval(pulse: Pulse) -> Duration {
+    if pulse.is_quiet { limits::HEARTBEAT } else { limits::RELAY_HEARTBEAT }
 }

@@ -126,6 +126,14 @@ impl Node {
         self.decide(now, out);
     }
 
+    /// The link to a process has ended.
+    pub(super) fn on_link_down(&mut self, now: Now, peer: ProcessId, out: &mut Outputs) {
+        self.serving.on_link_down(now.mono, peer, out);
+        if !self.members.is_sibling(peer) {
+            self.heartbeats.call_relays(now.mono);
+        }
+    }
+
     /// Another host's relay says something on its replication stream.
     fn on_sender(&mut self, now: Now, from: ProcessId, stream: u64, message: SenderMessage, out: &mut Outputs) {
         if let SenderMessage::Batch { hlc, .. } = &message {
@@ -170,6 +178,8 @@ impl Node {
     /// As the relay: what has changed at another host goes to the siblings at once, and the streams follow.
     pub(super) fn on_host_changed(&mut self, now: Now, host: HostId, out: &mut Outputs) {
         if self.relay.is_active() {
+            // It may have missed this host's record meanwhile.
+            self.heartbeats.record = None;
             self.relay.follow_views(now.mono, &self.members, out);
             if let Some(view) = self.members.view(host) {
                 if view.serving().is_none() {

@@ -465,6 +465,7 @@ impl World {
             }
             Output::Send { .. }
             | Output::Heartbeat { .. }
+            | Output::Pulse { .. }
             | Output::Reply { .. }
             | Output::Feed { .. }
             | Output::TakeEpoch

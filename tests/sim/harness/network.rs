@@ -3,7 +3,7 @@
 
 use gaggle::core::io::Input;
 use gaggle::id::ProcessId;
-use gaggle::wire::heartbeat::Heartbeat;
+use gaggle::wire::heartbeat::{Heartbeat, Pulse};
 use gaggle::wire::peer::{Lane, PeerHello, PeerMessage};
 
 use super::load::Streams;
@@ -11,6 +11,8 @@ use super::world::{Event, State, World, micros};
 
 /// What was lost on a stream is sent again after this, in microseconds.
 const RESENT: (u64, u64) = (20_000, 250_000);
+/// The first version that knows pulses.
+const PULSES_SINCE: u16 = 7;
 
 /// How a connection stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -33,6 +35,14 @@ pub(crate) struct Link {
     arrival: [u64; 2],
     /// Sent, and held back by a cut, in order.
     held: Vec<PeerMessage>,
+}
+
+/// What is sent outside of streams.
+#[derive(Debug, Clone)]
+pub(crate) enum Datagram {
+    Heartbeat(Box<Heartbeat>),
+    /// With its sender's boot id, which a real receiver knows from the connection.
+    Pulse(u64, Pulse),
 }
 
 impl World {
@@ -173,7 +183,7 @@ impl World {
     }
 
     /// A datagram.
-    pub(crate) fn beat(&mut self, from: usize, to: ProcessId, heartbeat: Heartbeat) {
+    pub(crate) fn beat(&mut self, from: usize, to: ProcessId, datagram: Datagram) {
         let Some(to) = self.index_of(to).filter(|to| *to != from) else {
             self.fail(format!("{} beats to {to}, which is not another process", self.procs[from].id));
             return;
@@ -182,24 +192,26 @@ impl World {
         if self.reset(from, to, generation) {
             return;
         }
-        let heartbeat = Box::new(heartbeat);
-        if self.dice.chance(self.faults.duplicated) {
-            self.fly(from, to, generation, heartbeat.clone());
+        if matches!(datagram, Datagram::Pulse(..)) && !self.procs[to].versions.knows(PULSES_SINCE) {
+            self.fail(format!("{} is sent a pulse, which it does not know", self.procs[to].id));
         }
-        self.fly(from, to, generation, heartbeat);
+        if self.dice.chance(self.faults.duplicated) {
+            self.fly(from, to, generation, datagram.clone());
+        }
+        self.fly(from, to, generation, datagram);
     }
 
     /// A datagram gets there some time, or not.
-    fn fly(&mut self, from: usize, to: usize, generation: u64, heartbeat: Box<Heartbeat>) {
+    fn fly(&mut self, from: usize, to: usize, generation: u64, datagram: Datagram) {
         if self.procs[from].host != self.procs[to].host && self.dice.chance(self.faults.lost) {
             return;
         }
         let jitter = if self.dice.chance(20) { self.dice.between(0, 30_000) } else { 0 };
         let after = self.delay(from, to) + jitter;
-        self.after(after, Event::Datagram { from, to, generation, heartbeat });
+        self.after(after, Event::Datagram { from, to, generation, datagram });
     }
 
-    pub(crate) fn on_datagram(&mut self, from: usize, to: usize, generation: u64, heartbeat: Heartbeat) {
+    pub(crate) fn on_datagram(&mut self, from: usize, to: usize, generation: u64, datagram: Datagram) {
         let open = self.open(from, to);
         let link = self.link(from, to);
         if link.generation != generation || !open {
@@ -208,7 +220,11 @@ impl World {
         let life = link.life;
         let seeming = self.seeming_sender(from, to);
         let from = self.procs[seeming].id;
-        self.reach(to, life, Input::Heartbeat { from, heartbeat });
+        let input = match datagram {
+            Datagram::Heartbeat(heartbeat) => Input::Heartbeat { from, heartbeat: *heartbeat },
+            Datagram::Pulse(boot_id, pulse) => Input::Pulse { from, boot_id, pulse },
+        };
+        self.reach(to, life, input);
     }
 
     /// Breaks a connection whose other end has been silent for too long.

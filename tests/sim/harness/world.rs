@@ -13,7 +13,6 @@ use gaggle::time::{ClockBounds, Now, Wall};
 use gaggle::topology::Topology;
 use gaggle::wire::Versions;
 use gaggle::wire::client::{FeedFrame, ServerFrame};
-use gaggle::wire::heartbeat::Heartbeat;
 use gaggle::wire::peer::PeerMessage;
 
 use super::clock::Clocks;
@@ -25,7 +24,7 @@ use super::history::{Breach, Facts, History, Promise, Verdict};
 use super::load::Load;
 use super::losses::Backup;
 use super::members::ReadFor;
-use super::network::Link;
+use super::network::{Datagram, Link};
 use super::people::{Conn, Person};
 use super::queue::Queue;
 use super::shape::{Logs, Posts, first_version};
@@ -64,7 +63,7 @@ pub(crate) enum Event {
     /// What a cut held back arrives.
     Redeliver { from: usize, to: usize, generation: u64 },
     /// A datagram arrives.
-    Datagram { from: usize, to: usize, generation: u64, heartbeat: Box<Heartbeat> },
+    Datagram { from: usize, to: usize, generation: u64, datagram: Datagram },
     /// A connection whose other end is silent breaks.
     Silence { from: usize, to: usize, generation: u64 },
     /// A frame reaches a person.
@@ -379,7 +378,7 @@ impl World {
             Event::Connect { from, to, generation, deadline } => self.on_connect(from, to, generation, deadline),
             Event::Deliver { from, to, generation, message } => self.on_deliver(from, to, generation, *message),
             Event::Redeliver { from, to, generation } => self.on_redeliver(from, to, generation),
-            Event::Datagram { from, to, generation, heartbeat } => self.on_datagram(from, to, generation, *heartbeat),
+            Event::Datagram { from, to, generation, datagram } => self.on_datagram(from, to, generation, datagram),
             Event::Silence { from, to, generation } => self.on_silence(from, to, generation),
             Event::Frame { conn, frame } => self.on_frame(conn, *frame),
             Event::FeedFrame { feed, frame } => self.on_feed_frame(feed, *frame),
@@ -435,7 +434,7 @@ impl World {
     }
 
     fn note_input(&mut self, proc: usize, input: &Input) {
-        let quiet = matches!(input, Input::Heartbeat { .. });
+        let quiet = matches!(input, Input::Heartbeat { .. } | Input::Pulse { .. });
         if self.options.trace > 0 && (!quiet || self.options.heartbeats) {
             let id = self.procs[proc].id;
             self.note(|| format!("{id} <- {}", short(format!("{input:?}"))));
@@ -510,13 +509,15 @@ impl World {
     }
 
     fn perform_one(&mut self, proc: usize, output: Output) {
-        if self.options.trace > 0 && (!matches!(output, Output::Heartbeat { .. }) || self.options.heartbeats) {
+        let quiet = matches!(output, Output::Heartbeat { .. } | Output::Pulse { .. });
+        if self.options.trace > 0 && (!quiet || self.options.heartbeats) {
             let id = self.procs[proc].id;
             self.note(|| format!("{id} -> {}", short(format!("{output:?}"))));
         }
         match output {
             Output::Send { to, message } => self.send(proc, to, self.changed_on_its_way(proc, message)),
-            Output::Heartbeat { to, heartbeat } => self.beat(proc, to, heartbeat),
+            Output::Heartbeat { to, heartbeat } => self.beat(proc, to, Datagram::Heartbeat(Box::new(heartbeat))),
+            Output::Pulse { to, pulse } => self.beat(proc, to, Datagram::Pulse(self.procs[proc].boot_id, pulse)),
             Output::Reply { client, frame } => self.reply(proc, client, frame),
             Output::Feed { feed, frame } => self.feed(proc, feed, frame),
             Output::TakeEpoch => self.procs[proc].jobs.push_back(Job::TakeEpoch),

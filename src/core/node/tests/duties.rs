@@ -7,7 +7,7 @@ use crate::core::testing::{config, pair, two_hosts};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::Query;
 use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
-use crate::wire::heartbeat::Heartbeat;
+use crate::wire::heartbeat::{Heartbeat, Pulse};
 
 /// Two nodes that exchange more messages than this in one moment are taken for talking without end.
 const MESSAGES_MAX: usize = 200;
@@ -62,6 +62,8 @@ impl TwoNodes {
                 inputs.push((Self::place(to), Input::Peer { from, message }));
             } else if let Output::Heartbeat { to, heartbeat } = output {
                 inputs.push((Self::place(to), Input::Heartbeat { from, heartbeat }));
+            } else if let Output::Pulse { to, pulse } = output {
+                inputs.push((Self::place(to), Input::Pulse { from, boot_id: 1, pulse }));
             } else if output == Output::TakeEpoch {
                 self.epoch += 1;
                 let state = store_state(self.epoch, Some(Origin { host, incarnation: 1 }));
@@ -367,4 +369,70 @@ fn a_report_spreads_at_once_is_repeated_and_ends_with_its_process() {
     two.handle(0, report("W1", None, vec![]));
     two.show_sibling(0, Life::Dead);
     assert_eq!(seen(&mut two), (Some("down".to_owned()), vec![]), "the dead process has an alarm of its own");
+}
+
+/// The relays of two hosts. W1 has a client.
+fn two_relays() -> TwoNodes {
+    let mut two = TwoNodes::of(&two_hosts());
+    two.connect(0);
+    two.connect(1);
+    two.run(3_000, &[0, 1]);
+    two.ask(Rank::Person);
+    two.run(1_000, &[0, 1]);
+    two
+}
+
+/// Time passes. Returns how many full heartbeats and how many pulses W1 has sent.
+fn count_beats(two: &mut TwoNodes, ms: u64) -> (u128, u128) {
+    let (mut full, mut pulses) = (0, 0);
+    for _ in 0..ms / 10 {
+        two.ms += 10;
+        let (mut own, mut other) = (Outputs::new(), Outputs::new());
+        two.nodes[0].handle_timeout(at(two.ms), &mut own);
+        two.nodes[1].handle_timeout(at(two.ms), &mut other);
+        full += own.iter().filter(|output| matches!(output, Output::Heartbeat { .. })).count() as u128;
+        pulses += own.iter().filter(|output| matches!(output, Output::Pulse { .. })).count() as u128;
+        for (who, input) in two.perform(0, own).into_iter().chain(two.perform(1, other)) {
+            two.handle(who, input);
+        }
+    }
+    (full, pulses)
+}
+
+#[test]
+fn an_unchanged_record_is_sent_once_a_second_and_a_changed_one_at_the_next_beat() {
+    let mut two = two_relays();
+    let (full, pulses) = count_beats(&mut two, 2_000);
+    assert_eq!(full, 2);
+    assert!(full + pulses >= 2_000 / limits::RELAY_HEARTBEAT.as_millis(), "{pulses}");
+    let host = two.nodes[0].host;
+    let sessions = |two: &TwoNodes| two.nodes[1].members.view(host).unwrap().record.sessions;
+    assert_eq!(sessions(&two), 1);
+    two.handle(0, Input::ClientClosed { client: ClientId(1) });
+    count_beats(&mut two, 50);
+    assert_eq!(sessions(&two), 0);
+}
+
+#[test]
+fn an_older_relay_gets_no_pulses() {
+    let mut two = two_relays();
+    let hello = PeerHello { versions: Versions::upto(limits::VERSION_6), cluster: "test".into(), boot_id: 1 };
+    two.handle(0, Input::PeerUp { peer: id("W2"), hello });
+    let (full, pulses) = count_beats(&mut two, 1_000);
+    assert!(pulses == 0 && full >= 1_000 / limits::RELAY_HEARTBEAT.as_millis(), "{full} and {pulses}");
+}
+
+#[test]
+fn a_host_is_down_150_ms_after_its_last_pulse_and_up_with_the_next() {
+    let mut two = two_relays();
+    let host = two.nodes[0].host;
+    let pulse = |number| Input::Pulse { from: id("W1"), boot_id: 1, pulse: Pulse { number, is_quiet: false } };
+    two.handle(1, pulse(1_000));
+    let is_up = [140, 10].map(|ms| {
+        two.run(ms, &[1]);
+        two.nodes[1].members.is_up(host)
+    });
+    assert_eq!(is_up, [true, false]);
+    two.handle(1, pulse(1_001));
+    assert!(two.nodes[1].members.is_up(host));
 }
