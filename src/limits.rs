@@ -338,7 +338,7 @@ pub const RESTORE_BATCH_BYTES: usize = 8 << 20;
 
 /// Between the relays of different hosts, so that a dead host is noticed within 200 ms.
 pub const RELAY_HEARTBEAT: Duration = Duration::from_millis(25);
-/// Between the processes of one host, and the masters of different hosts. The kernel reports the deaths of siblings, and every
+/// Between the processes of one host, and from the director to other masters. The kernel reports the deaths of siblings, and every
 /// process directs clients, so these may be rare. A host that serves nobody sends none more often, also as a relay.
 pub const HEARTBEAT: Duration = Duration::from_millis(250);
 /// The same from a host that serves nobody, except between relays: most of what an idle cluster does is to send heartbeats.
@@ -564,7 +564,7 @@ const _: () = assert!(2 * TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX + ENTRY_BYTES_MAX
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
 const _: () = assert!(RELAY_HEARTBEAT.as_millis() * 4 < HOST_TIMEOUT_MIN.as_millis());
-const _: () = assert!(HEARTBEAT.as_millis() < QUIET_HEARTBEAT.as_millis());
+const _: () = assert!(HEARTBEAT.as_millis() * 2 <= QUIET_HEARTBEAT.as_millis());
 const _: () = assert!(QUIET_HEARTBEAT.as_millis() < SIBLING_TIMEOUT.as_millis());
 const _: () = assert!(SIBLING_TIMEOUT.as_millis() < DUTY_HOLD.as_millis());
 const _: () = assert!(SIBLING_TIMEOUT.as_millis() * 2 < SILENCE_MAX.as_millis());

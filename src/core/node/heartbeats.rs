@@ -46,7 +46,10 @@ impl Node {
             let interval = if is_quiet { limits::QUIET_HEARTBEAT } else { limits::HEARTBEAT };
             self.heartbeats.processes = now.mono + now.until_beat(interval);
             let heartbeat = self.heartbeat(now);
-            let masters = self.remote_masters.iter();
+            self.heartbeats.round += 1;
+            // Other masters expect one only at the quiet interval, and only the director's silence starts an election.
+            let is_due = is_quiet || self.duties.leads(Duty::Direct) || self.heartbeats.round % 2 == 1;
+            let masters = self.remote_masters.iter().filter(|_| is_due);
             out.extend(masters.map(|to| Output::Heartbeat { to: *to, heartbeat: heartbeat.clone() }));
             let view = if self.relay.is_active() { self.members.view_in_turn().cloned() } else { None };
             let primary = self.serving.status(now.mono, self.sessions.count());

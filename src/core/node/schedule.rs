@@ -9,6 +9,8 @@ pub(super) struct Schedule {
     /// To siblings and the masters of other hosts.
     pub(super) processes: Instant,
     pub(super) relays: Instant,
+    /// The number of times that siblings were sent heartbeats.
+    pub(super) round: u64,
     /// The number of heartbeats sent to relays.
     pub(super) turn: usize,
     /// Whether the last ones reported a host without sessions.
@@ -19,7 +21,7 @@ pub(super) struct Schedule {
 
 impl Schedule {
     pub(super) fn new(now: Instant) -> Self {
-        Self { processes: now, relays: now, turn: 0, were_quiet: false, record: None }
+        Self { processes: now, relays: now, round: 0, turn: 0, were_quiet: false, record: None }
     }
 
     /// Makes a full heartbeat to the relays due at once. A new relay of another host knows no peer until it gets one, and
