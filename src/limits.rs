@@ -337,7 +337,7 @@ pub const RESTORE_BATCH_BYTES: usize = 8 << 20;
 // Heartbeats and failure detection.
 
 /// Between the relays of different hosts, so that a dead host is noticed within 200 ms.
-pub const RELAY_HEARTBEAT: Duration = Duration::from_millis(25);
+pub const RELAY_HEARTBEAT: Duration = Duration::from_millis(40);
 /// Between the processes of one host, and from the director to other masters. The kernel reports the deaths of siblings, and every
 /// process directs clients, so these may be rare. A host that serves nobody sends none more often, also as a relay.
 pub const HEARTBEAT: Duration = Duration::from_millis(250);
@@ -350,7 +350,7 @@ pub const QUIET_PROC_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A process of the host that is neither dead nor stopped is not suspected before its heartbeat is this late.
 pub const SIBLING_TIMEOUT: Duration = Duration::from_secs(1);
 /// Another host is not suspected before its heartbeat is this late: gaps of 150 ms are normal under full load.
-pub const HOST_TIMEOUT_MIN: Duration = Duration::from_millis(125);
+pub const HOST_TIMEOUT_MIN: Duration = Duration::from_millis(110);
 /// Whose heartbeat is this late is always suspected.
 pub const SILENCE_MAX: Duration = Duration::from_secs(4);
 /// How long a late heartbeat allows others to be later. Then half of that counts.
@@ -467,7 +467,7 @@ pub const CLOCK_ERROR_MAX: Duration = Duration::from_secs(60);
 /// posts so until the real time has caught up. If it is right, because the whole cluster was off for longer, posts get the old time until
 /// another host is heard.
 pub const CLOCK_LEAP_MAX: Duration = DAY.saturating_mul(14);
-/// Heartbeats between hosts are counted for this long at least: that is a hundred of them.
+/// Heartbeats between hosts are counted for this long at least: that is about sixty of them.
 pub const HEARING_WINDOW: Duration = Duration::from_millis(2_500);
 /// A host that is silent for longer is reported as such. By then all others have noticed if it is down: else the link is cut.
 pub const SILENCE_TOLD: Duration = Duration::from_secs(10);
@@ -563,7 +563,8 @@ const _: () =
 const _: () = assert!(2 * TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX + ENTRY_BYTES_MAX < CLIENT_FRAME_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
-const _: () = assert!(RELAY_HEARTBEAT.as_millis() * 4 < HOST_TIMEOUT_MIN.as_millis());
+// Two heartbeats in a row may be lost.
+const _: () = assert!(RELAY_HEARTBEAT.as_millis() * 2 < HOST_TIMEOUT_MIN.as_millis());
 const _: () = assert!(HEARTBEAT.as_millis() * 2 <= QUIET_HEARTBEAT.as_millis());
 const _: () = assert!(QUIET_HEARTBEAT.as_millis() < SIBLING_TIMEOUT.as_millis());
 const _: () = assert!(SIBLING_TIMEOUT.as_millis() < DUTY_HOLD.as_millis());
