@@ -34,13 +34,13 @@ MONTH_SECONDS = 30 * 24 * 3600
 CASES = {"no client": [], "a client at one host": ["a"], "a client at every host": ["b", "c"]}
 HEADER_BYTES = 28
 ETH_P_IP = 0x0800
-# The host and the role of the process at each port.
+# The process at each port.
 PROCESSES = {
-    int(process["addr"].rpartition(":")[2]): (host["name"], process["role"])
+    int(process["addr"].rpartition(":")[2]): process | {"host": host["name"]}
     for host in tomllib.loads(TOPOLOGY.read_text())["host"]
     for process in host["process"]
 }
-HOSTS = sorted({host for host, _ in PROCESSES.values()})
+HOSTS = sorted({process["host"] for process in PROCESSES.values()})
 
 
 @dataclass(frozen=True)
@@ -64,9 +64,10 @@ def capture() -> list[Packet]:
         while time.monotonic() < end:
             size, protocol, source, target = struct.unpack("!2xH5xB10xHH", tap.recv(24))
             if protocol == socket.IPPROTO_UDP and source in PROCESSES and target in PROCESSES:
-                (sender, from_role), (receiver, to_role) = PROCESSES[source], PROCESSES[target]
-                if sender != receiver:
-                    packets.append(Packet(sender, f"{from_role} to {to_role}, {kind_of(size - HEADER_BYTES)}", size))
+                sender, receiver = PROCESSES[source], PROCESSES[target]
+                if sender["host"] != receiver["host"]:
+                    kind = f"{sender['role']} to {receiver['role']}, {kind_of(size - HEADER_BYTES)}"
+                    packets.append(Packet(sender["host"], kind, size))
     return packets
 
 
@@ -81,14 +82,15 @@ def running(*command: str | Path) -> Iterator[None]:
 
 def await_clients(binary: Path, hosts: list[str]) -> None:
     """Waits until the cluster is healthy, and exactly these hosts have clients."""
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        status = subprocess.run([binary, "status", "--json"], capture_output=True, check=False)
+    deadline = time.monotonic() + 30
+    while True:
+        status = subprocess.run([binary, "status", "--json"], capture_output=True, text=True, check=False)
         if status.returncode == 0:
             if [host["name"] for host in json.loads(status.stdout)["hosts"] if host["sessions"]] == hosts:
                 return
+        if time.monotonic() > deadline:
+            sys.exit(f"{binary}: no healthy cluster with clients at {hosts}: {status.stdout}{status.stderr}")
         time.sleep(0.3)
-    sys.exit(f"{binary}: timed out waiting for a healthy cluster with clients at {hosts}")
 
 
 def measure(binary: Path) -> dict[str, list[Packet]]:
@@ -97,13 +99,17 @@ def measure(binary: Path) -> dict[str, list[Packet]]:
         Path(folder, "topology").mkdir()
         os.environ["GAGGLE_TOPOLOGY"] = shutil.copy(TOPOLOGY, f"{folder}/topology")
         os.environ["GAGGLE_HOME"] = f"{folder}/home"
-        processes.enter_context(running(binary, "up"))
+        # `gaggle up` watches the cluster through a connection of its own, which may count as a client.
+        for process in PROCESSES.values():
+            processes.enter_context(running(binary, "node", process["id"]))
         await_clients(binary, [])
-        subprocess.run([binary, "login", "reader"], capture_output=True, check=True)
+        # With this profile, `status` would count as a client too.
+        client = ["env", f"GAGGLE_HOME={folder}/client", binary]
+        subprocess.run([*client, "login", "reader"], capture_output=True, check=True)
         captured, connected = {}, []
         for case, hosts in CASES.items():
             for host in hosts:
-                processes.enter_context(running(binary, "--via", host, "timeline", "--follow"))
+                processes.enter_context(running(*client, "--via", host, "timeline", "--follow"))
             connected += hosts
             await_clients(binary, connected)
             time.sleep(SETTLE_SECONDS)
