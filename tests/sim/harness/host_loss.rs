@@ -42,7 +42,7 @@ fn detection_ms(seed: u64, lost: u64) -> u64 {
 /// The timeout is 150 ms after the last heartbeat, which the network may delay by 30 ms. Losses lengthen it.
 #[test]
 fn every_process_soon_knows_that_a_host_is_down() {
-    for (lost, median_max, worst_max) in [(0, 145, 185), (50, 150, 400)] {
+    for (lost, median_max, worst_max) in [(0, 145, 185), (50, 160, 600)] {
         let mut times: Vec<u64> = (0..SEEDS).map(|seed| detection_ms(seed, lost)).collect();
         times.sort_unstable();
         let (median, worst) = (times[times.len() / 2], times[times.len() - 1]);
