@@ -14,6 +14,8 @@ pub(crate) const VERSION_5: u16 = 5;
 pub(crate) const VERSION_6: u16 = 6;
 /// The wire and cluster version that adds jobs, administration, polls, lists and the other collections that apps use.
 pub(crate) const VERSION_7: u16 = 7;
+/// The wire and cluster version that adds pulses, packed rows and the search index's dictionaries.
+pub(crate) const VERSION_8: u16 = 8;
 
 // Input files.
 

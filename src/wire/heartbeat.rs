@@ -149,7 +149,7 @@ pub struct Heartbeat {
     pub view: Option<HostView>,
 }
 
-/// Takes the place of a heartbeat between relays while the sender's record is unchanged. Since version 7.
+/// Takes the place of a heartbeat between relays while the sender's record is unchanged. Since version 8.
 ///
 /// Its fields have no tags, because it must fit into 11 bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

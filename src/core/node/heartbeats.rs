@@ -96,7 +96,7 @@ impl Node {
         let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
         for host in self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host) {
             let known = self.members.view(host).filter(|view| view.up).and_then(|view| view.record.relaying);
-            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= limits::VERSION_7) {
+            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= limits::VERSION_8) {
                 out.push(Output::Pulse { to, pulse });
                 continue;
             }

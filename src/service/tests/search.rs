@@ -110,7 +110,7 @@ fn words_that_are_deleted_or_changed_stand_nowhere_any_more() {
 fn posts_are_indexed_once_many_are_new() {
     let mut host = three_people();
     assert!(!host.store_state().is_index_due, "an older program may still write here");
-    host.write(Write::RaiseVersion(7));
+    host.write(Write::RaiseVersion(8));
     let post =
         |host: &mut Host, numbers: std::ops::Range<u64>| numbers.for_each(|n| _ = host.post(2, &format!("n{n}")));
     let index_all = |host: &mut Host| {
@@ -140,7 +140,7 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     }
     assert!(!host.store_state().is_index_due, "an older process may still read the index");
     assert_eq!(found(&host, "ganse").len(), 9);
-    host.write(Write::RaiseVersion(7));
+    host.write(Write::RaiseVersion(8));
     while host.store_state().is_index_due {
         index(&mut host);
         assert_eq!(found(&host, "GÄNSE").len(), 9);
@@ -149,9 +149,9 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
 }
 
 #[test]
-fn the_index_of_version_6_is_used_and_kept_correct_until_it_is_replaced() {
+fn the_index_of_version_7_is_used_and_kept_correct_until_it_is_replaced() {
     let mut host = three_people();
-    host.write(Write::RaiseVersion(6));
+    host.write(Write::RaiseVersion(7));
     let first = host.say(2, "goose unlisted", None);
     (0..8).for_each(|_| _ = host.post(2, "goose"));
     let end = Hlc(host.store_state().hlc.0 + 1);
@@ -166,7 +166,7 @@ fn the_index_of_version_6_is_used_and_kept_correct_until_it_is_replaced() {
     assert_eq!(index_rows(&host), []);
 
     host.rows = old;
-    host.write(Write::RaiseVersion(7));
+    host.write(Write::RaiseVersion(8));
     while host.store_state().is_index_due {
         index(&mut host);
     }
@@ -178,7 +178,7 @@ fn the_index_of_version_6_is_used_and_kept_correct_until_it_is_replaced() {
 #[test]
 fn blocks_are_indexed_again_together() {
     let mut host = three_people();
-    host.write(Write::RaiseVersion(7));
+    host.write(Write::RaiseVersion(8));
     let posts: Vec<PostId> = (0..70).map(|n| host.say(2, &format!("n{n}"), None)).collect();
     let index_all = |host: &mut Host| {
         let steps = std::iter::from_fn(|| host.store_state().is_index_due.then(|| index(host)));

@@ -28,7 +28,7 @@ const TEXT_BYTES: usize = 1 << 19;
 /// Rows of an older format that one step deletes.
 const OUTDATED_ROWS: usize = 64;
 /// The prefix of the blocks' rows; the clock of the first post follows. The value is the clock after the last post. Before
-/// version 7, the block's words followed it. No other key of Meta starts with this prefix or the next.
+/// version 8, the block's words followed it. No other key of Meta starts with this prefix or the next.
 const ROW: &[u8] = b"i";
 /// The prefix of the dictionaries; the clock of the block's first post follows.
 const DICTIONARY: &[u8] = b"j";
@@ -136,7 +136,7 @@ impl<'a> Candidates<'a> {
         Self { rows, words, to: Some(before), has_index: SearchState::is_readable(rows) }
     }
 
-    /// Whether the block that starts at `from` has all terms. `listed` is the list of words in a row from before version 7.
+    /// Whether the block that starts at `from` has all terms. `listed` is the list of words in a row from before version 8.
     fn has_terms(&self, from: &[u8], listed: &[u8]) -> bool {
         self.words.terms.iter().all(|term| match listed {
             [] => dictionary(from).has_prefix(self.rows, term),

@@ -15,7 +15,7 @@ const FORMAT_KEY: &[u8] = b"search format 2";
 /// The format with dictionaries.
 const FORMAT: [u8; 1] = [3];
 /// The cluster version since which posts are indexed. An older process would misread the index.
-const SINCE: u16 = limits::VERSION_7;
+const SINCE: u16 = limits::VERSION_8;
 
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -179,7 +179,7 @@ impl Default for Options {
             map: limits::STORE_BYTES_MAX,
             journal: limits::JOURNAL_BYTES,
             journal_since: 2,
-            packed_since: limits::VERSION_7,
+            packed_since: limits::VERSION_8,
             plain_rows: limits::PLAIN_ROWS,
         }
     }

@@ -198,7 +198,7 @@ fn a_host_with_a_damaged_post_goes_on_without_an_index() {
     let mark = WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 7 };
     let epoch = store.take_epoch(&mark).unwrap().epoch;
     let commit = |write| store.commit(epoch, Wall(1), vec![(WriteId(1), write)]).unwrap();
-    assert!(commit(Write::RaiseVersion(7)).store_state.is_index_due);
+    assert!(commit(Write::RaiseVersion(8)).store_state.is_index_due);
     store.put_raw(Table::Posts, &[1; 44], b"no checksum");
     assert!(matches!(commit(Write::Index).outcomes[..], [(WriteId(1), WriteOutcome::Refused(_))]));
 }

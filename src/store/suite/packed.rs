@@ -125,7 +125,7 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_7() {
     assert!(posts > 200);
     assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
 
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_7));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_8));
     assert_eq!(store.format(), 2);
     drop(store);
     let mut steps = 0;

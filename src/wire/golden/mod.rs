@@ -7,6 +7,7 @@ mod tagged;
 mod v5;
 mod v6;
 mod v7;
+mod v8;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -416,7 +416,7 @@ fn an_unchanged_record_is_sent_once_a_second_and_a_changed_one_at_the_next_beat(
 #[test]
 fn an_older_relay_gets_no_pulses() {
     let mut two = two_relays();
-    let hello = PeerHello { versions: Versions::upto(limits::VERSION_6), cluster: "test".into(), boot_id: 1 };
+    let hello = PeerHello { versions: Versions::upto(limits::VERSION_7), cluster: "test".into(), boot_id: 1 };
     two.handle(0, Input::PeerUp { peer: id("W2"), hello });
     let (full, pulses) = count_beats(&mut two, 1_000);
     assert!(pulses == 0 && full >= 1_000 / limits::RELAY_HEARTBEAT.as_millis(), "{full} and {pulses}");

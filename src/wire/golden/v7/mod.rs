@@ -14,7 +14,6 @@ use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::time::Hlc;
 use crate::wire::client::{RequestBody, Response};
-use crate::wire::heartbeat::Pulse;
 
 fn records() -> Vec<Sample> {
     let key = RecordKey::Account(user());
@@ -36,7 +35,6 @@ fn every_version_7_message_has_its_golden_bytes() {
         admin::samples(),
         polls::samples(),
         imports::samples(),
-        vec![sample("Pulse", Pulse { number: 300, is_quiet: true })],
     ];
     check("wire-7.txt", samples.into_iter().flatten().collect());
 }
