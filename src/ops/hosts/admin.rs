@@ -8,7 +8,7 @@ use super::records;
 use super::token::Token;
 use crate::client::hosts::{Grant, Member, Membership, Removal, Roster};
 use crate::client::v2::Client;
-use crate::client::{ClientError, ErrorCode, HostStatus};
+use crate::client::{ClientError, ClientOptions, ErrorCode, HostStatus};
 use crate::id::{HostId, UserId};
 use crate::limits::HOSTS_MAX;
 use crate::ops::clock::now;
@@ -18,6 +18,8 @@ use crate::time::Wall;
 
 /// How long a removal waits for the other hosts to serve and to catch up.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
+/// How long a removal waits for the leaving host to store it.
+const TELL_WAIT: Duration = Duration::from_secs(5);
 /// The pause between attempts, while the cluster catches up or agrees on its version.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The characters of a member's id that are shown, and that identify it.
@@ -143,11 +145,27 @@ impl<'a> Hosts<'a> {
             self.membership().members.into_iter().partition(|member| members.contains(&member));
         if let (Some(leaving), Caution::Check) = (leaving.first(), caution) {
             self.check_dispensable(leaving.name, &staying).await?;
+            if let Err(error) = self.tell(leaving).await {
+                tracing::debug!(%error, "cannot tell the host of its removal");
+            }
         }
         for id in ids {
             self.client.put_record(id, &Removal { id }).await?;
             self.roster.removed.insert(id);
             self.grants.retain(|(token, _)| *token != id);
+        }
+        Ok(())
+    }
+
+    /// Writes a member's removal at that member itself. The others revoke its keys as soon as they learn of it, so
+    /// replication might never deliver it, and the host would keep serving alone.
+    async fn tell(&self, leaving: &Member) -> Result<(), ClientError> {
+        let is_serving = |host: &HostStatus| host.name == leaving.name && host.up && host.serving.is_some();
+        let Some((_, identity)) = self.file.identities().pop() else { return Ok(()) };
+        if self.client.status().await?.hosts.iter().any(is_serving) {
+            let options = ClientOptions::from_topology(&self.file.path)?.identity(identity);
+            let client = Client::connect(options.via(leaving.name).timeout(TELL_WAIT)).await?;
+            client.put_record(leaving.id(), &Removal { id: leaving.id() }).await?;
         }
         Ok(())
     }

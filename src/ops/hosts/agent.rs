@@ -58,6 +58,10 @@ impl Agent {
                 Some(client) => records::fetch(client).await.ok(),
                 None => None,
             };
+            if cluster.is_none() {
+                // An old session may wait for entries that it saw at other hosts, which a removed host never gets.
+                client = None;
+            }
             cluster.iter().for_each(|cluster| self.roster.merge(cluster));
             if let Err(error) = self.apply(self.identity.public_key()) {
                 self.applied = None;
