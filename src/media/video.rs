@@ -33,7 +33,11 @@ pub(super) fn process(
 ) -> Result<Processed, MediaError> {
     let mut streams = write_stripped(bytes, container, folder)?;
     let codec = streams.worst_codec();
-    let is_converted = codec != Codec::Playable && ffmpeg(folder, INPUT, container, CONVERT)?;
+    let is_converted = match codec {
+        Codec::Playable => false,
+        Codec::Other => ffmpeg(folder, INPUT, container, CONVERT)?,
+        Codec::Dated => convert_or_keep(folder, container)?,
+    };
     if codec == Codec::Other && !is_converted {
         return Err(MediaError::invalid(
             "This server cannot convert the file's codec, such as HEVC. Export it as H.264 with AAC (on an iPhone, \
@@ -51,6 +55,12 @@ pub(super) fn process(
     let (preview, blurhash) = preview.map_or((None, None), |(preview, blurhash)| (Some(preview), blurhash));
     let output = Rendition { format: streams.format(), size: streams.size };
     Ok(Processed { output, preview, blurhash, duration_ms: streams.duration_ms })
+}
+
+/// Converts a file that most browsers can play as it is. If that fails, the output is the stripped input again.
+fn convert_or_keep(folder: &Path, container: Container) -> Result<bool, MediaError> {
+    ffmpeg(folder, INPUT, container, CONVERT)
+        .or_else(|_| write_stripped(fs::read(folder.join(INPUT))?, container, folder).map(|_| false))
 }
 
 fn write_stripped(mut bytes: Vec<u8>, container: Container, folder: &Path) -> Result<Streams, MediaError> {

@@ -140,4 +140,10 @@ fn check_videos(app: &App, folder: &Path) {
         assert!(has_secret(&file) && !has_secret(&bytes), "{name}");
         assert!(bytes.windows(stored_codec.len()).any(|part| part == stored_codec.as_bytes()), "{name}");
     }
+    // If `ffmpeg` cannot convert Vorbis, the file passes through, as it does without `ffmpeg`.
+    let mut vorbis = std::fs::read(folder.join("d.webm")).unwrap();
+    let setup_header = vorbis.windows(7).position(|part| part == b"\x05vorbis").unwrap();
+    vorbis[setup_header + 1] = b'x';
+    let bytes = download(&upload(app, &vorbis)["url"]);
+    assert!(!has_secret(&bytes) && bytes.windows(8).any(|part| part == b"A_VORBIS"));
 }
