@@ -210,6 +210,11 @@ fn check_trends([ann, bob, cat]: &[App; 3]) {
     let weeks = each(&cat.get("/api/v1/instance/activity"), "/registrations");
     let weeks: Vec<u32> = weeks.as_array().unwrap().iter().map(|count| text(count).parse().unwrap()).collect();
     assert_eq!((weeks.len(), weeks.iter().sum::<u32>()), (12, 3));
+    let rejected = App::at(cat.doors.clone(), "unknown");
+    assert_eq!(rejected.ask("GET", "/api/v1/timelines/public", "").0, 401);
+    for path in ["instance/activity", "trends", "trends/links", "trends/statuses", "trends/tags"] {
+        assert_eq!(rejected.get(&format!("/api/v1/{path}")), json!([]), "{path}");
+    }
 }
 
 /// Bob follows Ann.

@@ -1,6 +1,8 @@
 //! Trends, the timeline of a trending link, and the site's activity. They are empty while older processes remain.
 
-use axum::http::Uri;
+use axum::http::{StatusCode, Uri};
+use axum::middleware::map_response;
+use axum::response::Response;
 use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -15,7 +17,7 @@ use crate::web::entities::{dates, preview, tag};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::params::{Number, Params};
-use crate::web::response::json;
+use crate::web::response::{empty_list, json};
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Routes;
 use crate::web::server::versions::if_upgraded;
@@ -28,11 +30,17 @@ const LINKS_MAX: u32 = 100;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/instance/activity", get(activity))
-        .route("/api/v1/timelines/link", get(link_timeline))
         .route("/api/v1/trends", get(tags))
         .route("/api/v1/trends/links", get(links))
         .route("/api/v1/trends/statuses", get(statuses))
         .route("/api/v1/trends/tags", get(tags))
+        .route_layer(map_response(empty_if_denied))
+        .route("/api/v1/timelines/link", get(link_timeline))
+}
+
+/// A client that may not read posts gets an empty list, as in earlier releases.
+async fn empty_if_denied(response: Response) -> Response {
+    if matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) { empty_list() } else { response }
 }
 
 #[derive(Deserialize)]
