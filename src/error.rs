@@ -113,6 +113,11 @@ error_codes! {
 }
 
 impl ErrorCode {
+    /// Whether the cluster may be too old for the request. A server that cannot decode one reports it as invalid.
+    pub(crate) const fn may_need_upgrade(self) -> bool {
+        matches!(self, Self::NeedsUpgrade | Self::BadRequest)
+    }
+
     /// Whether it says that somebody or something is not known: a host that holds more may know it.
     pub(crate) const fn is_of_unknown(self) -> bool {
         matches!(

@@ -3,7 +3,6 @@
 use crate::cli::session::Session;
 use crate::client::ClientError;
 use crate::client::v2::admin_model::Event;
-use crate::error::ErrorCode;
 use crate::id::RequestId;
 
 /// Logs what a request has done. It has taken effect, so a failure here is only a notice.
@@ -11,7 +10,7 @@ pub(super) async fn log_request(session: &Session, request: &RequestId, event: E
     match session.client().log_event(request, &event).await {
         Ok(_) => {}
         // A cluster before version 7 has no audit log.
-        Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::NeedsUpgrade | ErrorCode::BadRequest) => {}
+        Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => {}
         Err(error) => {
             session.output().notice("not-logged", &format!("this may be missing from the audit log: {error}"))
         }

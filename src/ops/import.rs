@@ -176,8 +176,7 @@ impl Importer<'_> {
     ) -> Result<(), Error> {
         if !matches!(response, Ok(Outcome::Imported | Outcome::UnderReplicated)) {
             // An older cluster rejects a post with its time.
-            let is_too_old = |code| matches!(code, ErrorCode::NeedsUpgrade | ErrorCode::BadRequest);
-            let is_undated = matches!(&response, Err(ClientError::Refused(error)) if is_too_old(error.code))
+            let is_undated = matches!(&response, Err(ClientError::Refused(error)) if error.code.may_need_upgrade())
                 && drop_time(&mut request);
             response = self.send(number, request).response.await?;
             summary.lost_times |= is_undated && response.is_ok();

@@ -132,7 +132,7 @@ async fn invite(context: &Context, session: &Session, uses: u32, (until, span): 
     let terms = Operation::invite_terms(&text, &InviteTerms { max_uses: uses, note: String::new() });
     match session.write_anew(terms, None).await.map(drop) {
         // A cluster before version 7 has only single-use invites, and does not list them.
-        Err(Failure { kind: Kind::Refused(ErrorCode::NeedsUpgrade | ErrorCode::BadRequest), .. }) if uses == 1 => {}
+        Err(Failure { kind: Kind::Refused(code), .. }) if code.may_need_upgrade() && uses == 1 => {}
         written => written?,
     }
     // Whoever is invited may ask any host.

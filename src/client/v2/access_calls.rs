@@ -4,7 +4,6 @@ use minicbor::Decode;
 
 use super::handle::Client;
 use crate::client::error::ClientError;
-use crate::error::ErrorCode;
 use crate::id::UserId;
 use crate::social::model::access::{Mailbox, OpenInvite, Security, SignUp};
 use crate::social::model::collection::Collection;
@@ -17,11 +16,7 @@ impl Client {
     async fn access_value(&self, query: Query) -> Result<Value, ClientError> {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
         match self.query(query, take).await {
-            Err(ClientError::Refused(error))
-                if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) =>
-            {
-                Ok(Value::Off)
-            }
+            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(Value::Off),
             value => value,
         }
     }

@@ -21,9 +21,7 @@ impl handle::Client {
             if let Response::Health(status, health) = response { Some((*status, health)) } else { None }
         };
         match self.call(RequestBody::Health, self.deadline(), take).await {
-            Err(ClientError::Refused(error))
-                if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) =>
-            {
+            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => {
                 Ok((self.status().await?, ClusterHealth::default()))
             }
             result => result,

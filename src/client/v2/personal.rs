@@ -33,11 +33,7 @@ impl Client {
     {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
         match self.query(Query::Personal(query), take).await {
-            Err(ClientError::Refused(error))
-                if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) =>
-            {
-                Ok(T::default())
-            }
+            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(T::default()),
             value => Ok(value?.get().unwrap_or_default()),
         }
     }

@@ -2,7 +2,6 @@
 
 use super::handle::Client;
 use crate::client::error::ClientError;
-use crate::error::ErrorCode;
 use crate::social::model::collection::Collection;
 use crate::social::model::query::Query;
 use crate::social::model::response::QueryResponse;
@@ -17,9 +16,7 @@ impl Client {
                 if let QueryResponse::Records { found, next } = response { Some((found, next)) } else { None }
             };
             let (found, next) = match self.query(Query::Records(collection, after), take).await {
-                Err(ClientError::Refused(error))
-                    if matches!(error.code, ErrorCode::BadRequest | ErrorCode::NeedsUpgrade) && all.is_empty() =>
-                {
+                Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && all.is_empty() => {
                     return Ok(all);
                 }
                 page => page?,

@@ -167,10 +167,9 @@ async fn publish(client: &Client, post: NewPost, request: &RequestId) -> Result<
     let plain =
         (post.quote_policy == Some(QuotePolicy::Nobody)).then(|| NewPost { quote_policy: None, ..post.clone() });
     match (write(post).await, plain) {
-        (
-            Err(ClientError::Refused(Refusal { code: ErrorCode::NeedsUpgrade | ErrorCode::BadRequest, .. })),
-            Some(plain),
-        ) => write(plain).await.map(drop),
+        (Err(ClientError::Refused(error)), Some(plain)) if error.code.may_need_upgrade() => {
+            write(plain).await.map(drop)
+        }
         (written, _) => written.map(drop),
     }
 }
