@@ -342,6 +342,14 @@ async fn a_data_folder_of_version_7_keeps_its_polls_and_lists() {
     check_club(&cluster).await;
 }
 
+/// A store with packed rows is too large for a fixture of this kind: `disk-2.txt` has its format.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_8_opens() {
+    let mut cluster = unpack("host-version-8.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_of_version_7_keeps_its_polls_and_lists() {
     let mut cluster = without_store(unpack("host-version-7.txt"));

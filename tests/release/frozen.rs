@@ -29,6 +29,9 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-version-6.txt", "dae1653ec5298afecbfe3ad252eee42b4584344d700762410342c3b08446b2a4"),
     ("wire-7.txt", "208717a1757bbb6be41fede01b4294b78b5185afb1dfaf70e17e353874578e8a"),
     ("host-version-7.txt", "d4add24d5b89d76b3d01528660822c89beaa654d18e1fae170a6feea2248e023"),
+    ("wire-8.txt", "6e39159c5b468b3b0abf44caf37cb0fc9592ec6c8ce741fc8652ff7861fc5855"),
+    ("host-version-8.txt", "bf9d8c1a726bdbef13346b9f34136a9ee032512528c55b27dcba7119376fc1d6"),
+    ("disk-2.txt", "23c99e9a5f4a3edd68e250ec06e6cc01aa884d8a28b0cb0e39dc11d5a59f5207"),
 ];
 
 #[test]

@@ -121,6 +121,13 @@ mod tests {
     }
 
     #[test]
+    fn a_page_has_its_released_bytes() {
+        let mut rows = Tables::default();
+        Dictionary(b"j".into()).write(&mut rows, ["goose", "go", "geese", "goose"].into_iter());
+        assert_eq!(rows.get(Table::Meta, b"jgoose").as_deref(), Some(&b"\0\x05geese\x01\x04oose"[..]));
+    }
+
+    #[test]
     fn a_term_that_is_longer_than_a_key_is_found() {
         let (mut rows, dictionary, term) = (Tables::default(), Dictionary(b"j".into()), "雁".repeat(500));
         dictionary.write(&mut rows, [term.as_str()].into_iter());

@@ -362,6 +362,30 @@ impl LmdbStore {
         rows
     }
 
+    /// The LMDB databases: those of the tables, then `identity`.
+    fn databases(&self) -> impl Iterator<Item = &super::tables::Db<'static>> {
+        self.dbs.plain.iter().chain([&self.dbs.identity])
+    }
+
+    /// The rows as LMDB has them, each with the number of its database.
+    pub(in crate::store) fn dump_databases(&self) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
+        self.flush();
+        let (txn, mut all) = (self.env.read_txn().unwrap(), Vec::new());
+        for (number, db) in self.databases().enumerate() {
+            all.extend(db.iter(&txn).unwrap().map(Result::unwrap).map(|(key, row)| (number, key.into(), row.into())));
+        }
+        all
+    }
+
+    /// Writes what [`Self::dump_databases`] has returned.
+    pub(in crate::store) fn load_databases(&self, rows: &[(usize, Vec<u8>, Vec<u8>)]) {
+        let mut txn = self.env.write_txn().unwrap();
+        for (number, key, row) in rows {
+            self.databases().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
+        }
+        txn.commit().unwrap();
+    }
+
     /// Changes the disk format that the folder claims to have.
     pub(in crate::store) fn set_format(&self, format: u32) {
         self.flush();

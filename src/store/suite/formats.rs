@@ -1,15 +1,17 @@
 //! This version reads the data of every released disk format.
 //!
 //! For each format, `tests/formats/disk-N.txt` has one host's store as text: what people see, and each row in hex with
-//! its checksum. The tests make a data folder from it, open, read and write it.
+//! its checksum. The tests make a data folder from it, open, read and write it. In format 2, a line is a row of an LMDB
+//! database, so it can be a block of packed rows.
 //!
-//! The newest file must also equal, byte for byte, what this version writes. If it does not, the disk format has
-//! changed: raise [`FORMAT`], add a new file, and keep reading the old format. Recorded files never change.
+//! Each file must also equal, byte for byte, what this version writes in that format. If it does not, the disk format has
+//! changed: add a new number and a new file, and keep reading the old ones. Recorded files never change.
 
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 
+use super::Options;
 use crate::id::{EntryId, Epoch, Origin, PublicKey, Seq, UserId, VersionVector};
 use crate::service::admission::{WriteOp, WriteRequest};
 use crate::service::answer;
@@ -169,7 +171,7 @@ fn path(format: u32) -> PathBuf {
 }
 
 #[test]
-fn the_newest_format_is_written_byte_for_byte() {
+fn plain_rows_are_written_byte_for_byte() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path());
     fill(&store);
@@ -182,20 +184,52 @@ fn the_newest_format_is_written_byte_for_byte() {
     );
 }
 
+/// Checks what a recorded store shows, and that it takes a post.
+fn check_recorded(folder: &Path, expected: &[String]) {
+    let store = open(folder);
+    assert_eq!(shown(&store), expected);
+    let epoch = store.take_epoch(&mark()).unwrap().epoch;
+    commit(&store, epoch, 90 << 32, ask(1, "new", WriteOp::post("and on".parse().unwrap())));
+    let last = shown(&store);
+    assert!(last.iter().any(|line| line.starts_with("person 1 posts") && line.contains("and on")), "{last:#?}");
+}
+
 #[test]
-fn data_of_every_format_can_be_read_and_written() {
-    for format in 1..=FORMAT {
-        let (expected, dump) = from_text(&std::fs::read_to_string(path(format)).unwrap());
-        let folder = tempfile::tempdir().unwrap();
-        let store = open(folder.path());
-        dump.iter().for_each(|(table, key, value)| store.put_raw(*table, key, value));
-        store.set_format(format);
-        drop(store);
-        let store = open(folder.path());
-        assert_eq!(shown(&store), expected, "format {format}");
-        let epoch = store.take_epoch(&mark()).unwrap().epoch;
-        commit(&store, epoch, 90 << 32, ask(1, "new", WriteOp::post("and on".parse().unwrap())));
-        let last = shown(&store);
-        assert!(last.iter().any(|line| line.starts_with("person 1 posts") && line.contains("and on")), "{last:#?}");
-    }
+fn format_1_can_be_read_and_written() {
+    let (expected, dump) = from_text(&std::fs::read_to_string(path(1)).unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(folder.path());
+    dump.iter().for_each(|(table, key, value)| store.put_raw(*table, key, value));
+    drop(store);
+    check_recorded(folder.path(), &expected);
+}
+
+#[test]
+fn packed_rows_are_written_byte_for_byte() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = Options { journal: 0, packed_since: 0, plain_rows: 1, ..Options::default() };
+    let store = LmdbStore::open_with(folder.path(), &identity(), options).unwrap();
+    fill(&store);
+    let line =
+        |(db, key, row): (_, Vec<u8>, Vec<u8>)| format!("{db} {} {}\n", HEXLOWER.encode(&key), HEXLOWER.encode(&row));
+    let written: String = store.dump_databases().into_iter().map(line).collect();
+    let recorded = std::fs::read_to_string(path(2)).unwrap_or_default();
+    assert!(written == recorded, "the disk format has changed. This build writes:\n{written}");
+}
+
+/// Both files were recorded from the same writes.
+#[test]
+fn format_2_can_be_read_and_written() {
+    let (expected, rows_of_format_1) = from_text(&std::fs::read_to_string(path(1)).unwrap());
+    let row = |line: &str| {
+        let (words, bytes) = (Vec::from_iter(line.split(' ')), |word: &str| HEXLOWER.decode(word.as_bytes()).unwrap());
+        (words[0].parse().unwrap(), bytes(words[1]), bytes(words[2]))
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(folder.path());
+    store.load_databases(&Vec::from_iter(std::fs::read_to_string(path(2)).unwrap().lines().map(row)));
+    assert_eq!((store.format(), store.plain_rows(Table::Requests)), (2, 1));
+    assert_eq!(store.all_raw(), rows_of_format_1);
+    drop(store);
+    check_recorded(folder.path(), &expected);
 }

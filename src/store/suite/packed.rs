@@ -103,7 +103,7 @@ fn lists_that_grow_at_their_ends_fill_their_blocks() {
 }
 
 #[test]
-fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_7() {
+fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
     let (_, dump) = from_text(include_str!("../../../tests/formats/disk-1.txt"));
     let folder = tempfile::tempdir().unwrap();
     let options = Options { journal: 0, plain_rows: 1, ..Options::default() };
@@ -111,7 +111,7 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_7() {
     let store = open();
     dump.iter().for_each(|(table, key, stored)| store.put_raw(*table, key, stored));
     let epoch = store.take_epoch(&formats::mark()).unwrap().epoch;
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_6));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_7));
     let text = "x".repeat(900);
     let post = |number| formats::ask(1, &format!("n{number}"), super::WriteOp::post(text.parse().unwrap()));
     let posts = (0..200).map(|number| (super::WriteId(number), post(number))).collect();
