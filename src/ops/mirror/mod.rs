@@ -32,8 +32,9 @@ use connection::{DATABASE_TIMEOUT, describe};
 /// The delay before reconnecting to the database.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
-/// Fails if a table is missing.
-const PROBE_TABLES: &str = "SELECT 1 FROM gaggle_cursor, gaggle_people, gaggle_posts, gaggle_relations LIMIT 0";
+/// Fails if a table is missing. No statement joins tables, because a database that shards them may not support that.
+const PROBE_TABLES: &str = "SELECT 1 FROM gaggle_cursor LIMIT 0; SELECT 1 FROM gaggle_people LIMIT 0;
+SELECT 1 FROM gaggle_posts LIMIT 0; SELECT 1 FROM gaggle_relations LIMIT 0";
 
 /// Creates the missing tables, and resets the cursor so that they are filled from the beginning.
 const CREATE_TABLES: &str = "
