@@ -125,7 +125,7 @@ impl ClientOptions {
         self
     }
 
-    /// Begins with this host if it is ready, instead of the one with the fewest clients. Others serve if it fails.
+    /// Uses this host whenever it is ready, instead of the one with the fewest clients. Others serve while it is not.
     #[must_use]
     pub fn near(mut self, host: impl Into<Option<HostId>>) -> Self {
         self.near = host.into();

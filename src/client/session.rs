@@ -8,7 +8,7 @@
 //! | `connections` | greets, numbers requests, notices silence |
 //! | `cluster` | knows where the processes are, who serves, whom to avoid |
 //! | `directors`, `search` | find somebody who says where to go |
-//! | `server` | chooses the connection to which requests go |
+//! | `server`, `home` | choose the connection to which requests go |
 //! | `calls` | keep requests until they are answered |
 //! | `feeds` | keep live feeds until they are dropped |
 //! | `seen` | remembers what has been seen, and writes that may be lost |
@@ -27,6 +27,7 @@ mod connections;
 mod context;
 mod directors;
 mod feeds;
+mod home;
 mod io;
 mod search;
 mod seen;
@@ -194,7 +195,10 @@ impl Session {
             return;
         }
         if self.login == Login::Person {
-            if let Some(left) = self.server.settle(&mut self.cx) {
+            let is_writing = || self.calls.asks().any(|ask| ask.body.write_id().is_some());
+            let left = self.server.settle(&mut self.cx);
+            // It moves at most once.
+            if let Some(left) = self.server.return_home(&mut self.cx, || left.is_some() || is_writing()).or(left) {
                 self.calls.on_server_left(left);
                 self.feeds.leave(left, &mut self.cx.out);
             }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::client::options::Standby;
 use crate::client::session::context::Context;
+use crate::client::session::home::Home;
 use crate::client::session::io::{ConnId, Notice, Output};
 use crate::id::{HostId, ProcessId};
 use crate::time::Instant;
@@ -18,7 +19,7 @@ enum LossNotice {
     Untold,
     /// That the server is lost. They wait for news.
     Told,
-    /// Nothing, and they need not know: the server works, but lacks something that another one may have.
+    /// Nothing, and they need not know: the server works, but another one is better.
     Unneeded,
 }
 
@@ -28,8 +29,7 @@ pub(super) struct Server {
     current: Option<ConnId>,
     /// The last server; outlives its connection.
     last: Option<(HostId, ProcessId)>,
-    /// The host to begin with.
-    near: Option<HostId>,
+    home: Home,
     candidates: BTreeSet<ConnId>,
     loss: LossNotice,
     keep_standby: Standby,
@@ -46,7 +46,7 @@ impl Server {
         Self {
             current: None,
             last: None,
-            near,
+            home: Home::new(near),
             candidates: BTreeSet::new(),
             loss: LossNotice::Untold,
             keep_standby,
@@ -81,12 +81,14 @@ impl Server {
     }
 
     pub(super) fn uses(&self, id: ConnId) -> bool {
-        self.is(id) || [self.standby, self.former_standby].contains(&Some(id)) || self.candidates.contains(&id)
+        self.is(id)
+            || [self.standby, self.former_standby, self.home.conn()].contains(&Some(id))
+            || self.candidates.contains(&id)
     }
 
     pub(super) fn next_timeout(&self, cx: &Context) -> Option<Instant> {
         let late = self.candidates.iter().filter_map(|id| cx.connections.get(*id)?.late_at());
-        late.chain(self.standby_at).min()
+        late.chain(self.standby_at).chain(self.home.next_timeout()).min()
     }
 
     /// Finds a good server if the present one is not. Returns the one that was left.
@@ -101,7 +103,7 @@ impl Server {
             return self.switch_to(cx, id);
         }
         let silent = self.current.and_then(|id| cx.connections.get(id)).filter(|conn| !conn.is_trusted());
-        let process = cx.cluster.choose(self.last_host().or(self.near), silent.map(|conn| conn.process()))?;
+        let process = cx.cluster.choose(self.last_host().or(self.home.host()), silent.map(|conn| conn.process()))?;
         if self.candidates.len() >= CANDIDATES_MAX {
             // Whoever has greeted is out of the race: another process serves in its place by now, or it would have won.
             self.candidates.retain(|id| cx.host(*id).is_none());
@@ -112,6 +114,18 @@ impl Server {
             Some(_) | None => self.candidates.extend(cx.connect(process)),
         }
         None
+    }
+
+    /// Moves from a good server to the preferred host, once that is ready. Returns the server that was left.
+    ///
+    /// It waits for a moment without pending writes: both hosts would store those, and the merge could change their
+    /// timestamps.
+    pub(super) fn return_home(&mut self, cx: &mut Context, is_writing: impl FnOnce() -> bool) -> Option<ConnId> {
+        let present = cx.host(self.good(cx)?)?;
+        let id = self.home.settle(cx, present).filter(|_| !is_writing())?;
+        self.home.on_returned(cx.at);
+        self.loss = LossNotice::Unneeded;
+        self.switch_to(cx, id)
     }
 
     fn switch_to(&mut self, cx: &mut Context, id: ConnId) -> Option<ConnId> {
@@ -159,6 +173,7 @@ impl Server {
 
     pub(super) fn on_disconnected(&mut self, id: ConnId) {
         self.candidates.remove(&id);
+        self.home.on_disconnected(id);
         self.current.take_if(|current| *current == id);
         self.standby.take_if(|standby| *standby == id);
         self.former_standby.take_if(|standby| *standby == id);
@@ -167,6 +182,7 @@ impl Server {
     /// Attempts that take long are not waited for alone. Says whether there are any.
     pub(super) fn end_patience(&mut self, cx: &mut Context) -> bool {
         self.standby_at.take_if(|at| *at <= cx.at);
+        self.home.on_timeout(cx.at);
         let is_late =
             |id: &ConnId| cx.connections.get(*id).and_then(|conn| conn.late_at()).is_some_and(|at| at <= cx.at);
         let late: Vec<_> = self.candidates.iter().copied().filter(is_late).collect();
@@ -202,7 +218,7 @@ impl Server {
 
     #[cfg(test)]
     pub(super) fn check_invariants(&self, cx: &Context) {
-        for id in self.standby.iter().chain(&self.former_standby).chain(&self.candidates) {
+        for id in self.standby.iter().chain(&self.former_standby).chain(&self.candidates).chain(&self.home.conn()) {
             assert!(cx.connections.get(*id).is_some(), "{id:?} is used and not there");
         }
         assert!(self.current.is_none_or(|id| cx.host(id).is_some()), "the server has not greeted");

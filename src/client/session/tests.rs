@@ -4,6 +4,7 @@ mod chaos;
 mod directors;
 mod far;
 mod feeds;
+mod home;
 mod opinion;
 mod seen;
 mod versions;

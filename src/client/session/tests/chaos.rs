@@ -58,7 +58,7 @@ impl World {
             servers: NAMES.iter().map(|(name, _)| (id(name), addr(1))).collect(),
             director: None,
             via: None,
-            near: None,
+            near: seed.is_multiple_of(3).then(|| host("h4")),
             token: SessionToken::default(),
             standby,
             standby_after: Duration::from_millis(seed % 5 * 100),

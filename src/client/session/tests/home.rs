@@ -1,0 +1,69 @@
+//! A session that prefers h4, which is not ready at first.
+
+use super::*;
+
+fn with_h4(ready: bool) -> Assignment {
+    let mut assignment = assignment(("W5", 1));
+    assignment.hosts[1].ready = ready;
+    assignment
+}
+
+/// M1 (connection 1) has directed to W5 (connection 2).
+fn away() -> Rig {
+    let mut rig = Rig::new(|config| config.near = Some(host("h4")));
+    rig.input(Input::Start);
+    rig.input(Input::Connected { conn: ConnId(1) });
+    rig.hello(1, "M1");
+    assert_eq!(rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(with_h4(false)))), [dial(2, "W5")]);
+    greet(&mut rig, 2, "W5");
+    rig
+}
+
+fn greet(rig: &mut Rig, conn: u64, process: &str) -> Outputs {
+    rig.input(Input::Connected { conn: ConnId(conn) });
+    rig.hello(conn, process)
+}
+
+fn server(rig: &Rig) -> ProcessId {
+    rig.session.served_by().unwrap().1
+}
+
+#[test]
+fn a_session_returns_to_its_host_once_that_is_ready() {
+    let mut rig = away();
+    assert_eq!((rig.due(), rig.ms), (vec![], 1_000));
+    assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(true))), []);
+    assert_eq!((rig.due(), server(&rig)), (vec![dial(3, "W8")], id("W5")));
+    assert_eq!((greet(&mut rig, 3, "W8"), server(&rig)), (vec![close(2)], id("W8")));
+    assert_eq!(rig.session.poll_timeout(), None);
+}
+
+#[test]
+fn a_pending_write_is_not_sent_to_a_second_host() {
+    let mut rig = away();
+    rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+    rig.due();
+    rig.call(1, post_body("a"));
+    assert_eq!((greet(&mut rig, 3, "W8"), server(&rig)), (vec![], id("W5")));
+    rig.respond(2, 1, token("h3", 1), Ok(written("h3", 1, 2)));
+    while server(&rig) == id("W5") {
+        rig.due();
+        assert!(rig.ms <= 2_000);
+    }
+    assert_eq!(rig.call(2, RequestBody::PROBE), [ask(3, 1, token("h3", 1), RequestBody::PROBE)]);
+}
+
+#[test]
+fn a_host_that_keeps_failing_is_tried_less_often() {
+    let (mut rig, mut waits) = (away(), Vec::new());
+    for conn in (3..).step_by(2).take(8) {
+        let left = rig.ms;
+        rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+        assert_eq!(rig.due(), [dial(conn, "W8")]);
+        waits.push((rig.ms - left) / 1_000);
+        greet(&mut rig, conn, "W8");
+        assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(false))), [dial(conn + 1, "W5")]);
+        greet(&mut rig, conn + 1, "W5");
+    }
+    assert_eq!(waits, [1, 2, 4, 8, 16, 32, 64, 64]);
+}
