@@ -153,6 +153,7 @@ impl Driver {
         self.handle_next(&mut out);
         let sleep = tokio::time::sleep(limits::PROC_POLL_INTERVAL);
         tokio::pin!(sleep);
+        let mut has_backlog = false;
         loop {
             if let Some(outcome) = self.outcome.take() {
                 return outcome;
@@ -163,6 +164,10 @@ impl Driver {
                 if sleep.deadline() != at {
                     sleep.as_mut().reset(at);
                 }
+            }
+            if has_backlog {
+                // Sends the responses so far. Otherwise a gateway and its primary would each wait for the other's whole batch.
+                tokio::task::yield_now().await;
             }
             tokio::select! {
                 biased;
@@ -176,6 +181,7 @@ impl Driver {
             {
                 client_events.push(event);
             }
+            has_backlog = client_events.len() >= CLIENT_EVENTS_AT_ONCE;
             self.skip_suspension(asleep_since, due);
             for event in events.drain(..).chain(client_events.drain(..)) {
                 self.on_event(event);
@@ -475,18 +481,20 @@ impl Driver {
         }
     }
 
-    /// Evaluates a query. Waking another thread takes longer than most timelines, so those are tried here first.
+    /// Evaluates a query. Waking another thread takes longer than most timelines and single posts, so those are tried here first.
     fn evaluate(&mut self, client: ClientId, number: u64, request: QueryRequest, length: Length) {
         let scope = request.scope;
         let done = move |epoch, result| match scope {
             Scope::All => Input::Evaluated { client, number, epoch, result },
             Scope::Unrestricted => Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) },
         };
-        if request.query.is_home_page() {
+        let is_home_page = request.query.is_home_page();
+        if is_home_page || request.query.is_one_post() {
             let mut quick = None;
             let read = self.channels.store.read(&mut |rows| {
                 let few = Limited::new(rows, QUICK_ROWS);
-                let result = request.evaluate_cached(&few, &mut self.cache);
+                let result =
+                    if is_home_page { request.evaluate_cached(&few, &mut self.cache) } else { request.evaluate(&few) };
                 quick = (!few.is_spent()).then(|| done(commit::epoch(rows), result));
             });
             // If the store fails here, the result is wrong. It fails in the other thread too, which reports it.

@@ -514,6 +514,11 @@ impl Query {
         )
     }
 
+    /// Whether it reads a single post by its id.
+    pub(crate) fn is_one_post(&self) -> bool {
+        matches!(self, Self::Posts(PostsQuery { of: Timeline::One(_), .. }))
+    }
+
     /// Whether it may scan all posts, all accounts, or a list that a user can make very long.
     pub(crate) fn is_long(&self) -> bool {
         match self {

@@ -156,9 +156,8 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
 /// Responds with the post that the user created with this request.
 async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     // Look it up by its id, because its timestamp changes if a host that crashed had accepted the request too.
-    let post = Timeline::Versions(PostId { author: caller.me()?.user, request });
-    let posts = caller.client.page(post, PageOf::Newest { before: None }, 1).await?;
-    status_response(caller, posts.first().ok_or_else(ApiError::not_found)?).await
+    let id = StatusId::Permanent(PostId { author: caller.me()?.user, request });
+    status_response(caller, &lookup(&caller.client, &id).await?.ok_or_else(ApiError::not_found)?).await
 }
 
 /// Writes a new post. Before cluster version 7 nobody can quote, so a post that forbids it is written without its policy.
