@@ -53,7 +53,8 @@ pub(crate) struct Scopes(u64);
 impl Scopes {
     /// The known scopes in a list that is separated by spaces.
     pub(crate) fn of(names: &str) -> Self {
-        Self::matching(|name| names.split_whitespace().any(|word| word == name))
+        let places = names.split_whitespace().filter_map(|word| NAMES.iter().position(|name| *name == word));
+        Self(places.fold(0, |set, at| set | 1 << at))
     }
 
     fn matching(is_wanted: impl Fn(&str) -> bool) -> Self {

@@ -176,7 +176,8 @@ async fn next_batch(
         posts.extend(batch);
     }
     posts.retain(|post| position(post) <= end);
-    posts.sort_by_key(position);
+    // A post is large, and this moves each one only once.
+    posts.sort_by_cached_key(position);
     posts.dedup_by_key(|post| post.timestamp.hlc);
     Ok(posts)
 }
