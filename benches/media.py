@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures pictures and video on the reference cluster, next to vipsthumbnail and nginx.
 
-Usage: benches/media.py target/release/gaggle [pictures] [serving] [video]
+Usage: benches/media.py target/dist/gaggle [pictures] [serving] [video]
 
 It needs curl, ffmpeg, nginx, vipsthumbnail and wrk, and uses free ports and a temporary folder.
 """
