@@ -34,6 +34,8 @@ pub enum Workload {
 enum System {
     Gaggle,
     Redis,
+    /// Redis with two replicas, so with as many copies as Gaggle
+    Redis2,
     Nats,
     NatsSynced,
     Etcd,
@@ -44,13 +46,13 @@ enum System {
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The program
-    #[arg(long, value_name = "FILE", default_value = "target/release/gaggle")]
+    #[arg(long, value_name = "FILE", default_value = "target/dist/gaggle")]
     gaggle: PathBuf,
     /// The workloads
     #[arg(long, value_delimiter = ',', default_value = "retwis,post")]
     workloads: Vec<Workload>,
     /// The other systems; `quic` is a server that does nothing but answer
-    #[arg(long, value_delimiter = ',', default_value = "redis,nats,nats-synced,etcd,quic")]
+    #[arg(long, value_delimiter = ',', default_value = "redis,redis2,nats,nats-synced,etcd,quic")]
     systems: Vec<System>,
     /// Clients, each with one request at a time and a connection of its own
     #[arg(long, default_value_t = 64)]
@@ -72,7 +74,7 @@ struct Arguments {
 impl Workload {
     /// Whether the system has what the workload asks for.
     fn fits(self, system: System) -> bool {
-        self == Self::Post || matches!(system, System::Gaggle | System::Redis | System::Quic)
+        self == Self::Post || matches!(system, System::Gaggle | System::Redis | System::Redis2 | System::Quic)
     }
 }
 
@@ -125,8 +127,9 @@ async fn measure(arguments: &Arguments, workload: Workload, system: System) -> R
     let (people, time) = (arguments.people, Duration::from_secs(arguments.seconds));
     let (servers, figures): (Vec<Server>, _) = match system {
         System::Gaggle => return gaggle(arguments, workload, path).await,
-        System::Redis => {
-            let (servers, connections) = redis::start(path, clients).await?;
+        System::Redis | System::Redis2 => {
+            let replicas = if system == System::Redis { 1 } else { 2 };
+            let (servers, connections) = redis::start(path, clients, replicas).await?;
             (servers, load::measure(connections, workload, people, time).await?)
         }
         System::Nats | System::NatsSynced => {

@@ -1,4 +1,4 @@
-//! Redis: a primary and a replica that both sync their logs before they answer, and a microblog written as its manual
+//! Redis: a primary and replicas that all sync their logs before they answer, and a microblog written as its manual
 //! advises: each post is pushed to the timelines of those who follow its author.
 
 use std::path::Path;
@@ -21,18 +21,20 @@ const REPLICA_WAIT: u64 = 5_000;
 /// The ids of posts.
 static POSTS: AtomicU64 = AtomicU64::new(0);
 
-/// Starts both.
-pub async fn start(folder: &Path, clients: usize) -> Result<(Vec<Server>, Vec<Redis>)> {
-    let [port, replica_port] = free_ports()?;
+/// Starts the primary and its replicas. A write waits for one of them, as Gaggle's waits for a second host.
+pub async fn start(folder: &Path, clients: usize, replicas: usize) -> Result<(Vec<Server>, Vec<Redis>)> {
+    let [port, replica_ports @ ..] = free_ports::<3>()?;
     let of_primary = format!("127.0.0.1 {port}");
-    let primary = server(folder, port, &[])?;
-    let replica = server(folder, replica_port, &["--replicaof", &of_primary])?;
+    let mut servers = vec![server(folder, port, &[])?];
+    for replica_port in &replica_ports[..replicas] {
+        servers.push(server(folder, *replica_port, &["--replicaof", &of_primary])?);
+    }
     let client = Client::open(format!("redis://127.0.0.1:{port}"))?;
     // By default, an answer may take half a second: less than a sync on a busy machine.
     let patient = AsyncConnectionConfig::new().set_connection_timeout(None).set_response_timeout(None);
-    until("Redis has a replica", async || {
+    until("Redis has its replicas", async || {
         let connection = client.get_multiplexed_async_connection_with_config(&patient).await?;
-        Redis { connection }.write(pipe().set("ready", 1)).await
+        Redis { connection }.write_to(replicas, pipe().set("ready", 1)).await
     })
     .await?;
     let mut connections = Vec::new();
@@ -40,7 +42,7 @@ pub async fn start(folder: &Path, clients: usize) -> Result<(Vec<Server>, Vec<Re
         let connection = client.get_multiplexed_async_connection_with_config(&patient).await?;
         connections.push(Redis { connection });
     }
-    Ok((vec![primary, replica], connections))
+    Ok((servers, connections))
 }
 
 fn server(folder: &Path, port: u16, more: &[&str]) -> Result<Server> {
@@ -57,11 +59,15 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Writes, and waits until the replica has written it, too. Its answer comes after its own sync.
     async fn write(&mut self, writes: &mut Pipeline) -> Result<()> {
-        let (copies,): (u64,) =
-            writes.ignore().cmd("WAIT").arg(1).arg(REPLICA_WAIT).query_async(&mut self.connection).await?;
-        ensure!(copies >= 1, "the replica did not answer");
+        self.write_to(1, writes).await
+    }
+
+    /// Writes, and waits until this many replicas have written it, too. A replica responds after its own sync.
+    async fn write_to(&mut self, replicas: usize, writes: &mut Pipeline) -> Result<()> {
+        let (copies,): (usize,) =
+            writes.ignore().cmd("WAIT").arg(replicas).arg(REPLICA_WAIT).query_async(&mut self.connection).await?;
+        ensure!(copies >= replicas, "a replica did not respond");
         Ok(())
     }
 }
