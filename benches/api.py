@@ -28,6 +28,8 @@ from servers import Cluster, Server, Snac, run, start_cluster, start_snac, wait_
 CLIENTS = 64
 FOLLOWED = 20
 ZIPF_EXPONENT = 0.75
+# Deliveries that are given to snac2 at once, well below its number of threads.
+SNAC_BATCH = 150
 HOME = "/api/v1/timelines/home?limit=20"
 # The arguments of wrk.format for each workload. Like an app's, every post has its own Idempotency-Key.
 REQUESTS = {
@@ -55,9 +57,8 @@ class Site:
     server: Server
     tokens: list[str]
 
-    def fill_timelines(self) -> None:
-        for number, token in enumerate(self.tokens):
-            self.server.request("/api/v1/statuses", {"status": f"{number:070}"}, token)
+    def post_as(self, user: int) -> None:
+        self.server.request("/api/v1/statuses", {"status": f"{user:070}"}, self.tokens[user])
 
     def wait_for_timelines(self) -> None:
         for token in self.tokens:
@@ -96,18 +97,28 @@ def prepare_cluster(cluster: Cluster, users: int) -> Site:
         ids = list(pool.map(cluster.account_id, tokens))
         list(pool.map(lambda pair: cluster.follow(tokens[pair[0]], ids[pair[1]]), follows(users)))
     site = Site(cluster, tokens)
-    site.fill_timelines()
+    for user in range(users):
+        site.post_as(user)
     site.wait_for_timelines()
     return site
 
 
 def prepare_snac(snac: Snac, users: int) -> Site:
-    site, pairs = Site(snac, [snac.register(f"u{number}") for number in range(users)]), follows(users)
-    for user, other in pairs:
-        snac.follow(f"u{user}", f"u{other}")
-    wait_until("snac2's follows", lambda: snac.count("followers/*.json") >= len(pairs), 600)
-    wait_until("snac2's queues", lambda: snac.count("queue/*.json") == 0)
-    site.fill_timelines()
+    # snac2 ignores a follow if the follower's name is a prefix of the other.
+    names, pairs = [f"u{number:06}" for number in range(users)], follows(users)
+    site = Site(snac, [snac.register(name) for name in names])
+    for start in range(0, len(pairs), SNAC_BATCH):
+        for user, other in pairs[start : start + SNAC_BATCH]:
+            snac.follow(names[user], names[other])
+        snac.wait_for_deliveries()
+    wait_until("snac2's follows", lambda: snac.count_follows() == len(pairs))
+    pending = 0
+    for user in range(users):
+        site.post_as(user)
+        pending += sum(other == user for _, other in pairs)
+        if pending >= SNAC_BATCH:
+            snac.wait_for_deliveries()
+            pending = 0
     site.wait_for_timelines()
     os.kill(snac.pid, signal.SIGSTOP)
     return site

@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any
 
 APP = {"client_name": "bench", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob", "scopes": "read write"}
+# snac2 delivers to itself over HTTP, and stalls when all of its threads wait for that. This is the most that it allows.
+SNAC_THREADS = 256
 SETTINGS = """
 [web]
 behind_proxy = true
@@ -86,7 +88,7 @@ class Cluster(Server):
 
 @dataclass
 class Snac(Server):
-    """snac2 with its default settings. It delivers follows and posts to itself, in the background."""
+    """snac2, which delivers follows and posts to itself, in the background."""
 
     pid: int
 
@@ -104,9 +106,15 @@ class Snac(Server):
         """Its API can only follow accounts that it has already fetched."""
         run(self.binary, "follow", self.folder, name, f"http://127.0.0.1:{self.port}/{other}")
 
-    def count(self, pattern: str) -> int:
-        """The number of these files in the folders of all users."""
-        return len(list(self.folder.glob(f"user/*/{pattern}")))
+    def count_follows(self) -> int:
+        return len(list(self.folder.glob("user/*/followers/*.json")))
+
+    def wait_for_deliveries(self) -> None:
+        """A message is in no queue while it is sent, so the queues must be empty twice."""
+        for _ in range(2):
+            time.sleep(0.5)
+            wait_until("snac2's queues", lambda: not any(self.folder.glob("queue/*")))
+            wait_until("snac2's queues", lambda: not any(self.folder.glob("user/*/queue/*")))
 
 
 def run(*command: str | Path) -> str:
@@ -175,7 +183,7 @@ def start_snac(binary: Path, folder: Path) -> Iterator[Snac]:
     replies = f"127.0.0.1\n{port}\n127.0.0.1:{port}\n\n\n"
     subprocess.run([binary, "init", folder], input=replies, text=True, stdout=subprocess.DEVNULL, check=True)
     settings = folder / "server.json"
-    settings.write_text(json.dumps(json.loads(settings.read_text()) | {"protocol": "http"}))
+    settings.write_text(json.dumps(json.loads(settings.read_text()) | {"protocol": "http", "num_threads": SNAC_THREADS}))
     with subprocess.Popen([binary, "httpd", folder], stderr=subprocess.DEVNULL) as snac:
         try:
             wait_until("snac", lambda: is_listening(port))
