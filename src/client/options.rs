@@ -126,6 +126,7 @@ impl ClientOptions {
     }
 
     /// Uses this host whenever it is ready, instead of the one with the fewest clients. Others serve while it is not.
+    /// The client returns to it at a moment without pending writes.
     #[must_use]
     pub fn near(mut self, host: impl Into<Option<HostId>>) -> Self {
         self.near = host.into();

@@ -132,7 +132,7 @@ impl Session {
             Input::FeedDropped { feed } => self.feeds.end(feed, &mut self.cx.out),
         }
         let changed = self.cx.connections.take_changed() | self.cx.cluster.take_changed() | self.calls.end_recall();
-        if changed || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
+        if changed || self.may_return() || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
             self.settle();
         }
         self.close_unused();
@@ -195,10 +195,11 @@ impl Session {
             return;
         }
         if self.login == Login::Person {
-            let is_writing = || self.calls.asks().any(|ask| ask.body.write_id().is_some());
-            let left = self.server.settle(&mut self.cx);
-            // It moves at most once.
-            if let Some(left) = self.server.return_home(&mut self.cx, || left.is_some() || is_writing()).or(left) {
+            let may_return = self.may_return();
+            let left =
+                if may_return { self.server.return_home(&mut self.cx) } else { self.server.settle(&mut self.cx) };
+            self.server.settle_home(&mut self.cx, self.seen.token());
+            if let Some(left) = left {
                 self.calls.on_server_left(left);
                 self.feeds.leave(left, &mut self.cx.out);
             }
@@ -219,6 +220,13 @@ impl Session {
         // What was decided here is not news.
         self.cx.connections.take_changed();
         self.cx.cluster.take_changed();
+    }
+
+    /// A pending write would be stored at both hosts, and the merge could change its timestamp.
+    fn may_return(&self) -> bool {
+        self.server.good(&self.cx).and(self.server.home.target(&self.cx)).is_some()
+            && self.seen.lacking_with(None).is_empty()
+            && self.calls.asks().all(|ask| ask.body.write_id().is_none())
     }
 
     fn open_feeds(&mut self) {
@@ -350,7 +358,8 @@ impl Session {
                         self.on_missing(id, gaps);
                     }
                 }
-                Some(Purpose::Token | Purpose::Probe) | None => {}
+                Some(Purpose::Token) => self.server.home.on_probed(id, &result),
+                Some(Purpose::Probe) | None => {}
             },
             ServerFrame::Assigned(assignment) => self.on_assigned(id, assignment),
             ServerFrame::Serving { serving, epoch } => {

@@ -3,10 +3,13 @@
 
 use std::time::Duration;
 
+use crate::client::session::connections::Purpose;
 use crate::client::session::context::Context;
 use crate::client::session::io::ConnId;
-use crate::id::HostId;
+use crate::error::{Advice, Refusal};
+use crate::id::{HostId, SessionToken};
 use crate::time::Instant;
+use crate::wire::client::{RequestBody, Response};
 
 /// The interval between checks of the preferred host. Each return doubles it, because a host that fails again and again
 /// would otherwise cause a pause every few seconds.
@@ -23,6 +26,15 @@ pub(super) struct Home {
     check: Check,
     /// The connection to the host's primary, until the session moves there.
     conn: Option<ConnId>,
+    probe: Probe,
+}
+
+/// Whether that primary holds what the session has seen. A host can be ready and still be cut off from the present one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Probe {
+    Unsent,
+    Sent,
+    Passed,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +46,8 @@ enum Check {
 
 impl Home {
     pub(super) fn new(host: Option<HostId>) -> Self {
-        Self { host, interval: INTERVAL_MIN, proven_at: Instant::default(), check: Check::Unplanned, conn: None }
+        let (check, probe) = (Check::Unplanned, Probe::Unsent);
+        Self { host, interval: INTERVAL_MIN, proven_at: Instant::default(), check, conn: None, probe }
     }
 
     pub(super) fn host(&self) -> Option<HostId> {
@@ -59,11 +72,27 @@ impl Home {
         self.conn.take_if(|conn| *conn == id);
     }
 
-    /// While `present` serves well: the connection to move to, if the preferred host is ready and has greeted.
-    pub(super) fn settle(&mut self, cx: &mut Context, present: HostId) -> Option<ConnId> {
+    /// Takes the response to a probe with the session's token.
+    pub(super) fn on_probed(&mut self, id: ConnId, result: &Result<Response, Refusal>) {
+        let has_passed = match result {
+            Ok(response) => !matches!(response, Response::Missing { .. }),
+            Err(refusal) => refusal.code.advice() == Advice::Never,
+        };
+        if self.conn == Some(id) && has_passed {
+            self.probe = Probe::Passed;
+        }
+    }
+
+    /// The connection to move to, once it has passed the probe.
+    pub(super) fn target(&self, cx: &Context) -> Option<ConnId> {
+        self.conn.filter(|conn| self.probe == Probe::Passed && cx.is_good_server(*conn))
+    }
+
+    /// Connects to the preferred host and probes it, while `present` serves well.
+    pub(super) fn settle(&mut self, cx: &mut Context, present: HostId, token: &SessionToken) {
         let Some(host) = self.host.filter(|host| *host != present) else {
             (self.check, self.conn) = (Check::Unplanned, None);
-            return None;
+            return;
         };
         if cx.at >= self.proven_at {
             self.interval = INTERVAL_MIN;
@@ -72,15 +101,18 @@ impl Home {
         let primary = cx.cluster.primary_of(host).filter(|_| is_ready);
         self.conn.take_if(|conn| cx.process(*conn) != primary);
         if self.check == Check::Due {
-            self.conn = primary.and_then(|primary| cx.connect(primary));
+            (self.conn, self.probe) = (primary.and_then(|primary| cx.connect(primary)), Probe::Unsent);
         }
         if self.next_timeout().is_none() {
             self.check = Check::At(cx.at + self.interval);
         }
-        self.conn.filter(|conn| cx.is_good_server(*conn))
+        if let Some(conn) = self.conn.filter(|conn| self.probe == Probe::Unsent && cx.is_good_server(*conn)) {
+            cx.send(conn, Purpose::Token, token.clone(), RequestBody::PROBE);
+            self.probe = Probe::Sent;
+        }
     }
 
-    /// The session has moved to the connection that [`Self::settle`] returned.
+    /// The session has moved to its [target](Self::target).
     pub(super) fn on_returned(&mut self, now: Instant) {
         (self.check, self.conn) = (Check::Unplanned, None);
         self.interval = (self.interval * 2).min(INTERVAL_MAX);

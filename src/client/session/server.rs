@@ -7,7 +7,7 @@ use crate::client::options::Standby;
 use crate::client::session::context::Context;
 use crate::client::session::home::Home;
 use crate::client::session::io::{ConnId, Notice, Output};
-use crate::id::{HostId, ProcessId};
+use crate::id::{HostId, ProcessId, SessionToken};
 use crate::time::Instant;
 
 /// Connections that race to become the server.
@@ -29,7 +29,7 @@ pub(super) struct Server {
     current: Option<ConnId>,
     /// The last server; outlives its connection.
     last: Option<(HostId, ProcessId)>,
-    home: Home,
+    pub(super) home: Home,
     candidates: BTreeSet<ConnId>,
     loss: LossNotice,
     keep_standby: Standby,
@@ -116,16 +116,19 @@ impl Server {
         None
     }
 
-    /// Moves from a good server to the preferred host, once that is ready. Returns the server that was left.
-    ///
-    /// It waits for a moment without pending writes: both hosts would store those, and the merge could change their
-    /// timestamps.
-    pub(super) fn return_home(&mut self, cx: &mut Context, is_writing: impl FnOnce() -> bool) -> Option<ConnId> {
-        let present = cx.host(self.good(cx)?)?;
-        let id = self.home.settle(cx, present).filter(|_| !is_writing())?;
+    /// Moves to the preferred host. Returns the server that was left.
+    pub(super) fn return_home(&mut self, cx: &mut Context) -> Option<ConnId> {
+        let id = self.home.target(cx)?;
         self.home.on_returned(cx.at);
         self.loss = LossNotice::Unneeded;
         self.switch_to(cx, id)
+    }
+
+    /// Prepares the way to the preferred host, while the present server is good.
+    pub(super) fn settle_home(&mut self, cx: &mut Context, token: &SessionToken) {
+        if let Some(present) = self.good(cx).and_then(|id| cx.host(id)) {
+            self.home.settle(cx, present, token);
+        }
     }
 
     fn switch_to(&mut self, cx: &mut Context, id: ConnId) -> Option<ConnId> {

@@ -24,6 +24,11 @@ fn greet(rig: &mut Rig, conn: u64, process: &str) -> Outputs {
     rig.hello(conn, process)
 }
 
+/// Responds to the first request on a connection as a host does that holds the token. A gateway's key has no account.
+fn pass(rig: &mut Rig, conn: u64) -> Outputs {
+    rig.respond(conn, 1, SessionToken::default(), refused(ErrorCode::NotRegistered))
+}
+
 fn server(rig: &Rig) -> ProcessId {
     rig.session.served_by().unwrap().1
 }
@@ -34,7 +39,8 @@ fn a_session_returns_to_its_host_once_that_is_ready() {
     assert_eq!((rig.due(), rig.ms), (vec![], 1_000));
     assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(true))), []);
     assert_eq!((rig.due(), server(&rig)), (vec![dial(3, "W8")], id("W5")));
-    assert_eq!((greet(&mut rig, 3, "W8"), server(&rig)), (vec![close(2)], id("W8")));
+    assert_eq!(greet(&mut rig, 3, "W8"), [ask(3, 1, SessionToken::default(), RequestBody::PROBE)]);
+    assert_eq!((pass(&mut rig, 3), server(&rig)), (vec![close(2)], id("W8")));
     assert_eq!(rig.session.poll_timeout(), None);
 }
 
@@ -44,13 +50,28 @@ fn a_pending_write_is_not_sent_to_a_second_host() {
     rig.frame(1, ServerFrame::Assigned(with_h4(true)));
     rig.due();
     rig.call(1, post_body("a"));
-    assert_eq!((greet(&mut rig, 3, "W8"), server(&rig)), (vec![], id("W5")));
+    greet(&mut rig, 3, "W8");
+    assert_eq!((pass(&mut rig, 3), server(&rig)), (vec![], id("W5")));
     rig.respond(2, 1, token("h3", 1), Ok(written("h3", 1, 2)));
-    while server(&rig) == id("W5") {
-        rig.due();
-        assert!(rig.ms <= 2_000);
+    assert_eq!(rig.call(2, RequestBody::PROBE), [ask(3, 2, token("h3", 1), RequestBody::PROBE)]);
+}
+
+#[test]
+fn a_session_stays_away_while_its_host_lacks_what_it_has_seen() {
+    let mut rig = away();
+    rig.call(1, post_body("a"));
+    rig.respond(2, 1, token("h3", 1), Ok(written("h3", 1, 1)));
+    rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+    rig.due();
+    assert_eq!(greet(&mut rig, 3, "W8"), [ask(3, 1, token("h3", 1), RequestBody::PROBE)]);
+    let missing = Ok(Response::Missing { gaps: vec![(entry("h3", 1), entry("h3", 1))] });
+    for (number, result) in [(1, missing), (2, refused(ErrorCode::Behind))] {
+        assert_eq!((rig.respond(3, number, SessionToken::default(), result), server(&rig)), (vec![], id("W5")));
+        let again = std::iter::repeat_with(|| rig.due()).find(|out| !out.is_empty()).unwrap();
+        assert_eq!(again, [ask(3, number + 1, token("h3", 1), RequestBody::PROBE)]);
     }
-    assert_eq!(rig.call(2, RequestBody::PROBE), [ask(3, 1, token("h3", 1), RequestBody::PROBE)]);
+    rig.respond(3, 3, token("h3", 1), refused(ErrorCode::NotRegistered));
+    assert_eq!(server(&rig), id("W8"));
 }
 
 #[test]
@@ -62,6 +83,7 @@ fn a_host_that_keeps_failing_is_tried_less_often() {
         assert_eq!(rig.due(), [dial(conn, "W8")]);
         waits.push((rig.ms - left) / 1_000);
         greet(&mut rig, conn, "W8");
+        pass(&mut rig, conn);
         assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(false))), [dial(conn + 1, "W5")]);
         greet(&mut rig, conn + 1, "W5");
     }
