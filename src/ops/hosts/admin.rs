@@ -143,13 +143,17 @@ impl<'a> Hosts<'a> {
         }
         let (leaving, staying): (Vec<Member>, Vec<Member>) =
             self.membership().members.into_iter().partition(|member| members.contains(&member));
-        if let (Some(leaving), Caution::Check) = (leaving.first(), caution) {
+        let checked = leaving.first().filter(|_| matches!(caution, Caution::Check));
+        if let Some(leaving) = checked {
             self.check_dispensable(leaving.name, &staying).await?;
-            if let Err(error) = self.tell(leaving).await {
-                tracing::debug!(%error, "cannot tell the host of its removal");
-            }
         }
         for id in ids {
+            // The tokens come first, because the leaving host may be the one that serves this client.
+            if let Some(leaving) = checked.filter(|leaving| leaving.id() == id)
+                && let Err(error) = self.tell(leaving).await
+            {
+                tracing::debug!(%error, "cannot tell the host of its removal");
+            }
             self.client.put_record(id, &Removal { id }).await?;
             self.roster.removed.insert(id);
             self.grants.retain(|(token, _)| *token != id);
