@@ -83,9 +83,10 @@ impl Batch {
             to.execute(sql, &[&posts, &authors, &texts, &parents, &times]).await?;
         }
         if !self.edits.is_empty() {
-            let sql = "UPDATE gaggle_posts SET text = batch.b, edited_at = batch.c::timestamptz \
-                FROM unnest($1::text[], $2::text[], $3::text[]) AS batch (a, b, c) \
-                WHERE post = batch.a AND (edited_at IS NULL OR edited_at <= batch.c::timestamptz)";
+            // Citus cannot cast a column to a time in an update, so the parameter is cast.
+            let sql = "UPDATE gaggle_posts SET text = batch.b, edited_at = batch.c \
+                FROM unnest($1::text[], $2::text[], $3::text[]::timestamptz[]) AS batch (a, b, c) \
+                WHERE post = batch.a AND (edited_at IS NULL OR edited_at <= batch.c)";
             let posts: Vec<_> = self.edits.keys().collect();
             let (texts, times): (Vec<_>, Vec<_>) = self.edits.values().map(|(text, at)| (text, at)).unzip();
             to.execute(sql, &[&posts, &texts, &times]).await?;
