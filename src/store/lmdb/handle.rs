@@ -233,7 +233,7 @@ impl LmdbStore {
     pub(in crate::store) fn taken(&self) -> Result<u64, StoreError> {
         let txn = self.read_txn()?;
         let mut bytes = 0;
-        for db in self.dbs.plain.iter().chain([&self.dbs.identity]) {
+        for db in self.dbs.all() {
             let stat = db.stat(&txn).map_err(|error| self.classify(error))?;
             let pages = stat.branch_pages + stat.leaf_pages + stat.overflow_pages;
             bytes += pages as u64 * u64::from(stat.page_size);
@@ -362,16 +362,11 @@ impl LmdbStore {
         rows
     }
 
-    /// The LMDB databases: those of the tables, then `identity`.
-    fn databases(&self) -> impl Iterator<Item = &super::tables::Db<'static>> {
-        self.dbs.plain.iter().chain([&self.dbs.identity])
-    }
-
     /// The rows as LMDB has them, each with the number of its database.
     pub(in crate::store) fn dump_databases(&self) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
         self.flush();
         let (txn, mut all) = (self.env.read_txn().unwrap(), Vec::new());
-        for (number, db) in self.databases().enumerate() {
+        for (number, db) in self.dbs.all().enumerate() {
             all.extend(db.iter(&txn).unwrap().map(Result::unwrap).map(|(key, row)| (number, key.into(), row.into())));
         }
         all
@@ -381,7 +376,7 @@ impl LmdbStore {
     pub(in crate::store) fn load_databases(&self, rows: &[(usize, Vec<u8>, Vec<u8>)]) {
         let mut txn = self.env.write_txn().unwrap();
         for (number, key, row) in rows {
-            self.databases().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
+            self.dbs.all().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
         }
         txn.commit().unwrap();
     }

@@ -69,6 +69,11 @@ pub(super) struct Dbs {
 }
 
 impl Dbs {
+    /// Those of the tables, then `identity`.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Db<'static>> {
+        self.plain.iter().chain([&self.identity])
+    }
+
     fn packed(&self, table: Table) -> Option<Packed> {
         PACKED.contains(&table).then_some(Packed { db: self.identity, table })
     }

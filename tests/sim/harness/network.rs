@@ -12,7 +12,7 @@ use super::world::{Event, State, World, micros};
 /// What was lost on a stream is sent again after this, in microseconds.
 const RESENT: (u64, u64) = (20_000, 250_000);
 /// The first version that knows pulses.
-const PULSES_SINCE: u16 = 7;
+const PULSES_SINCE: u16 = 8;
 
 /// How a connection stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
