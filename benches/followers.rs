@@ -1,4 +1,4 @@
-//! What followers cost: `cargo bench --bench followers` (`-- --help` for more).
+//! What followers cost: `cargo bench --profile dist --bench followers` (`-- --help` for more).
 //!
 //! First, an author with many followers and one with none post in turns. Then some of the followers read along live at
 //! another host, without and with one more on their connection who has stopped reading.

@@ -1,4 +1,4 @@
-//! What a full store costs: `cargo bench --bench growth` (`-- --help` for options).
+//! What a full store costs: `cargo bench --profile dist --bench growth` (`-- --help` for options).
 //!
 //! Fills the stores of the reference topology with posts. Then it runs `gaggle bench post` in turns against an empty
 //! cluster and the filled one, and prints the ratio of their rates and the bytes on disk per post. The CPU time and the

@@ -1,4 +1,4 @@
-//! How long searches take, without and with an index: `cargo bench --bench search` (`-- --help` for options).
+//! How long searches take, without and with an index: `cargo bench --profile dist --bench search -- --help`.
 //!
 //! The posts are of made-up words, which are as frequent as in a language: the second half as much as the first, and so on.
 //! With `--unique 90`, most are random letters instead, like the ids in links: the worst case for the index.

@@ -1,4 +1,4 @@
-//! What a snapshot costs: `cargo bench --bench snapshot` (`-- --help` for more).
+//! What a snapshot costs: `cargo bench --profile dist --bench snapshot` (`-- --help` for more).
 //!
 //! Fills the stores of two hosts of the reference topology with the same posts, and leaves the third host's folder
 //! empty; the log is short, so that only a snapshot helps. Measures the two ends of a snapshot alone (reading, merging),
