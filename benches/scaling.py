@@ -30,7 +30,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
+
+from servers import free_ports
 
 SIZES = [1, 3, 5]
 ROLES = ["master", "worker", "worker", "connector"]
@@ -67,6 +69,7 @@ end
 EVENT = b"event: update"
 
 Json = dict[str, Any]
+T = TypeVar("T")
 
 
 def cgroup_parent() -> Path | None:
@@ -131,7 +134,7 @@ class Sample:
     cpu_seconds: list[float]
 
 
-def wait_for(what: str, attempt: Callable[[], Any]) -> Any:
+def wait_for(what: str, attempt: Callable[[], T]) -> T:
     deadline, problem = time.monotonic() + 60, ""
     while time.monotonic() < deadline:
         try:
@@ -140,14 +143,6 @@ def wait_for(what: str, attempt: Callable[[], Any]) -> Any:
             problem = str(error)
         time.sleep(0.3)
     sys.exit(f"timed out waiting for {what}: {problem}")
-
-
-def free_ports(count: int, kind: socket.SocketKind) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket(type=kind)) for _ in range(count)]
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
 
 
 def topology(hosts: list[Host]) -> str:

@@ -11,7 +11,7 @@ import sys
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -137,12 +137,12 @@ def cpu_seconds(pid: int) -> float:
     return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
 
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [bound.getsockname()[1] for bound in sockets]
-    for bound in sockets:
-        bound.close()
-    return ports
+def free_ports(count: int, kind: socket.SocketKind = socket.SOCK_STREAM) -> list[int]:
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.socket(type=kind)) for _ in range(count)]
+        for one in sockets:
+            one.bind(("127.0.0.1", 0))
+        return [one.getsockname()[1] for one in sockets]
 
 
 def wait_until(what: str, is_done: Callable[[], bool], seconds: float = 120) -> None:
@@ -186,7 +186,8 @@ def start_snac(binary: Path, folder: Path) -> Iterator[Snac]:
     replies = f"127.0.0.1\n{port}\n127.0.0.1:{port}\n\n\n"
     subprocess.run([binary, "init", folder], input=replies, text=True, stdout=subprocess.DEVNULL, check=True)
     settings = folder / "server.json"
-    settings.write_text(json.dumps(json.loads(settings.read_text()) | {"protocol": "http", "num_threads": SNAC_THREADS}))
+    changes = {"protocol": "http", "num_threads": SNAC_THREADS}
+    settings.write_text(json.dumps(json.loads(settings.read_text()) | changes))
     with subprocess.Popen([binary, "httpd", folder], stderr=subprocess.DEVNULL) as snac:
         try:
             wait_until("snac", lambda: is_listening(port))

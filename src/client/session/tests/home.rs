@@ -2,9 +2,13 @@
 
 use super::*;
 
-fn with_h4(ready: bool) -> Assignment {
-    let mut assignment = assignment(("W5", 1));
-    assignment.hosts[1].ready = ready;
+fn all_ready() -> Assignment {
+    assignment(("W5", 1))
+}
+
+fn h4_not_ready() -> Assignment {
+    let mut assignment = all_ready();
+    assignment.hosts[1].ready = false;
     assignment
 }
 
@@ -14,7 +18,7 @@ fn away() -> Rig {
     rig.input(Input::Start);
     rig.input(Input::Connected { conn: ConnId(1) });
     rig.hello(1, "M1");
-    assert_eq!(rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(with_h4(false)))), [dial(2, "W5")]);
+    assert_eq!(rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(h4_not_ready()))), [dial(2, "W5")]);
     greet(&mut rig, 2, "W5");
     rig
 }
@@ -37,7 +41,7 @@ fn server(rig: &Rig) -> ProcessId {
 fn a_session_returns_to_its_host_once_that_is_ready() {
     let mut rig = away();
     assert_eq!((rig.due(), rig.ms), (vec![], 1_000));
-    assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(true))), []);
+    assert_eq!(rig.frame(1, ServerFrame::Assigned(all_ready())), []);
     assert_eq!((rig.due(), server(&rig)), (vec![dial(3, "W8")], id("W5")));
     assert_eq!(greet(&mut rig, 3, "W8"), [ask(3, 1, SessionToken::default(), RequestBody::PROBE)]);
     assert_eq!((pass(&mut rig, 3), server(&rig)), (vec![close(2)], id("W8")));
@@ -47,7 +51,7 @@ fn a_session_returns_to_its_host_once_that_is_ready() {
 #[test]
 fn a_pending_write_is_not_sent_to_a_second_host() {
     let mut rig = away();
-    rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+    rig.frame(1, ServerFrame::Assigned(all_ready()));
     rig.due();
     rig.call(1, post_body("a"));
     greet(&mut rig, 3, "W8");
@@ -61,7 +65,7 @@ fn a_session_stays_away_while_its_host_lacks_what_it_has_seen() {
     let mut rig = away();
     rig.call(1, post_body("a"));
     rig.respond(2, 1, token("h3", 1), Ok(written("h3", 1, 1)));
-    rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+    rig.frame(1, ServerFrame::Assigned(all_ready()));
     rig.due();
     assert_eq!(greet(&mut rig, 3, "W8"), [ask(3, 1, token("h3", 1), RequestBody::PROBE)]);
     let missing = Ok(Response::Missing { gaps: vec![(entry("h3", 1), entry("h3", 1))] });
@@ -79,12 +83,12 @@ fn a_host_that_keeps_failing_is_tried_less_often() {
     let (mut rig, mut waits) = (away(), Vec::new());
     for conn in (3..).step_by(2).take(8) {
         let left = rig.ms;
-        rig.frame(1, ServerFrame::Assigned(with_h4(true)));
+        rig.frame(1, ServerFrame::Assigned(all_ready()));
         assert_eq!(rig.due(), [dial(conn, "W8")]);
         waits.push((rig.ms - left) / 1_000);
         greet(&mut rig, conn, "W8");
         pass(&mut rig, conn);
-        assert_eq!(rig.frame(1, ServerFrame::Assigned(with_h4(false))), [dial(conn + 1, "W5")]);
+        assert_eq!(rig.frame(1, ServerFrame::Assigned(h4_not_ready())), [dial(conn + 1, "W5")]);
         greet(&mut rig, conn + 1, "W5");
     }
     assert_eq!(waits, [1, 2, 4, 8, 16, 32, 64, 64]);
