@@ -2,7 +2,7 @@
 //!
 //! Each value is followed by the CRC-32 of the table's number, the key and the value (four bytes, little-endian).
 //!
-//! A row is either *plain*, in its table's database, or [packed](super::packed), and never both. New rows are plain. The
+//! A row is either *plain*, in its table's database, or [packed], and never both. New rows are plain. The
 //! tables that grow with every post keep only a few pages of plain rows: each transaction packs the excess, starting at
 //! the key where the previous one stopped. New items of many lists therefore share a few pages, and a list's block is
 //! written once for all items that have gathered, whatever the size of the table.
