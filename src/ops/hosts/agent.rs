@@ -30,16 +30,27 @@ pub(crate) fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     // The process itself reports a key that cannot be used.
     let Ok(identity) = Identity::load(&file.private_key(id)) else { return Ok(()) };
     let files = Files::of(file);
-    let agent = Agent { roster: files.roster(), files, host: process.host, identity, applied: None };
+    let processes = file.topology.processes().filter(|one| one.host == process.host).map(|one| one.id).collect();
+    let agent = Agent { roster: files.roster(), files, host: process.host, processes, identity, applied: None };
     let failed = |error| Error::failed(format!("cannot start the membership agent: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("membership".to_owned());
     thread.spawn(move || runtime.block_on(agent.run())).map(drop).map_err(failed)
 }
 
+/// Where the roster is read. After a failure, the agent tries the other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Cluster,
+    /// The other hosts neither answer a removed host nor direct anybody to it, so only its own store tells it.
+    OwnHost,
+}
+
 struct Agent {
     files: Files,
     host: HostId,
+    /// The processes of that host.
+    processes: Vec<ProcessId>,
     identity: Identity,
     /// Everything that this machine has ever learnt. A lagging or emptied store therefore never shrinks the topology.
     roster: Roster,
@@ -49,18 +60,19 @@ struct Agent {
 
 impl Agent {
     async fn run(mut self) {
-        let mut client = None;
+        let (mut client, mut source) = (None, Source::Cluster);
         loop {
             if client.is_none() {
-                client = self.connect().await.inspect_err(|error| tracing::debug!(%error, "cannot read members")).ok();
+                client =
+                    self.connect(source).await.inspect_err(|error| tracing::debug!(%error, "cannot read members")).ok();
             }
             let cluster = match &client {
                 Some(client) => records::fetch(client).await.ok(),
                 None => None,
             };
             if cluster.is_none() {
-                // An old session may wait for entries that it saw at other hosts, which a removed host never gets.
                 client = None;
+                source = if source == Source::Cluster { Source::OwnHost } else { Source::Cluster };
             }
             cluster.iter().for_each(|cluster| self.roster.merge(cluster));
             if let Err(error) = self.apply(self.identity.public_key()) {
@@ -78,8 +90,12 @@ impl Agent {
         }
     }
 
-    async fn connect(&self) -> Result<Client, ClientError> {
-        let options = ClientOptions::from_topology(&self.files.topology)?;
+    async fn connect(&self, source: Source) -> Result<Client, ClientError> {
+        let mut options = ClientOptions::from_topology(&self.files.topology)?;
+        if source == Source::OwnHost {
+            let own = options.servers().iter().filter(|server| self.processes.contains(&server.id));
+            options = ClientOptions::new(own.copied().collect::<Vec<_>>());
+        }
         Client::connect(options.identity(self.identity.clone()).near(self.host).timeout(TIMEOUT)).await
     }
 
