@@ -228,6 +228,23 @@ async fn an_export_of_the_release_is_imported_whole() {
     assert_eq!(read(&cluster, "timeline --user bob", &["at"]).await, times);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_the_second_release_opens_whole() {
+    let mut cluster = unpack("host-c640e3dc.txt");
+    start(&mut cluster).await;
+    check_content(&cluster, ["join", "reply"]).await;
+    check_credentials(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_of_the_second_release_is_restored_whole() {
+    let mut cluster = without_store(unpack("host-c640e3dc.txt"));
+    restore(&cluster).await;
+    start(&mut cluster).await;
+    check_content(&cluster, ["join", "reply"]).await;
+    check_credentials(&cluster).await;
+}
+
 /// Checks what the scenarios `version-4` and `version-5` wrote: every post has the audience that it had.
 async fn check_restricted(cluster: &Cluster) {
     login(cluster, &["ann", "bob", "eve"]).await;

@@ -39,8 +39,11 @@ fn needs_upgrade(error: &ClientError) -> bool {
     matches!(error, ClientError::Refused(error) if error.code == ErrorCode::NeedsUpgrade)
 }
 
-/// While any process is old, the cluster accepts neither a followers-only post nor a direct message.
+/// While any process predates private posts, the cluster accepts neither a followers-only post nor a direct message.
 async fn check_restricted_posts_are_rejected(cluster: &Cluster, name: &str) {
+    if std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| release != "2f6f3f83") {
+        return;
+    }
     for (visibility, host) in [("followers", "lenss3"), ("direct", "lenss4")] {
         let post = ["post", "secret", "--visibility", visibility, "--as", name, "--via", host, "--json"];
         let ended = cluster.gaggle(&post).await;

@@ -32,6 +32,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-8.txt", "6e39159c5b468b3b0abf44caf37cb0fc9592ec6c8ce741fc8652ff7861fc5855"),
     ("host-version-8.txt", "bf9d8c1a726bdbef13346b9f34136a9ee032512528c55b27dcba7119376fc1d6"),
     ("disk-2.txt", "23c99e9a5f4a3edd68e250ec06e6cc01aa884d8a28b0cb0e39dc11d5a59f5207"),
+    ("host-c640e3dc.txt", "3e6bcb243ccb4f18fe93ccd3070bfc3e3d12e6af48dcbef80d3442fa81bb0a6d"),
 ];
 
 #[test]

@@ -124,7 +124,7 @@ async fn the_release_works_as_one_host() {
 /// The release would show them as public, so it gets none even when its user is in their audience.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
-async fn the_release_never_receives_a_restricted_post() {
+async fn the_first_release_never_receives_a_restricted_post() {
     let cluster = Cluster::start(Ups::One).await;
     for command in ["login ann", "login bob", "join bob --as ann", "post first,@ann --ack all"] {
         read(&cluster, command, &[]).await;
@@ -184,7 +184,7 @@ async fn read_until(lines: &mut Lines<BufReader<ChildStdout>>, word: &str) {
 /// Importing a restricted post would publish it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
-async fn the_release_imports_no_restricted_post() {
+async fn the_first_release_imports_no_restricted_post() {
     let cluster = released::unpack("host-version-4.txt");
     std::fs::remove_dir_all(cluster.path("data")).unwrap();
     let nodes = start_nodes(&cluster, &PROCESSES);
@@ -201,7 +201,7 @@ async fn the_release_imports_no_restricted_post() {
 /// The release opens a store of the early layout without migrating it, shows none of its posts, and adds rows to it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
-async fn an_early_store_that_the_release_has_written_to_is_migrated() {
+async fn an_early_store_that_the_first_release_has_written_to_is_migrated() {
     let mut cluster = released::unpack("host-262ff237.txt");
     let nodes = start_nodes(&cluster, &LENSS3);
     cluster.wait("serving", |status| status.host("lenss3").serving.is_some()).await;
