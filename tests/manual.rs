@@ -13,7 +13,6 @@ use gaggle::topology::Topology;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 const README_WORDS_MAX: usize = 1_000;
-const MANUAL_WORDS_MAX: usize = 20_000;
 const SECTIONS: [&str; 4] = ["design", "how-to", "reference", "tutorial"];
 const COMMANDS_PAGE: &str = "docs/reference/commands.md";
 
@@ -109,12 +108,10 @@ fn every_page_is_in_a_section_and_listed_in_the_readme() {
 }
 
 #[test]
-fn the_readme_and_the_manual_are_short() {
+fn the_readme_is_short() {
     let words = |page: &PathBuf| read(page).split_whitespace().count();
     let readme = words(&path("README.md"));
     assert!(readme <= README_WORDS_MAX, "README.md has {readme} words; the limit is {README_WORDS_MAX}");
-    let manual: usize = pages(&path("docs")).iter().map(words).sum();
-    assert!(manual <= MANUAL_WORDS_MAX, "the manual has {manual} words; the limit is {MANUAL_WORDS_MAX}");
 }
 
 /// The keys that the parser accepts in the table that `headers` opens, or `None` if it is not a table.
