@@ -16,6 +16,8 @@ pub(crate) const VERSION_6: u16 = 6;
 pub(crate) const VERSION_7: u16 = 7;
 /// The wire and cluster version that adds pulses, packed rows and the search index's dictionaries.
 pub(crate) const VERSION_8: u16 = 8;
+/// The wire and cluster version that adds compound requests, evidence in reports and the original times of imports.
+pub(crate) const VERSION_9: u16 = 9;
 
 // Input files.
 

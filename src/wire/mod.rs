@@ -22,7 +22,7 @@ mod golden;
 use serde::{Deserialize, Serialize};
 
 /// The wire version of this build.
-pub const VERSION: u16 = crate::limits::VERSION_8;
+pub const VERSION: u16 = crate::limits::VERSION_9;
 /// The wire version since which clients may use the version 2 protocol, whose messages have tagged fields.
 pub(crate) const TAGGED_SINCE: u16 = 4;
 /// The oldest wire version that this build understands. Version 0 was never released: it stands for an older build in the
