@@ -103,7 +103,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     }
 
     /// Creates an entry that no client requested, if the log has begun and every process understands it.
-    fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
+    pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
         if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
             let hlc = self.meta.hlc.tick_at(self.wall, id.origin);
             let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload };

@@ -14,6 +14,7 @@ use crate::replica::trim::RetentionLimits;
 use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Source, bad_request};
+use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
 use crate::social::tables::search_state::SearchState;
@@ -209,7 +210,12 @@ impl Writer<'_> {
         }
         match admitted? {
             Admitted::Known(accepted) => Ok(accepted),
-            Admitted::New(entry, caller) => {
+            Admitted::New(mut entry, caller, implied) => {
+                for Implied { owner, request, record } in implied {
+                    self.commit.create_own(owner, request, Payload::Record(record)).map_err(bad_request)?;
+                    entry.id.seq.0 += 1;
+                    entry.hlc = self.commit.meta().hlc.tick_at(self.commit.wall, entry.id.origin);
+                }
                 let entry = self.commit.create(*entry).map_err(|error| bad_request(error.to_string()))?;
                 Ok(admission::accepted(&self.commit.rows, &entry, caller))
             }
@@ -248,7 +254,7 @@ pub enum Admission {
 /// Turns a version 1 request into an entry, or finds the earlier one.
 pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteRequest) -> Result<Admission, Refusal> {
     match admission::admit(rows, context, &request.clone().into())? {
-        Admitted::New(entry, _) => entry.into_v1().map(Admission::New).ok_or_else(admission::needs_upgrade),
+        Admitted::New(entry, ..) => entry.into_v1().map(Admission::New).ok_or_else(admission::needs_upgrade),
         Admitted::Known(accepted) => Ok(Admission::Known(accepted)),
     }
 }

@@ -18,6 +18,7 @@ use crate::social::accounts::register;
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Context, Source};
 use crate::social::hosts::enrolment;
+use crate::social::implied::{self, Implied};
 use crate::social::model::account::Register;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
@@ -79,8 +80,9 @@ pub struct AdmissionContext<'a> {
 
 /// The outcome of a request that is not rejected.
 pub(crate) enum Admitted {
-    /// A new entry, and the account that requested it. After the entry is applied, [`accepted`] gives the response.
-    New(Box<Entry>, UserId),
+    /// A new entry, the account that requested it, and the records to write before it. After the entry is applied,
+    /// [`accepted`] gives the response.
+    New(Box<Entry>, UserId, Vec<Implied>),
     /// An earlier entry has had the effect.
     Known(Accepted),
 }
@@ -133,11 +135,13 @@ pub(crate) fn admit(
             "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
         return Err(Refusal::new(ErrorCode::OverBudget, message));
     }
-    if payload.since() > host.version {
+    let implied = implied::records(cx, host.next, op, &payload);
+    if payload.since() > host.version || implied.iter().any(|one| one.record.since() > host.version) {
         return Err(needs_upgrade());
     }
     let after = VersionVector::new();
-    Ok(Admitted::New(Box::new(Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload }), caller))
+    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload };
+    Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 
 /// The error for a write that some process of the cluster could not read.

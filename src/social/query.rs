@@ -12,6 +12,7 @@ use crate::social::admission::needs_upgrade;
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
 use crate::social::model::collection::Collection;
+use crate::social::model::files::MediaId;
 use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::QueryResponse;
@@ -84,13 +85,7 @@ impl QueryRequest {
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
-            Query::Record(Collection::Password, _) => {
-                QueryResponse::Value(devices::password(rows, user).map_or(Value::Off, Value::Text))
-            }
-            Query::Record(collection, key) => {
-                let key = key.clone().try_map(|name| names::resolve(rows, &name))?;
-                QueryResponse::Value(view.value(user, *collection, &key))
-            }
+            Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),
             Query::Records(collection, after) => records::list::page(view, user, *collection, after.as_ref()),
             Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
                 Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
@@ -119,6 +114,19 @@ impl QueryRequest {
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })
     }
+}
+
+fn read_record(
+    view: View<'_>,
+    user: UserId,
+    collection: Collection,
+    key: &RecordKey<String>,
+) -> Result<Value, Refusal> {
+    Ok(match (collection, key) {
+        (Collection::Password, _) => devices::password(view.rows, user).map_or(Value::Off, Value::Text),
+        (Collection::Upload, RecordKey::Id(id)) => uploads::redraft::upload(view, user, MediaId(*id)),
+        (_, _) => view.value(user, collection, &key.clone().try_map(|name| names::resolve(view.rows, &name))?),
+    })
 }
 
 fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {

@@ -13,7 +13,7 @@ use crate::social::model::response::QueryResponse;
 
 impl Client {
     /// One of the caller's uploads, as [`NewPost::attachments`](super::NewPost::attachments) takes it. `None` if it is unknown
-    /// or has been ended.
+    /// or has been ended. If a delete has kept an attachment with this id, the result is that upload, with its new id.
     pub async fn upload(&self, id: MediaId) -> Result<Option<Attachment>, ClientError> {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value.get()) } else { None };
         self.query(Query::Record(Collection::Upload, id.key()), take).await

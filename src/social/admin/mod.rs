@@ -29,7 +29,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             Value::of(&account.ok_or_else(|| names::unknown(name))?)
         }
         AdminQuery::Accounts(filter, range) => Value::of(&accounts::list(view, filter, *range)),
-        AdminQuery::Reports(filter, range) => Value::of(&reports::list(view, filter, *range)),
+        AdminQuery::Reports(filter, range) => Value::of(&reports::list(view, filter, *range, None)),
+        AdminQuery::ReportsAt(filter, range, now) => Value::of(&reports::list(view, filter, *range, Some(*now))),
         AdminQuery::Log(range) => Value::of(&log(view, *range)),
         AdminQuery::Removed(moderator, range) => Value::of(&posts::removed(view, *moderator, *range)),
         AdminQuery::Post(moderator, at) => Value::of(&posts::at(view, *moderator, *at)?),

@@ -9,8 +9,9 @@ use crate::error::{ErrorCode, Refusal, WHY_MISSING};
 use crate::id::UserId;
 use crate::replica::rows::Walk;
 use crate::social::model::admin::Report;
-use crate::social::model::admin_views::{Listing, ModeratedPost};
+use crate::social::model::admin_views::{Listing, ModeratedPost, SinceReport};
 use crate::social::model::collection::Collection;
+use crate::social::model::evidence::Evidence;
 use crate::social::model::post::PostId;
 use crate::social::model::query::{Scope, TimeRange};
 use crate::social::model::quote::QuoteState;
@@ -19,14 +20,31 @@ use crate::social::model::response::{PostView, Quote};
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::timelines;
-use crate::social::viewer::{Filter, Reader, Viewer};
+use crate::social::viewer::{Filter, Reader, Renderer, Viewer};
 use crate::time::Hlc;
 
-/// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it. That does
-/// not extend to its parent or the post that it quotes, which are shown only if they are unrestricted.
-pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
+/// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it.
+fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
     let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
-    let mut post = Reader::new(&operator, Filter::Removed).read(&view.post(id)?)?;
+    Some(moderated(view, Reader::new(&operator, Filter::Removed).read(&view.post(id)?)?))
+}
+
+/// A post as it was reported or, without evidence, as it is now.
+pub(super) fn as_reported(view: View<'_>, id: &PostId, evidence: Option<Evidence>) -> Option<ModeratedPost> {
+    let current = reveal(view, id);
+    let Some(evidence) = evidence else { return current };
+    let since_report = Some(match current {
+        Some(current) if current.post.details.edited == evidence.edited => SinceReport::Unchanged,
+        Some(_) => SinceReport::Edited,
+        None => SinceReport::Deleted,
+    });
+    let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
+    let post = operator.reveal(Renderer::new(view).evidence(id, evidence))?;
+    Some(ModeratedPost { since_report, ..moderated(view, post) })
+}
+
+/// Access to a post does not extend to its parent or the post that it quotes. They are shown only if they are unrestricted.
+fn moderated(view: View<'_>, mut post: PostView) -> ModeratedPost {
     let anonymous = Viewer::new(view, UserId::NOBODY, Scope::Unrestricted);
     let is_restricted = post.visibility().is_restricted();
     if post.details.reply_to.take_if(|parent| is_restricted || !anonymous.may_know_post(parent)).is_some() {
@@ -37,8 +55,8 @@ pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
     {
         *quote = Quote { state: QuoteState::Unauthorized, created: None, post: None };
     }
-    let is_removed = records::has_owner(view.rows, Collection::Remove, &RecordKey::Post(id.clone()));
-    Some(ModeratedPost { post, is_removed })
+    let is_removed = records::has_owner(view.rows, Collection::Remove, &RecordKey::Post(post.post_id()));
+    ModeratedPost { post, is_removed, since_report: None }
 }
 
 /// What one moderator may see.

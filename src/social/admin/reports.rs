@@ -2,6 +2,7 @@
 
 use super::{accounts, journal, posts};
 use crate::id::UserId;
+use crate::social::evidence;
 use crate::social::model::admin::{Report, ReportFilter, Triage};
 use crate::social::model::admin_views::{Listing, ReportView};
 use crate::social::model::collection::Collection;
@@ -9,9 +10,10 @@ use crate::social::model::query::TimeRange;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::tables::names;
 use crate::social::tables::view::View;
+use crate::time::{Hlc, Wall};
 
-/// One page of reports, by the time at which they were filed.
-pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange) -> Listing<ReportView> {
+/// One page of reports, by the time at which they were filed. Evidence expires, so it is included only if `now` is known.
+pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now: Option<Wall>) -> Listing<ReportView> {
     let [by, about] =
         [&filter.by, &filter.about].map(|name| name.as_ref().map(|name| names::resolve_name(view.rows, name)));
     let is = |wanted: Option<Option<UserId>>, user: UserId| wanted.is_none_or(|wanted| wanted == Some(user));
@@ -25,6 +27,8 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange) -> L
         if !is_wanted || !is(by, item.user) || !is(about, report.account) {
             return None;
         }
+        let copy = |post| evidence::find(view.rows, &evidence::key(key, post), now?);
+        let posts = report.posts.iter().filter_map(|post| posts::as_reported(view, post, copy(post))).collect();
         Some(ReportView {
             key,
             updated,
@@ -32,7 +36,8 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange) -> L
             target: accounts::read(view, report.account)?,
             assigned: triage.assigned.and_then(|user| accounts::read(view, user)),
             resolved_by: triage.resolved.and_then(|(user, _)| accounts::read(view, user)),
-            posts: report.posts.iter().filter_map(|post| posts::reveal(view, post)).collect(),
+            posts,
+            evidence_expiry: evidence::expiry(view.rows, key).map(Hlc::at),
             report,
             triage,
         })

@@ -134,9 +134,12 @@ pub(crate) struct ReportView {
     pub(crate) assigned: Option<AccountView>,
     #[n(7)]
     pub(crate) resolved_by: Option<AccountView>,
-    /// The reported posts that still exist.
+    /// The posts as they were reported. Without evidence, those that still exist, as they are now.
     #[n(8)]
     pub(crate) posts: Vec<ModeratedPost>,
+    /// When the evidence expires or has expired; `None` while the report is open.
+    #[n(9)]
+    pub(crate) evidence_expiry: Option<Hlc>,
 }
 
 /// A post as moderators see it.
@@ -147,6 +150,22 @@ pub(crate) struct ModeratedPost {
     pub(crate) post: PostView,
     #[n(1)]
     pub(crate) is_removed: bool,
+    /// Set if the post is a report's evidence, whose files belong to the operators.
+    #[n(2)]
+    pub(crate) since_report: Option<SinceReport>,
+}
+
+/// What has happened to a post since it was reported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, serde::Serialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum SinceReport {
+    #[n(0)]
+    Unchanged,
+    #[n(1)]
+    Edited,
+    #[n(2)]
+    Deleted,
 }
 
 /// An entry of the audit log with the current names of its accounts.

@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::access;
 use super::acme;
 use super::admin;
+use super::evidence::Evidence;
+use super::files::MediaId;
 use super::host;
 use super::job;
 use super::personal;
@@ -321,6 +323,10 @@ collections! {
     Totp: Own, typed::<access::Totp>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_7;
     /// The address for password resets. It lets somebody in, so it is not exported.
     EmailAddress: Own, typed::<access::EmailAddress>(), Owner(ANY), Secret, ("set", "set"), limits::VERSION_7;
+    /// The id of the upload that an attachment of a deleted post has become, by its old id. Only the primary writes it.
+    Redraft: Id, typed::<MediaId>(), Owner(ANY), Local, ("redraft", "redrafted"), limits::VERSION_9;
+    /// A post as it was reported. Only the primary writes it.
+    Evidence: Id, ValueType::Typed(Evidence::is_valid), Operators, Local, ("store", "stored"), limits::VERSION_9;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -4,6 +4,7 @@ use minicbor::{Decode, Encode};
 
 use super::account::Login;
 use super::collection::{Collection, Marker, PostingDefaults};
+use super::files::MediaId;
 use super::poll::{Poll, Vote};
 use super::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
 use super::record::{Record, RecordKey, Value};
@@ -67,6 +68,11 @@ impl Operation {
     /// Deletes a post.
     pub fn delete(post: PostId) -> Self {
         Self::Revision(Revision { post, change: Change::default() })
+    }
+
+    /// Deletes a post, and keeps its attachments as uploads. Their new ids derive from `seed`, which must be random.
+    pub(crate) fn redraft(post: PostId, seed: MediaId) -> Self {
+        Self::Revision(Revision { post, change: Change { redraft: Some(seed), ..Change::default() } })
     }
 
     /// Votes for the options with these indexes in the poll of a post. It is rejected if an edit has changed the options.

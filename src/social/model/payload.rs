@@ -5,6 +5,8 @@
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::account::Register;
+use super::collection::Collection;
+use super::evidence::Evidence;
 use super::files::MediaFiles;
 use super::post::{Post, PostExtension, PostId, Presentation, Revision};
 use super::record::Record;
@@ -37,6 +39,10 @@ impl Payload {
     pub(crate) fn media_files(&self) -> Vec<MediaFiles> {
         match self {
             Self::Post(post) => post.media_files().cloned().collect(),
+            Self::Record(Record { collection: Collection::Evidence, value, .. }) => {
+                let attachments = value.get::<Evidence>().and_then(|evidence| evidence.extension.attachments);
+                attachments.into_iter().flatten().map(|attachment| attachment.files).collect()
+            }
             Self::Record(record) => record.attachment().map(|attachment| attachment.files).into_iter().collect(),
             Self::Revision(revision) => {
                 revision.change.attachments.iter().flatten().map(|attachment| attachment.files.clone()).collect()

@@ -8,7 +8,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::attachment::{self, Attachment};
-use super::files::MediaFiles;
+use super::files::{MediaFiles, MediaId};
 use super::poll::Poll;
 use super::quote::QuotePolicy;
 use super::tagged::{self, positional};
@@ -453,6 +453,9 @@ pub struct Change {
     /// The new poll, or one without options to remove it; `None` keeps it.
     #[n(50)]
     pub poll: Option<Box<Poll>>,
+    /// Makes a delete keep the attachments as uploads, whose ids derive from this random one. No entry has this field.
+    #[n(3)]
+    pub(crate) redraft: Option<MediaId>,
     /// The rules by which the new text is parsed. Admission sets this field and the following ones.
     #[n(20)]
     pub(crate) syntax: Option<Syntax>,
@@ -470,9 +473,9 @@ impl Change {
         self.text.is_none()
     }
 
-    /// The change as a client requested it, without what admission adds.
+    /// The change as a client requested it, without what admission adds or consumes.
     pub(crate) fn requested(&self) -> Self {
-        Self { syntax: None, notifies: None, parent: None, ..self.clone() }
+        Self { redraft: None, syntax: None, notifies: None, parent: None, ..self.clone() }
     }
 
     /// Whether it has a field that the version 1 format lacks.
@@ -530,6 +533,8 @@ struct ReadableChange {
     attachments: Option<Vec<Attachment>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     poll: Option<Box<Poll>>,
+    #[serde(skip)]
+    redraft: Option<MediaId>,
     #[serde(skip)]
     syntax: Option<Syntax>,
     #[serde(skip)]

@@ -297,6 +297,9 @@ pub enum AdminQuery {
     /// The post with this timestamp, removed or not, if this moderator may see it.
     #[n(6)]
     Post(#[n(0)] UserId, #[n(1)] Hlc),
+    /// One page of reports, with the evidence that has not expired at this time.
+    #[n(7)]
+    ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
 }
 
 /// A read request.

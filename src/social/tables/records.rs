@@ -44,11 +44,12 @@ impl RecordRow {
     }
 }
 
-/// Whether retention removes a record with this subject: one whose key is a post, which is older than it, or an upload,
-/// which has expired long before.
+/// Whether retention removes a record with this subject: one whose key is a post, which is older than it; an upload,
+/// which has expired long before; or the copy of a post in a report.
 pub(super) fn is_dependent(subject: &[u8]) -> bool {
     rows::decode_first::<Collection>(subject).is_some_and(|collection| {
-        collection == Collection::Upload || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
+        matches!(collection, Collection::Upload | Collection::Redraft | Collection::Evidence)
+            || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
     })
 }
 
@@ -131,6 +132,21 @@ pub(super) fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timest
         Walk::Stop
     });
     last
+}
+
+/// All writes of a record, the oldest first.
+pub(crate) fn history(
+    rows: &dyn Rows,
+    owner: UserId,
+    collection: Collection,
+    key: &RecordKey,
+) -> Vec<(Timestamp, Value)> {
+    let (prefix, mut writes) = (prefix(owner, collection, key), Vec::new());
+    rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
+        writes.extend(RecordRow::parse(key, row).map(|(at, row)| (at, row.record.value)));
+        Walk::On
+    });
+    writes
 }
 
 /// Whether any write of a record has this value.

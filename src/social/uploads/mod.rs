@@ -4,10 +4,11 @@
 //! upload's description, and admission accepts that only while the upload is live.
 //!
 //! Collection relies on one property: **a reference that is released stays released.** A delete and a trim are permanent,
-//! a post keeps the files of all its versions, and an upload's tombstone wins over later writes.
+//! a post keeps the files of all its versions, an upload's tombstone wins over later writes, and evidence expires for good.
+
+pub(crate) mod redraft;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use crate::error::Refusal;
 use crate::id::UserId;
@@ -15,6 +16,7 @@ use crate::limits;
 use crate::replica::keys;
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, Source, bad_request};
+use crate::social::evidence;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::{FileHash, MediaFiles, MediaId};
 use crate::social::model::post::PostId;
@@ -29,13 +31,15 @@ impl Reference {
         matches!(self.referrer, Referrer::Record(Collection::Upload, _))
     }
 
-    /// Whether the reference still counts, if uploads last for `lifetime`.
-    fn is_live(&self, rows: &dyn Rows, now: Wall, lifetime: Duration) -> bool {
+    /// Whether users may still fetch and attach the files through this reference.
+    fn is_usable(&self, rows: &dyn Rows, now: Wall) -> bool {
         let is_current = match &self.referrer {
             Referrer::Post(_) => true,
             Referrer::Record(Collection::Upload, key) => {
-                now.0 < self.at.hlc.wall().0.saturating_add(micros(lifetime)) && !is_ended(rows, self.owner, key)
+                now.0 < self.at.hlc.wall().0.saturating_add(micros(limits::UPLOAD_LIFETIME))
+                    && !is_ended(rows, self.owner, key)
             }
+            Referrer::Record(Collection::Evidence, key) => evidence::find(rows, key, now).is_some(),
             Referrer::Record(collection, key) => {
                 records::last(rows, self.owner, *collection, key).is_some_and(|(last, _)| last == self.at)
             }
@@ -43,14 +47,9 @@ impl Reference {
         is_current && moderation::check_not_deleted(rows, self.owner).is_ok()
     }
 
-    /// Whether users may still fetch and attach the files through this reference.
-    fn is_usable(&self, rows: &dyn Rows, now: Wall) -> bool {
-        self.is_live(rows, now, limits::UPLOAD_LIFETIME)
-    }
-
-    /// Whether the files must be kept. An upload's are kept longer than they are usable, in case a clock is set back.
+    /// Whether the files must be kept. They are kept beyond an expiry, in case a clock is set back.
     fn needs_files(&self, rows: &dyn Rows, now: Wall) -> bool {
-        self.is_live(rows, now, limits::UPLOAD_LIFETIME + limits::UPLOAD_LIFETIME_MARGIN)
+        self.is_usable(rows, Wall(now.0.saturating_sub(micros(limits::UPLOAD_LIFETIME_MARGIN))))
     }
 }
 

@@ -9,8 +9,10 @@ use crate::limits;
 use crate::replica::keys::Timestamp;
 use crate::replica::memo::{Cached, Memo};
 use crate::replica::meta;
+use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows, Table};
 use crate::social::model::collection::Collection;
+use crate::social::model::evidence::Evidence;
 use crate::social::model::payload::Kind;
 use crate::social::model::poll::PollView;
 use crate::social::model::post::{Audience, Post, PostId, Visibility};
@@ -169,7 +171,11 @@ impl<'a> Renderer<'a> {
         let rows = self.view.rows;
         let row = item.row(rows)?;
         if item.kind == Kind::Post {
-            return Some(self.post(item, (item.user, item.timestamp), PostRow::decode(&row)?));
+            return Some(self.post(
+                (item.timestamp, item.entries.seq),
+                (item.user, item.timestamp),
+                PostRow::decode(&row)?,
+            ));
         }
         let record = rows::decode::<RecordRow>(&row)?.record;
         let RecordKey::Post(id) = &record.key else { return None };
@@ -177,7 +183,7 @@ impl<'a> Renderer<'a> {
         let (last, _) = self.view.record(item.user, record.collection, &record.key)?;
         let (at, row) = posts::find(rows, id).filter(|_| last == item.timestamp)?;
         let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
-        let mut post = self.post(item, (id.author, at), row);
+        let mut post = self.post((item.timestamp, item.entries.seq), (id.author, at), row);
         if record.collection == Collection::Boost {
             let details = &mut post.0.details;
             details.boosted_by = Some(self.name(item.user));
@@ -188,7 +194,23 @@ impl<'a> Renderer<'a> {
         Some(post)
     }
 
-    fn post(&mut self, item: &Item, (author, created): (UserId, Timestamp), row: PostRow<'_>) -> Uncounted {
+    /// A post as it was reported.
+    pub(crate) fn evidence(&mut self, id: &PostId, evidence: Evidence) -> Rendered {
+        let Evidence { created, edited, text, reply_to, presentation, extension, .. } = evidence;
+        let entries = Carriers { seq: Seq::ZERO, also: Vec::new() };
+        let cause = Cause { entries, request: id.request.clone(), revised: false };
+        let row = PostRow { cause, text: &text, reply_to, presentation, extension };
+        let mut post = self.post((created, Seq::ZERO), (id.author, created), row);
+        post.0.details.edited = edited;
+        self.counted(post)
+    }
+
+    fn post(
+        &mut self,
+        (timestamp, seq): (Timestamp, Seq),
+        (author, created): (UserId, Timestamp),
+        row: PostRow<'_>,
+    ) -> Uncounted {
         let PostRow { cause, text, reply_to, presentation, extension } = row;
         let id = PostId { author, request: cause.request };
         // An edit takes effect as soon as the host has it, so its timestamp does too.
@@ -212,8 +234,8 @@ impl<'a> Renderer<'a> {
         let post = PostView {
             id: id.request,
             author: self.name(author),
-            timestamp: item.timestamp,
-            seq: item.entries.seq,
+            timestamp,
+            seq,
             text: shown_text(text, details.attachments.as_deref()),
             cursor: VersionVector::new(),
             details,

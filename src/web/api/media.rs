@@ -194,7 +194,7 @@ async fn update(User(caller): User, Path(id): Path<String>, request: Request) ->
 
 async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let id = id.parse().map_err(|_| ApiError::not_found())?;
-    uploads::find(&caller, id).await?.ok_or_else(ApiError::not_found)?;
-    caller.client.end_upload(id).await?;
+    let upload = uploads::find(&caller, id).await?.ok_or_else(ApiError::not_found)?;
+    caller.client.end_upload(upload.files.id).await?;
     Ok(empty_object())
 }

@@ -28,6 +28,7 @@ use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
+use crate::web::server::versions::if_upgraded;
 use crate::{convert, limits};
 
 /// The most statuses that one request can read by id.
@@ -259,41 +260,54 @@ async fn edit(
 
 #[derive(Deserialize)]
 struct DeleteParams {
-    /// `false` asks to keep the attachments for a new post.
+    /// Unless it is `true`, the attachments are kept for a new post.
     delete_media: Option<bool>,
 }
 
 /// Deletes a post or undoes a boost. The response includes the text, for "delete and redraft".
 async fn delete(User(caller): User, Path(id): Path<String>, Params(params): Params<DeleteParams>) -> ApiResult {
     let me = caller.me()?;
-    let post = match find(&caller.client, &id).await {
+    let mut post = match find(&caller.client, &id).await {
         Ok(post) => post,
         Err(error) => removed(&caller.client, &id).await?.ok_or(error)?,
     };
     caller.check_read_scope(&post)?;
-    let op = match &post.details.boosted_by {
-        None if params.delete_media == Some(false) && !post.attachments().is_empty() => {
-            return Err(ApiError::unsupported(
-                "keeping the attachments of a deleted post. Edit the post, or delete it whole",
-            ));
-        }
-        None => {
-            // Their gateway may have died before it ended them, and they would be served again.
-            uploads::release(&caller, added(post.attachments(), &[])).await;
-            Operation::delete(post.post_id())
-        }
-        // The user owns the boost, not the post.
-        Some(by) if *by == me.name => Operation::set_post(Collection::Boost, post.post_id(), Value::Off),
-        Some(_) => return Err(ApiError::not_found()),
-    };
     let accounts = caller.accounts(status::names([&post])).await?;
+    match &post.details.boosted_by {
+        None => delete_post(&caller, &mut post, &params).await?,
+        // The user owns the boost, not the post.
+        Some(by) if *by == me.name => {
+            caller.client.write(Operation::set_post(Collection::Boost, post.post_id(), Value::Off)).await?;
+        }
+        Some(_) => return Err(ApiError::not_found()),
+    }
     let status = status::status(&post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?;
     let mut status = serde_json::to_value(status).map_err(ApiError::internal)?;
-    caller.client.write(op).await?;
     if let Json::Object(status) = &mut status {
         status.insert("text".to_owned(), post.text.into());
     }
     json(&status)
+}
+
+/// Deletes a post. The attachments that are kept get their new ids, because the app's editor loads their URLs.
+async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
+    // Their gateway may have died before it ended them, and they would be served again.
+    uploads::release(caller, added(post.attachments(), &[])).await;
+    if params.delete_media != Some(true) && !post.attachments().is_empty() {
+        let written = caller.client.write(Operation::redraft(post.post_id(), uploads::new_id()?)).await;
+        // A cluster before version 9 cannot keep them. That is an error only if the app asked for it.
+        let written = if params.delete_media.is_none() { if_upgraded(written)? } else { Some(written?) };
+        if written.is_some() {
+            for attachment in post.details.attachments.iter_mut().flatten() {
+                if let Some(kept) = caller.client.upload(attachment.files.id).await? {
+                    *attachment = kept;
+                }
+            }
+            return Ok(());
+        }
+    }
+    caller.client.write(Operation::delete(post.post_id())).await?;
+    Ok(())
 }
 
 /// The user's own post that a moderator has removed. Its author can still delete it.

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
-use crate::client::v2::{Profile, SitePictures};
+use crate::client::v2::{Profile, SitePictures, operator_id};
 use crate::time::Hlc;
 use crate::web::entities::account::{self, Accounts, handle};
+use crate::web::entities::attachment::attachment;
 use crate::web::entities::dates::time;
 use crate::web::entities::{role, site, status};
 use crate::web::ids;
@@ -63,12 +64,17 @@ pub(crate) struct Lookups<'a> {
     pub(crate) accounts: &'a Accounts,
 }
 
-/// The `Admin::Report` entity. Each status has the further key `removed`.
+/// The `Admin::Report` entity. It has the further key `evidence_expires_at`, and each status `removed` and `since_report`.
 pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
     let entity = |view: &AccountView| account(&view.profile, view.is_suspended, with.base, with.pictures);
     let status = |found: &ModeratedPost| {
         let mut status = serde_json::to_value(status::status(&found.post, with.accounts, with.base)?).ok()?;
         status["removed"] = found.is_removed.into();
+        status["since_report"] = json!(found.since_report);
+        if found.since_report.is_some() {
+            let attachments = found.post.attachments().iter();
+            status["media_attachments"] = attachments.map(|one| attachment(one, operator_id(), with.base)).collect();
+        }
         Some(status)
     };
     let classification = view.triage.classification.as_ref().unwrap_or(&view.report.classification);
@@ -86,6 +92,7 @@ pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
         "target_account": entity(&view.target),
         "assigned_account": view.assigned.as_ref().map(entity),
         "action_taken_by_account": view.resolved_by.as_ref().map(entity),
+        "evidence_expires_at": view.evidence_expiry.map(time),
         "statuses": view.posts.iter().filter_map(status).collect::<Vec<_>>(),
         "rules": rules.map(site::rule).collect::<Vec<_>>(),
     })

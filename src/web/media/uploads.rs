@@ -99,7 +99,8 @@ async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
         return caller.gateway.upload_slots.store(caller.me()?.user, bytes);
     }
     Err(ApiError::unprocessable(format!(
-        "This file would exceed your storage quota: you use {} of {} MB. Delete some posts with attachments",
+        "This file would exceed your storage quota: you use {} of {} MB. Delete some posts with attachments. \
+         An app may keep their files for another day",
         used / 1_000_000,
         quota / 1_000_000
     )))

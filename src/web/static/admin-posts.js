@@ -8,31 +8,37 @@ import { Gallery } from "./gallery.js";
 import { Ago } from "./time.js";
 import { VisibilityMark } from "./visibility.js";
 
+/** @typedef {import("./entities.js").Status & { poll?: { options: { title: string }[] } | null, since_report?: "unchanged" | "edited" | "deleted" | null }} ModeratedStatus */
+
 /**
- * The files of a removed post or a suspended account are not served, so then they are only counted.
- * @param {{ status: import("./entities.js").Status, isRemoved: boolean, isHidden?: boolean, onChange: () => unknown }} props
+ * The files of a removed post or a suspended account are not served, so they are only counted, unless a report has kept them.
+ * @param {{ status: ModeratedStatus, isRemoved: boolean, isHidden?: boolean, onChange: () => unknown }} props
  */
 export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChange }) {
   const path = `/api/gaggle/admin/removed/${status.id}`;
   const files = status.media_attachments.length;
+  const actions = html`<div class="admin-actions">
+    <${Action}
+      name=${isRemoved ? "restore" : "remove"}
+      send=${() => (isRemoved ? remove(path) : put(path, {}))}
+      done=${isRemoved ? "Post restored." : "Post removed."}
+      onDone=${onChange}
+    >
+      ${isRemoved ? "Restore post" : "Remove post"}
+    <//>
+  </div>`;
   return html`<div class="admin-post">
     <p class="hint">
       <${Handle} name=${status.account.acct} /> · <${Ago} at=${status.created_at} /> <${VisibilityMark} value=${status.visibility} />
       ${isRemoved && html` <span class="tag">Removed</span>`}
+      ${status.since_report === "edited" && html` <span class="tag">Edited since the report</span>`}
+      ${status.since_report === "deleted" && html` <span class="tag">Deleted since the report</span>`}
     </p>
     ${status.spoiler_text && html`<p dir="auto"><b>${status.spoiler_text}</b></p>`}
     <div class="prose" dir="auto">${content(status.content, status.emojis)}</div>
-    ${isHidden ? files > 0 && html`<p class="hint">Hidden attachments: ${files}</p>` : html`<${Gallery} status=${status} />`}
-    <div class="admin-actions">
-      <${Action}
-        name=${isRemoved ? "restore" : "remove"}
-        send=${() => (isRemoved ? remove(path) : put(path, {}))}
-        done=${isRemoved ? "Post restored." : "Post removed."}
-        onDone=${onChange}
-      >
-        ${isRemoved ? "Restore post" : "Remove post"}
-      <//>
-    </div>
+    ${status.poll && html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`}
+    ${isHidden && !status.since_report ? files > 0 && html`<p class="hint">Hidden attachments: ${files}</p>` : html`<${Gallery} status=${status} />`}
+    ${status.since_report !== "deleted" && actions}
   </div>`;
 }
 

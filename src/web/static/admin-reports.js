@@ -22,9 +22,17 @@ import { Choice } from "./top.js";
  * @property {AdminAccount | null} assigned_account
  * @property {boolean} action_taken Whether it is resolved.
  * @property {AdminAccount | null} action_taken_by_account
- * @property {(import("./entities.js").Status & { removed: boolean })[]} statuses
+ * @property {string | null} evidence_expires_at
+ * @property {(import("./admin-posts.js").ModeratedStatus & { removed: boolean })[]} statuses
  * @property {import("./site.js").Rule[]} rules
  */
+
+/** @type {(report: Report) => string} */
+function evidenceNote({ evidence_expires_at: expiry, statuses }) {
+  const day = expiry && new Date(expiry).toLocaleDateString(undefined, { dateStyle: "long" });
+  if (statuses.some((status) => status.since_report)) return `Posts are shown as reported until ${day ?? "30 days after the report is resolved"}.`;
+  return "Posts are shown as they are now.";
+}
 
 /** @type {(report: Report, reload: () => unknown) => unknown} */
 function render(report, reload) {
@@ -43,6 +51,7 @@ function render(report, reload) {
       (status) =>
         html`<${ModeratedPost} key=${status.id} status=${status} isRemoved=${status.removed} isHidden=${status.removed || target.suspended} onChange=${reload} />`,
     )}
+    ${report.statuses.length > 0 && html`<p class="hint">${evidenceNote(report)}</p>`}
     <div class="admin-actions">
       ${report.action_taken ? step("reopen", "Reopen", "Report reopened.") : step("resolve", "Mark as resolved", "Report resolved.")}
       ${

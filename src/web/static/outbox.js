@@ -182,7 +182,7 @@ export async function flip(status, kind) {
 export async function deletePost(id) {
   const signal = signalOf(id);
   const before = signal.value;
-  const deleting = act(`/api/v1/statuses/${id}`, "DELETE");
+  const deleting = act(`/api/v1/statuses/${id}?delete_media=true`, "DELETE");
   signal.set(null);
   const answer = await deleting;
   if (!answer) return signal.set(before);

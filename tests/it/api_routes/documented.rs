@@ -216,7 +216,7 @@ fn check_flows(ann: &App, bob: &App, names: &Names) {
     let form = [&part[..], &samples::photo()[..], &b"\r\n--x--\r\n"[..]].concat();
     let upload = send(ann, "POST", "/api/v1/media", &[("content-type", "multipart/form-data; boundary=x")], form);
     let picture = act(ann, "statuses", &format!("media_ids[]={}", text(&upload.json["id"])));
-    assert_eq!(["delete_media=false", "delete_media=true"].map(|query| delete(&picture, query)), [422, 200]);
+    assert_eq!(["delete_media=false", "delete_media=true"].map(|query| delete(&picture, query)), [200, 404]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

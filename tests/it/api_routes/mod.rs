@@ -108,7 +108,7 @@ fn code_of(reply: &Reply) -> &str {
 }
 
 /// The same user with a token that has these scopes.
-fn with_scopes(user: &App, scopes: &str) -> App {
+pub(crate) fn with_scopes(user: &App, scopes: &str) -> App {
     let anonymous = with_token(user, "");
     let app = register_app(&anonymous, "urn:x", scopes);
     let allowed = authorize(&anonymous, &cookie_of(&log_in(user, "")), &format!("{app}&scope={scopes}"));
@@ -117,7 +117,7 @@ fn with_scopes(user: &App, scopes: &str) -> App {
 }
 
 /// Starts a site at the current cluster version, and returns it with an anonymous client.
-async fn start() -> (Site, App) {
+pub(crate) async fn start() -> (Site, App) {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
     let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
     site.start(&["A1"]).await;

@@ -75,7 +75,7 @@ fn announce(ann: &Page, bob: &Page) {
 
 fn report(bob: &Page, gateway: &str) {
     let cat = App::register(vec![gateway.to_owned()], "cat");
-    cat.post("Buy my feathers");
+    let post = cat.post("Buy my feathers");
     bob.open(&format!("{gateway}/@cat"));
     bob.choose("main article", "flag");
     bob.click("dialog [value=violation]");
@@ -84,6 +84,7 @@ fn report(bob: &Page, gateway: &str) {
     bob.check_accessibility("report");
     bob.click("[data-action=send-report]");
     bob.wait_for_text("The moderators have your report");
+    cat.call("PUT", &format!("/api/v1/statuses/{}", post["id"].as_str().unwrap()), "", &json!({"status": "Hello"}));
 }
 
 fn moderate(ann: &Page) {
@@ -91,7 +92,8 @@ fn moderate(ann: &Page) {
     ann.wait_for_text("1 open report");
     ann.follow_link("/admin/reports");
     ann.wait_for("[data-action=remove]");
-    for text in ["Rule: No spam", "Every <b>day</b>", "Buy my feathers"] {
+    for text in ["Rule: No spam", "Every <b>day</b>", "Buy my feathers", "Edited since the report", "shown as reported"]
+    {
         ann.wait_for_text(text);
     }
     ann.check_accessibility("admin-reports");

@@ -170,7 +170,9 @@ impl Site {
         self.age(kept).await;
         self.age(deleted).await;
         kill(&mut self.cluster, "lenss3").await;
-        block_in_place(|| self.app.call("DELETE", &format!("/api/v1/statuses/{}", deleted.id), "", &Value::Null));
+        block_in_place(|| {
+            self.app.call("DELETE", &format!("/api/v1/statuses/{}?delete_media=true", deleted.id), "", &Value::Null)
+        });
         // Of three duplicates, one of the two running hosts deletes two, with an attempt to collect in between.
         for _ in 0..3 {
             let older = Key::from(format!("site/lenss/{}/0", hash(kept)));

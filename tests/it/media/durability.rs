@@ -135,7 +135,9 @@ async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete()
     assert_eq!(block_in_place(|| download(&damaged.uncached(&app))), damaged.content, "a miss is fetched");
 
     kill(&mut cluster, "lenss3").await;
-    block_in_place(|| app.call("DELETE", &format!("/api/v1/statuses/{}", deleted.id), "", &Value::Null));
+    block_in_place(|| {
+        app.call("DELETE", &format!("/api/v1/statuses/{}?delete_media=true", deleted.id), "", &Value::Null)
+    });
     until("unserved", async || block_in_place(|| fetch(&deleted.url, &[])).status() == 404).await;
     let past_grace = SystemTime::UNIX_EPOCH + Duration::from_secs(1);
     for (post, host) in posts.iter().flat_map(|post| HOSTS.map(|host| (post, host))) {

@@ -1,6 +1,7 @@
 //! Uploads through the API and the command line: what is stored, what is rejected, and who can fetch it.
 
 mod bucket;
+mod deleted;
 mod durability;
 mod formats;
 mod posts;
@@ -46,6 +47,11 @@ fn upload(app: &App, file: &[u8]) -> Value {
         media = now;
     }
     media
+}
+
+/// A URL under the public name of a `Site`, at the app's first gateway.
+fn at_gateway(app: &App, url: &Value) -> Value {
+    format!("http://{}/media/{}", app.doors[0], text(url).split_once("/media/").unwrap().1).into()
 }
 
 /// Requests a URL without credentials.

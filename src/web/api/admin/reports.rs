@@ -18,6 +18,7 @@ use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::staff::{Event, Moderator, Staff};
 use crate::web::server::state::Routes;
+use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     let mut routes = Routes::new()
@@ -60,10 +61,19 @@ async fn list(
         about: name(filter.target_account_id),
     };
     let range = listing::range(&params);
-    let page: Listing<ReportView> = staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?;
+    let page = read(&staff, filter, range).await?;
     let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
     let reports = entities(&staff, &visible.cloned().collect::<Vec<_>>()).await?;
     listing::respond(&staff, &uri, (range, &page), &reports)
+}
+
+/// One page of reports. A primary before version 9 knows no evidence.
+async fn read(staff: &Staff, filter: ReportFilter, range: TimeRange) -> ApiResult<Listing<ReportView>> {
+    let query = AdminQuery::ReportsAt(filter.clone(), range, listing::now().wall());
+    match if_upgraded(staff.operator().admin_query(query).await)? {
+        Some(page) => Ok(page),
+        None => Ok(staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?),
+    }
 }
 
 async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec<serde_json::Value>> {
@@ -81,8 +91,8 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
 pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)> {
     let Hlc(id) = listing::timestamp(id)?;
     let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
-    let query = AdminQuery::Reports(ReportFilter::default(), TimeRange { before, after, from_oldest: false, limit: 1 });
-    let mut page: Listing<ReportView> = staff.operator().admin_query(query).await?;
+    let mut page =
+        read(staff, ReportFilter::default(), TimeRange { before, after, from_oldest: false, limit: 1 }).await?;
     page.found.pop().filter(|(_, view)| staff.may_decide_about(view.report.account)).ok_or_else(ApiError::not_found)
 }
 

@@ -119,8 +119,10 @@ impl Operation {
                 }))
             }
             Self::Record(record) => record.into_v1().map(WriteOp::Set),
-            Self::Revision(revision) => (revision.change.attachments.is_none() && revision.change.poll.is_none())
-                .then(|| WriteOp::Revision(revision.into_v1())),
+            Self::Revision(revision) => (revision.change.attachments.is_none()
+                && revision.change.poll.is_none()
+                && revision.change.redraft.is_none())
+            .then(|| WriteOp::Revision(revision.into_v1())),
             Self::RemoveFollower(_) => None,
         }
     }
