@@ -75,7 +75,7 @@ pub(super) fn process(Task { purpose, limits, .. }: &Task, folder: &Path) -> Res
     let bytes = fs::read(folder.join(INPUT))?;
     match detect(&bytes, *purpose)? {
         Container::Picture(format) => picture::process(&bytes, format, *purpose, limits.picture_pixels, folder),
-        container @ (Container::Mp4 | Container::WebM | Container::Mp3) => {
+        container @ (Container::Mp4 | Container::WebM | Container::Mp3 | Container::Foreign(_)) => {
             video::process(bytes, container, limits, folder)
         }
     }

@@ -24,3 +24,29 @@ pub(super) fn run(folder: &Path, demuxer: &str, input: &str, arguments: &str) ->
         Err(error) => Err(error),
     }
 }
+
+/// How the frames of a video store their colours.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Colours {
+    /// 8-bit 4:2:0, which every device decodes; or unknown.
+    Common,
+    /// Another depth or subsampling.
+    Uncommon,
+    /// HLG or PQ, which looks faded without tone mapping.
+    Hdr,
+}
+
+/// Asks `ffprobe`, which comes with `ffmpeg`, about the first video track. Many containers leave this to the coded frames.
+pub(super) fn colours(folder: &Path, demuxer: &str, input: &str) -> Colours {
+    let mut command = Command::new("ffprobe");
+    command.args("-v quiet -threads 1 -protocol_whitelist file -select_streams V:0 -of default=nw=1".split(' '));
+    command.args(["-show_entries", "stream=pix_fmt,color_transfer", "-f", demuxer, input]);
+    let output = command.current_dir(folder).output().map(|output| output.stdout).unwrap_or_default();
+    let output = String::from_utf8_lossy(&output);
+    let value = |key: &str| output.lines().find_map(|line| line.strip_prefix(key));
+    match (value("pix_fmt="), value("color_transfer=")) {
+        (_, Some("arib-std-b67" | "smpte2084")) => Colours::Hdr,
+        (None | Some("yuv420p" | "yuvj420p" | "unknown"), _) => Colours::Common,
+        (Some(_), _) => Colours::Uncommon,
+    }
+}

@@ -1,15 +1,16 @@
-//! Decodes a HEIC picture with `ffmpeg`. Its versions before 7.1 cannot open the container, so it gets the bare frames.
+//! Decodes a HEIC or AVIF picture with `ffmpeg`. Its versions before 7.1 cannot open all such files, so it gets the bare
+//! frames.
 
 use std::fs;
 use std::path::Path;
 
 use image::metadata::Orientation;
-use image::{DynamicImage, RgbImage};
+use image::{DynamicImage, RgbaImage};
 use moxcms::{ColorProfile, DataColorSpace};
 
 use super::decode::{Decoded, check_size, profile};
 use super::ffmpeg::{self, Outcome};
-use super::heif::{Primary, Reader, primary, property};
+use super::heif::{Primary, Reader, Tiles, primary, property};
 use super::model::MediaError;
 
 /// The codes of ITU-T H.273 for colour primaries and for matrices.
@@ -18,7 +19,7 @@ const BT_2020: u32 = 9;
 const DISPLAY_P3: u32 = 12;
 
 fn unreadable() -> MediaError {
-    MediaError::invalid("The HEIC picture is damaged, or of a kind that is not supported. Export it as JPEG")
+    MediaError::invalid("The HEIC or AVIF picture is damaged, or of a kind that is not supported. Export it as JPEG")
 }
 
 /// Decodes a picture of at most `pixels_max`. The result may be scaled down, but not below `pixels_needed`.
@@ -28,24 +29,27 @@ pub(super) fn decode(bytes: &[u8], pixels_max: u64, pixels_needed: u64, folder: 
     let [left, top, width, height] = crop(&picture).ok_or_else(unreadable)?;
     let divisor = u32::try_from((u64::from(width) * u64::from(height) / pixels_needed).isqrt()).unwrap_or(1).max(1);
     let (scaled_width, scaled_height) = (width.div_ceil(divisor), height.div_ceil(divisor));
-    let ((columns, rows), (colours, profile)) = (picture.grid, colours(&picture));
-    let arguments = format!(
-        "-xerror -vf tile={columns}x{rows},crop={width}:{height}:{left}:{top}:exact=1,\
-         scale={scaled_width}:{scaled_height}:flags=bicubic+accurate_rnd+full_chroma_int{colours} \
-         -frames:v 1 -pix_fmt rgb24 -f rawvideo frame"
-    );
-    fs::write(folder.join("tiles"), &picture.stream)?;
-    match ffmpeg::run(folder, "hevc", "tiles", &arguments)? {
-        Outcome::Done => {}
-        Outcome::Failed => return Err(unreadable()),
-        Outcome::NotInstalled => {
-            return Err(MediaError::invalid(
-                "This server cannot convert HEIC. Export the picture as JPEG, or ask an operator to install ffmpeg",
-            ));
+    let samples = |tiles: &Tiles, options: &str, format: &str| {
+        let (columns, rows) = tiles.grid;
+        let arguments = format!(
+            "-xerror -vf tile={columns}x{rows},crop={width}:{height}:{left}:{top}:exact=1,\
+             scale={scaled_width}:{scaled_height}:flags=bicubic+accurate_rnd+full_chroma_int{options} \
+             -frames:v 1 -pix_fmt {format} -f rawvideo frame"
+        );
+        fs::write(folder.join("tiles"), &tiles.stream)?;
+        match ffmpeg::run(folder, tiles.demuxer, "tiles", &arguments)? {
+            Outcome::Done => Ok(fs::read(folder.join("frame"))?),
+            Outcome::Failed => Err(unreadable()),
+            Outcome::NotInstalled => Err(MediaError::needs_ffmpeg("HEIC and AVIF", "JPEG")),
         }
-    }
-    let pixels = RgbImage::from_raw(scaled_width, scaled_height, fs::read(folder.join("frame"))?);
-    let mut pixels = DynamicImage::ImageRgb8(pixels.ok_or_else(unreadable)?);
+    };
+    let (options, profile) = colours(&picture);
+    let mut rgba = samples(&picture.colour, &options, "rgba")?;
+    // A picture whose transparency cannot be decoded stays opaque.
+    let alpha = picture.alpha.as_ref().and_then(|tiles| samples(tiles, "", "gray").ok());
+    rgba.iter_mut().skip(3).step_by(4).zip(alpha.unwrap_or_default()).for_each(|(sample, alpha)| *sample = alpha);
+    let mut pixels =
+        DynamicImage::ImageRgba8(RgbaImage::from_raw(scaled_width, scaled_height, rgba).ok_or_else(unreadable)?);
     for (kind, content) in &picture.properties {
         // The angle counts quarter turns anticlockwise. An EXIF orientation only repeats these properties.
         pixels.apply_orientation(match (kind, content.first().map(|value| value & 3)) {

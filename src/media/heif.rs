@@ -1,24 +1,39 @@
-//! Reads the container of a HEIC picture: which coded tiles make up the primary picture, and how it is displayed.
+//! Reads the container of a HEIC or AVIF picture: which coded tiles make up the primary picture, and how it is displayed.
 //!
 //! A file lists *items*, each with a type, the location of its data and a list of properties. The primary item is one HEVC
-//! frame or, as phones write it, a grid of such frames.
+//! or AV1 frame or, as phones write it, a grid of such frames.
 
 use super::boxes::{Atom, children};
 
 /// The prefix of each unit in a raw HEVC stream.
 const START_CODE: [u8; 4] = [0, 0, 0, 1];
+/// The header of an IVF stream of AV1 frames, at one frame per second. The frames state their own size.
+const IVF_HEADER: &[u8; 32] = b"DKIF\0\0\x20\0AV01\0\0\0\0\x01\0\0\0\x01\0\0\0\0\0\0\0\0\0\0\0";
+/// The types of auxiliary pictures that hold transparency.
+const ALPHA_TYPES: [&[u8]; 2] = [b"urn:mpeg:mpegB:cicp:systems:auxiliary:alpha\0", b"urn:mpeg:hevc:2015:auxid:1\0"];
 /// The most tiles in a grid. A picture of 50 megapixels has about 200.
 const TILES_MAX: usize = 4_096;
 
 /// The type of a property, and its content.
 pub(super) type Property<'a> = ([u8; 4], &'a [u8]);
 
-/// The primary picture of a file.
-pub(super) struct Primary<'a> {
-    /// A raw HEVC stream with one frame per tile, row by row.
+/// The coded tiles of a picture.
+pub(super) struct Tiles {
+    /// A video stream with one frame per tile, row by row.
     pub(super) stream: Vec<u8>,
+    /// The name under which `ffmpeg` reads the stream.
+    pub(super) demuxer: &'static str,
     /// The number of columns and rows.
     pub(super) grid: (u32, u32),
+    /// The id of the first tile.
+    first: u32,
+}
+
+/// The primary picture of a file.
+pub(super) struct Primary<'a> {
+    pub(super) colour: Tiles,
+    /// Its transparency, as a grey picture.
+    pub(super) alpha: Option<Tiles>,
     /// The width and height before cropping and rotation.
     pub(super) size: (u32, u32),
     /// Its properties, in the order in which they apply.
@@ -56,7 +71,7 @@ struct Items<'a> {
     meta: Vec<Atom>,
 }
 
-/// The primary picture; `None` if the file is damaged, or holds something else than HEVC.
+/// The primary picture; `None` if the file is damaged, or holds neither HEVC nor AV1.
 pub(super) fn primary(file: &[u8]) -> Option<Primary<'_>> {
     let meta = children(file, 0..file.len())?.into_iter().find(|atom| &atom.kind == b"meta")?;
     let items = Items { file, meta: children_after(file, &meta, 4)? };
@@ -66,18 +81,10 @@ pub(super) fn primary(file: &[u8]) -> Option<Primary<'_>> {
     let mut properties = items.properties(id)?;
     let mut reader = Reader(property(&properties, b"ispe")?.get(4..)?);
     let size = (reader.number(4)?, reader.number(4)?);
-    let (grid, tiles) = if property(&properties, b"hvcC").is_some() { ((1, 1), vec![id]) } else { items.grid(id)? };
+    let colour = items.tiles(id)?;
     // Some writers describe the colours only for the tiles.
-    properties.extend(items.properties(*tiles.first()?)?.into_iter().filter(|(kind, _)| kind == b"colr"));
-    let mut stream = Vec::new();
-    for tile in tiles {
-        append_frame(&mut stream, property(&items.properties(tile)?, b"hvcC")?, &items.data(tile)?)?;
-        // Tiles may share their data, but not so often that the stream becomes huge.
-        if stream.len() > 2 * file.len() + (1 << 20) {
-            return None;
-        }
-    }
-    Some(Primary { stream, grid, size, properties })
+    properties.extend(items.properties(colour.first)?.into_iter().filter(|(kind, _)| kind == b"colr"));
+    Some(Primary { colour, alpha: items.alpha(id), size, properties })
 }
 
 /// The content of the first property of a type.
@@ -173,13 +180,52 @@ impl<'a> Items<'a> {
     fn grid(&self, item: u32) -> Option<((u32, u32), Vec<u32>)> {
         let [0, _, rows, columns, ..] = self.data(item)?[..] else { return None };
         let (columns, rows) = (u32::from(columns) + 1, u32::from(rows) + 1);
+        let (_, tiles) = self.references(b"dimg")?.into_iter().find(|(from, _)| *from == item)?;
+        (tiles.len() <= TILES_MAX && u32::try_from(tiles.len()) == Ok(columns * rows))
+            .then_some(((columns, rows), tiles))
+    }
+
+    /// The references of a type, each from one item to several.
+    fn references(&self, kind: &[u8; 4]) -> Option<Vec<(u32, Vec<u32>)>> {
         let (width, ..) = self.reader(b"iref")?.header(1)?;
-        let tiles = children_after(self.file, self.atom(b"iref")?, 4)?.iter().find_map(|reference| {
+        let read = |reference: &Atom| {
             let mut reader = Reader(self.content(reference));
             let (from, count) = (reader.number(width)?, reader.number(2)?);
-            let is_wanted = &reference.kind == b"dimg" && from == item && count == columns * rows;
-            is_wanted.then(|| (0..count).map(|_| reader.number(width)).collect::<Option<Vec<_>>>())?
-        })?;
-        (tiles.len() <= TILES_MAX).then_some(((columns, rows), tiles))
+            Some((from, (0..count).map(|_| reader.number(width)).collect::<Option<Vec<_>>>()?))
+        };
+        let all = children_after(self.file, self.atom(b"iref")?, 4)?;
+        Some(all.iter().filter(|reference| reference.kind == *kind).filter_map(read).collect())
+    }
+
+    /// The tiles of an item, which is one frame or a grid.
+    fn tiles(&self, item: u32) -> Option<Tiles> {
+        let is_frame = self.properties(item)?.iter().any(|(kind, _)| kind == b"hvcC" || kind == b"av1C");
+        let (grid, tiles) = if is_frame { ((1, 1), vec![item]) } else { self.grid(item)? };
+        let first = *tiles.first()?;
+        let is_av1 = property(&self.properties(first)?, b"av1C").is_some();
+        let (demuxer, mut stream) = if is_av1 { ("ivf", IVF_HEADER.to_vec()) } else { ("hevc", Vec::new()) };
+        for (time, tile) in (0_u64..).zip(tiles) {
+            let frame = self.data(tile)?;
+            if is_av1 {
+                stream.extend(
+                    [&u32::try_from(frame.len()).ok()?.to_le_bytes()[..], &time.to_le_bytes(), &frame].concat(),
+                );
+            } else {
+                append_frame(&mut stream, property(&self.properties(tile)?, b"hvcC")?, &frame)?;
+            }
+            // Tiles may share their data, but not so often that the stream becomes huge.
+            if stream.len() > 2 * self.file.len() + (1 << 20) {
+                return None;
+            }
+        }
+        Some(Tiles { stream, demuxer, grid, first })
+    }
+
+    /// The transparency of an item. Other auxiliary pictures hold depth or HDR gain.
+    fn alpha(&self, item: u32) -> Option<Tiles> {
+        self.references(b"auxl")?.into_iter().filter(|(_, to)| to.contains(&item)).find_map(|(from, _)| {
+            let kind = property(&self.properties(from)?, b"auxC")?.get(4..)?;
+            ALPHA_TYPES.iter().any(|alpha| kind.starts_with(alpha)).then(|| self.tiles(from))?
+        })
     }
 }

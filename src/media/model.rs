@@ -18,9 +18,9 @@ pub(crate) enum Purpose {
     Attachment,
     /// A still picture that replaces the preview of a video or of audio.
     Thumbnail,
-    /// A still, square picture.
+    /// A square picture, or a small animation with a square preview.
     Avatar,
-    /// A still banner.
+    /// A banner, which may be a small animation.
     Header,
     /// A still, square PNG that represents the site.
     Icon,
@@ -119,6 +119,13 @@ impl MediaError {
     pub(super) fn damaged(reason: impl Display) -> Self {
         let reason = reason.to_string();
         Self::Invalid(format!("The file is damaged ({}). Save or export it again", reason.trim()))
+    }
+
+    /// The error for `what`, which only `ffmpeg` converts. `instead` names formats that work without it.
+    pub(super) fn needs_ffmpeg(what: &str, instead: &str) -> Self {
+        Self::Invalid(format!(
+            "This server needs ffmpeg to convert {what}. Export the file as {instead}, or ask an operator to install ffmpeg"
+        ))
     }
 
     pub(super) fn invalid(message: &str) -> Self {

@@ -12,7 +12,7 @@ use image::metadata::Orientation;
 use image::{DynamicImage, ImageFormat, RgbImage, RgbaImage};
 
 use super::decode::{Decoded, decode, to_srgb};
-use super::detect::HEIC;
+use super::detect::HEIF;
 use super::model::{Format, MediaError, OUTPUT, PREVIEW, Processed, Purpose, Rendition};
 use super::{animation, heic};
 
@@ -28,6 +28,8 @@ pub(crate) const ICON_SIDE: u32 = 512;
 const EMOJI_PIXELS: u64 = 128 * 128;
 /// An animation is not scaled down, and a page may show dozens of emoji.
 const ANIMATED_EMOJI_BYTES_MAX: usize = 256_000;
+/// A larger animated avatar or header becomes a still picture, because a timeline loads dozens of avatars.
+const ANIMATED_PROFILE_BYTES_MAX: usize = 2_000_000;
 const HEADER_PIXELS: u64 = 1_500 * 500;
 const JPEG_QUALITY: u8 = 85;
 /// An opaque picture stays lossless up to this size. Screenshots are smaller, and photos larger.
@@ -50,13 +52,20 @@ pub(super) fn process(
         Purpose::Header => (HEADER_PIXELS, None),
         Purpose::Emoji => (EMOJI_PIXELS, None),
     };
-    let mut decoded = match format == HEIC {
+    let mut decoded = match format == HEIF {
         true => heic::decode(bytes, pixels_max, pixels, folder)?,
         false => decode(bytes, format, pixels_max, pixels)?,
     };
     let stored_size = decoded.pixels.dimensions();
-    let may_move = matches!(purpose, Purpose::Attachment | Purpose::Emoji);
-    let animation = if may_move { animation::strip(bytes, format)? } else { None };
+    let animation = match purpose {
+        Purpose::Attachment | Purpose::Emoji => animation::strip(bytes, format)?,
+        Purpose::Avatar | Purpose::Header
+            if bytes.len() <= ANIMATED_PROFILE_BYTES_MAX && fit(stored_size, STORED_PIXELS) == stored_size =>
+        {
+            animation::strip(bytes, format).ok().flatten()
+        }
+        Purpose::Avatar | Purpose::Header | Purpose::Icon | Purpose::Thumbnail => None,
+    };
     if let Some((_, bytes)) = &animation {
         if purpose == Purpose::Emoji && bytes.len() > ANIMATED_EMOJI_BYTES_MAX {
             let max = ANIMATED_EMOJI_BYTES_MAX / 1_000;
@@ -79,7 +88,8 @@ pub(super) fn process(
             write(&picture, if purpose == Purpose::Icon { ImageFormat::Png } else { format }, &folder.join(OUTPUT))?
         }
     };
-    let preview = wants_preview.then(|| write(&small, ImageFormat::Jpeg, &folder.join(PREVIEW))).transpose()?;
+    let still = if purpose == Purpose::Header { &picture } else { &small };
+    let preview = wants_preview.then(|| write(still, ImageFormat::Jpeg, &folder.join(PREVIEW))).transpose()?;
     Ok(Processed { output, preview, blurhash: blurhash(&small), duration_ms: None })
 }
 

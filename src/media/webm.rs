@@ -16,6 +16,8 @@ const DURATION: u64 = 0x4489;
 const CODEC: u64 = 0x86;
 const WIDTH: u64 = 0xb0;
 const HEIGHT: u64 = 0xba;
+const DISPLAY_WIDTH: u64 = 0x54b0;
+const DISPLAY_HEIGHT: u64 = 0x54ba;
 /// Tags, attachments, chapters, the title and the date.
 const METADATA: [u64; 5] = [0x1254_c367, 0x1941_a469, 0x1043_a770, 0x7ba9, 0x4461];
 const VOID: u8 = 0xec;
@@ -48,6 +50,8 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
             DURATION => duration = body.first_chunk().copied().map(f64::from_be_bytes),
             WIDTH => size.0 = size.0.max(u32::try_from(integer(body)).ok()?),
             HEIGHT => size.1 = size.1.max(u32::try_from(integer(body)).ok()?),
+            DISPLAY_WIDTH => streams.aspect.0 = u32::try_from(integer(body)).unwrap_or(0),
+            DISPLAY_HEIGHT => streams.aspect.1 = u32::try_from(integer(body)).unwrap_or(0),
             CODEC => match body {
                 b"V_VP8" | b"V_VP9" | b"V_AV1" => streams.video.push(Codec::Playable),
                 [b'V', ..] => streams.video.push(Codec::Other),

@@ -62,7 +62,8 @@ impl RawMedia {
         let or = |value: Option<NonZeroU32>, default: u64| value.map_or(default, |value| value.get().into());
         MediaConfig {
             picture_bytes: or(self.picture_megabytes, 16) * 1_000_000,
-            picture_pixels: or(self.picture_megapixels, 50) * 1_000_000,
+            // Phones sold as 50 or 64 megapixels have slightly more.
+            picture_pixels: or(self.picture_megapixels, 65) * 1_000_000,
             video_bytes: or(self.video_megabytes, 100) * 1_000_000,
             quota_bytes: or(self.quota_megabytes, 5_000) * 1_000_000,
             scrub: Duration::from_secs(or(self.scrub_seconds, 14 * 24 * 3_600)),

@@ -14,7 +14,7 @@ use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use crate::convert;
 use crate::id::UserId;
 use crate::web::entities::approval::Approval;
-use crate::web::entities::attachment::original_url;
+use crate::web::entities::attachment::{original_url, preview_url};
 use crate::web::entities::content::Renderer;
 use crate::web::entities::dates::day;
 use crate::web::entities::{emoji, role};
@@ -129,6 +129,8 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");
     let uploaded = |picture: Option<&MediaFiles>| original_url(picture?, *user, base);
+    // Only an animation has a preview.
+    let still = |picture: Option<&MediaFiles>| preview_url(picture?, *user, base);
     let avatar = uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{id}.png"));
     let header = uploaded(profile.header.as_deref()).unwrap_or_else(|| format!("{base}/header.png"));
     let preferences = Preferences::of(profile);
@@ -149,10 +151,10 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "url": url,
         "uri": permanent_url(*user, base),
         "avatar": avatar,
-        "avatar_static": avatar,
+        "avatar_static": still(profile.avatar.as_deref()).as_ref().unwrap_or(&avatar),
         "avatar_description": "",
         "header": header,
-        "header_static": header,
+        "header_static": still(profile.header.as_deref()).as_ref().unwrap_or(&header),
         "header_description": "",
         "followers_count": followers,
         "following_count": following,

@@ -13,8 +13,8 @@ import { cancel, transferOf } from "./uploads.js";
 const ITEMS_MAX = 4;
 const DESCRIPTION_MAX = 1000;
 /** Naming the types makes iPhones convert HEIC to JPEG. */
-export const PICTURE_TYPES = "image/jpeg,image/png,image/gif,image/webp";
-const TYPES = `${PICTURE_TYPES},video/mp4,video/quicktime,video/webm,audio/mpeg,audio/mp4,.m4a`;
+export const PICTURE_TYPES = "image/jpeg,image/png,image/gif,image/webp,image/avif";
+const TYPES = `${PICTURE_TYPES},video/mp4,video/quicktime,video/webm,video/ogg,audio/*,.m4a,.ogg,.opus,.flac`;
 /** The progress of an attachment that the post has already. */
 const ATTACHED = new Signal({ sent: 1 });
 

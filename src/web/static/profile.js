@@ -139,7 +139,7 @@ function Head({ account, setAccount, relation, setRelation }) {
       relation?.requested_by &&
       html`<div class="request-banner"><p>@${account.acct} has requested to follow you.</p><${RequestButtons} account=${account} /></div>`
     }
-    <div class="banner">${isUploaded(account.header) && html`<img src=${account.header} alt="" />`}</div>
+    <div class="banner">${isUploaded(account.header) && html`<img src=${account.header_static} alt="" />`}</div>
     <div class="row">
       <${Avatar} of=${account} size=${88} />
       <span class="space"></span>

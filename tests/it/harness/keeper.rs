@@ -48,6 +48,13 @@ impl Up {
         Self::spawn(command, home, log)
     }
 
+    /// Starts another server, which also ends with the test.
+    pub(crate) fn other(words: &[&str], folder: &Path) -> Self {
+        let mut command = Command::new("sh");
+        command.args(["-c", SCRIPT, "sh"]).args(words).current_dir(folder);
+        Self::spawn(command, folder, folder.join("errors.log"))
+    }
+
     fn keep(words: &[&str], topology: &Path, log: PathBuf) -> Self {
         let mut command = Command::new("sh");
         command.args(["-c", SCRIPT, "sh"]).args(words).arg("--topology").arg(topology);

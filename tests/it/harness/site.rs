@@ -99,8 +99,13 @@ impl Site {
 
     /// Starts processes, and waits until they have created their keys.
     pub(crate) async fn start(&mut self, ids: &[&'static str]) {
+        self.start_with(&[GAGGLE.to_owned()], ids).await;
+    }
+
+    /// [`Self::start`] with another command line for the binary.
+    pub(crate) async fn start_with(&mut self, program: &[String], ids: &[&'static str]) {
         for id in ids {
-            let up = Up::node(&[GAGGLE.to_owned()], &self.topology(id), id, self.path(&format!("{id}.log")));
+            let up = Up::node(program, &self.topology(id), id, self.path(&format!("{id}.log")));
             self.running.insert(id, up);
         }
         for id in ids {

@@ -1,9 +1,11 @@
 //! Uploads through the API and the command line: what is stored, what is rejected, and who can fetch it.
 
 mod bucket;
+mod converted;
 mod deleted;
 mod durability;
 mod formats;
+mod nginx;
 mod posts;
 pub(crate) mod samples;
 mod site;
