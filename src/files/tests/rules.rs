@@ -17,7 +17,7 @@ use crate::time::{Hlc, Wall};
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// An upload of a new content that all hosts know and have.
-fn upload(world: &mut World) -> usize {
+pub(super) fn upload(world: &mut World) -> usize {
     let upload = world.store(&[0, 1, 2], world.uploads.len().try_into().unwrap());
     world.request(0, world.describe(upload)).unwrap();
     world.converge();
@@ -25,7 +25,7 @@ fn upload(world: &mut World) -> usize {
 }
 
 /// The uploads whose files are left after all hosts have collected.
-fn kept(world: &mut World) -> Vec<usize> {
+pub(super) fn kept(world: &mut World) -> Vec<usize> {
     world.converge();
     world.wait(2 * HOUR);
     (0..HOSTS).for_each(|host| world.collect(host));

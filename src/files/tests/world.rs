@@ -170,10 +170,19 @@ impl World {
 
     /// Sends a request of the account. Returns the id that it has if it is a post.
     pub(super) fn request_from(&mut self, source: Source, host: usize, op: Operation) -> Result<PostId, Refusal> {
+        self.send(KEY, source, host, op)
+    }
+
+    /// Sends a request of another account.
+    pub(super) fn request_as(&mut self, key: PublicKey, host: usize, op: Operation) -> Result<PostId, Refusal> {
+        self.send(key, Source::Door, host, op)
+    }
+
+    fn send(&mut self, key: PublicKey, source: Source, host: usize, op: Operation) -> Result<PostId, Refusal> {
         self.requests += 1;
-        let post = PostId { author: owner(), request: format!("r{}", self.requests).parse().unwrap() };
+        let post = PostId { author: UserId::of(&key), request: format!("r{}", self.requests).parse().unwrap() };
         let rules = AdmissionRules { source, ..AdmissionRules::default() };
-        let request = OperationRequest { key: KEY, id: post.request.clone(), op, rules, scope: Scope::All };
+        let request = OperationRequest { key, id: post.request.clone(), op, rules, scope: Scope::All };
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|_| post)
     }
