@@ -38,8 +38,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(300);
 const PAUSE_MICROS_PER_CACHED_FILE: u64 = 100;
 /// What each object adds to the pause between listings of the bucket. Providers charge for them.
 const PAUSE_MICROS_PER_OBJECT: u64 = 10_000;
-/// The longest pause between two checks that the bucket works.
-const PROBE_PAUSE_MAX: Duration = Duration::from_secs(20);
+/// The longest pause between two checks of a bucket that fails or lacks files.
+const RECHECK_PAUSE_MAX: Duration = Duration::from_secs(20);
 /// The time for a proposal's entries to reach all hosts. Without it, a busy cluster would hardly ever consent.
 const REPLICATION_PAUSE: Duration = Duration::from_millis(500);
 /// A file that has been needed for this long is reported as missing even before its repair was tried.
@@ -50,6 +50,16 @@ const SCRUB_RATE: u64 = 30;
 /// A pause that grows with a number of files.
 fn pause(least: Duration, files: u64, micros_per_file: u64) -> Duration {
     least + Duration::from_micros(files.saturating_mul(micros_per_file))
+}
+
+/// The pause after a check of the bucket. Providers charge for each, so it is short only while an alarm waits to end.
+fn bucket_pause(tick: Duration, problems: usize) -> Duration {
+    if problems == 0 { tick } else { tick.min(RECHECK_PAUSE_MAX) }
+}
+
+/// The pause of the checks that `scrub_seconds` speeds up.
+fn tick(scrub: Duration) -> Duration {
+    (scrub / 1_024).clamp(PAUSE, PAUSE_MAX)
 }
 
 impl FileServer {
@@ -86,9 +96,8 @@ impl FileServer {
         if is_needed { disk.try_maintain() } else { Ok(None) }
     }
 
-    /// The pause of the checks that `scrub_seconds` speeds up.
     fn tick(&self) -> Duration {
-        (self.files.0.config.scrub / 1_024).clamp(PAUSE, PAUSE_MAX)
+        tick(self.files.0.config.scrub)
     }
 
     /// The needed files of a shard, in one short transaction. Blocks.
@@ -162,7 +171,7 @@ impl FileServer {
                 let probe = if has_worked { bucket.probe_read().await } else { bucket.probe_write().await };
                 has_worked = probe.is_ok();
                 report::bucket(self.files.0.host, probe.err());
-                sleep(self.tick().min(PROBE_PAUSE_MAX)).await;
+                sleep(bucket_pause(self.tick(), usize::from(!has_worked))).await;
             }
         };
         let passes = async {
@@ -198,8 +207,7 @@ impl FileServer {
             }
         }
         // An alarm ends only with a pass, and the host that has the files may be starting.
-        let least = if missing > 0 { self.tick().min(PROBE_PAUSE_MAX) } else { self.tick() };
-        Ok(pause(least, survey.files, PAUSE_MICROS_PER_OBJECT))
+        Ok(pause(bucket_pause(self.tick(), missing), survey.files, PAUSE_MICROS_PER_OBJECT))
     }
 
     /// Copies the missing files to their holder, which is this host or the bucket. Reports and counts those that remain.
@@ -341,4 +349,16 @@ async fn repair(inner: &Inner, mut missing: Vec<Content>) -> (Vec<Content>, File
 async fn repair_from(storage: &Storage, peer: &Peer, content: Content) -> Result<(), FileError> {
     let received = peer.get(content, &storage.temporary(content).await?).await?;
     storage.keep(received.path(), content).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::topology::MediaConfig;
+
+    #[test]
+    fn a_bucket_is_probed_every_five_minutes_unless_it_fails() {
+        let tick = tick(MediaConfig::default().scrub);
+        assert_eq!([0, 1].map(|problems| bucket_pause(tick, problems).as_secs()), [300, 20]);
+    }
 }
