@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use super::{DAY, POST_BYTES_MAX};
-
 /// How long moderators can read the evidence of a resolved report. It leaves time for an appeal.
-pub(crate) const EVIDENCE_LIFETIME: Duration = DAY.saturating_mul(30);
-/// Bytes of the evidence of one post: the largest post, with its ids and timestamps. It still fits in an entry.
-pub(crate) const EVIDENCE_BYTES_MAX: usize = POST_BYTES_MAX + 384;
+pub(crate) const EVIDENCE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3_600);
+/// Bytes by which evidence may exceed the largest post, for its ids and timestamps. It still fits in an entry.
+pub(crate) const EVIDENCE_EXTRA_BYTES: usize = 384;

@@ -37,6 +37,7 @@ pub(crate) struct Evidence {
 impl Evidence {
     /// Whether a record may have these bytes as its value.
     pub(super) fn is_valid(bytes: &[u8]) -> bool {
-        bytes.len() <= limits::EVIDENCE_BYTES_MAX && tagged::decode_exact::<Self>(bytes).is_ok()
+        bytes.len() <= limits::POST_BYTES_MAX + limits::EVIDENCE_EXTRA_BYTES
+            && tagged::decode_exact::<Self>(bytes).is_ok()
     }
 }
