@@ -21,6 +21,10 @@ use crate::ops::error::Error;
 
 /// The default connect and TCP timeouts, and how long a statement may take before the operator is notified.
 pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How the client library says that a server has no TLS.
+const NO_TLS: &str = "does not support TLS";
+const PLAINTEXT: &str =
+    "the database connection is not encrypted: sslmode=verify-full requires TLS, and sslmode=disable accepts this";
 const DEFAULT_PORT: u16 = 5432;
 /// Where distributions put the server's socket. PostgreSQL's own default is `/tmp`.
 const SOCKET_FOLDER: &str = "/var/run/postgresql";
@@ -88,19 +92,25 @@ impl Connector {
         is_exposed.then_some("this sslmode does not verify the database's identity; sslmode=verify-full does")
     }
 
-    /// Connects to the first server that accepts. The error has the reasons of all attempts.
-    pub(super) async fn connect(&self) -> Result<Database, Error> {
+    /// Connects to the first server that accepts, with a warning if it fell back to plaintext.
+    /// The error has the reasons of all attempts.
+    pub(super) async fn connect(&self) -> Result<(Database, Option<&'static str>), Error> {
         let mut errors: Vec<Error> = Vec::new();
         for server in &self.servers {
             let attempts: &[SslMode] = match server.mode {
                 Mode::Disable => &[SslMode::Disable],
-                Mode::Allow => &[SslMode::Disable, SslMode::Prefer],
-                Mode::Prefer => &[SslMode::Prefer, SslMode::Disable],
+                Mode::Allow => &[SslMode::Disable, SslMode::Require],
+                Mode::Prefer => &[SslMode::Require, SslMode::Disable],
                 Mode::Require | Mode::VerifyCa | Mode::VerifyFull => &[SslMode::Require],
             };
             for ssl in attempts {
                 match self.attempt(server, *ssl).await {
-                    Ok(database) => return Ok(database),
+                    Ok(database) => {
+                        let is_fallback = *ssl == SslMode::Disable && server.mode != Mode::Disable;
+                        return Ok((database, is_fallback.then_some(PLAINTEXT)));
+                    }
+                    // TLS is optional in these modes, so the other attempt has the reason.
+                    Err(error) if server.mode < Mode::Require && error.message.contains(NO_TLS) => {}
                     Err(error) if errors.iter().any(|known| known.message == error.message) => {}
                     Err(error) => errors.push(error),
                 }
@@ -233,7 +243,7 @@ fn connect_error(error: &tokio_postgres::Error, passfile: Option<Error>) -> Erro
     let message = describe(error);
     // The library distinguishes these cases only by their text.
     let hint = match &message {
-        text if text.contains("does not support TLS") => "on a trusted network, add sslmode=disable to the address",
+        text if text.contains(NO_TLS) => "on a trusted network, add sslmode=disable to the address",
         text if text.contains("client certificate") => "name yours with sslcert= and sslkey=",
         text if text.contains("certificate is not for") => "use a host name that it has, or sslmode=verify-ca",
         text if text.contains("certificate") && error.code().is_none() => {

@@ -89,22 +89,25 @@ pub(crate) struct Mirror<'a> {
 impl Mirror<'_> {
     /// Runs until a fatal error. The first connection must succeed; after that, it reconnects without limit.
     pub(crate) async fn run(&self) -> Result<(), Error> {
-        let mut database = self.wait_for(self.database.connect()).await?;
+        let (mut database, mut plaintext) = self.wait_for(self.database.connect()).await?;
         self.reporter.notice("mirroring", &format!("mirroring {} into the database", self.cluster));
         if let Some(warning) = self.database.warning() {
             self.reporter.notice("unverified", warning);
         }
         loop {
+            if let Some(warning) = plaintext {
+                self.reporter.notice("plaintext", warning);
+            }
             let mut error = match self.follow(&mut database).await {
                 Ok(()) => return Ok(()),
                 Err(Interruption::Transient(error)) => describe(&error),
                 Err(Interruption::Fatal(error)) => return Err(error),
             };
-            database = loop {
+            (database, plaintext) = loop {
                 self.reporter.notice("database", &format!("{error}: retrying"));
                 tokio::time::sleep(RECONNECT_DELAY).await;
                 match self.wait_for(self.database.connect()).await {
-                    Ok(database) => break database,
+                    Ok(connected) => break connected,
                     Err(next) => error = next.message,
                 }
             };
