@@ -43,12 +43,22 @@ pub(crate) struct Summary {
     pub(crate) absent_files: u64,
     /// Media files that fewer hosts stored than the cluster asks for.
     pub(crate) under_replicated_files: u64,
-    /// Whether the cluster is too old to keep the times of posts.
-    pub(crate) lost_times: bool,
+    pub(crate) kept_times: KeptTimes,
     /// Why the last skipped line was skipped.
     pub(crate) skipped: Option<ErrorCode>,
     /// The invalid line that ended the import early. All lines before it were processed.
     pub(crate) invalid: Option<Error>,
+}
+
+/// Which lines keep their times. That depends on the cluster version.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum KeptTimes {
+    /// No response has shown it yet.
+    #[default]
+    Unknown,
+    All,
+    Posts,
+    None,
 }
 
 /// What happened to one line.
@@ -88,13 +98,12 @@ impl Importer<'_> {
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
         let mut accepted = 1;
         while is_input_open || !in_flight.is_empty() || next.is_some() {
-            let blocks =
-                |sent: &InFlight, next: &Request| sent.request.version > accepted || conflict(&sent.request, next);
+            let kept = summary.kept_times;
+            let may_wait = |sent: &Request| sent.version > accepted || (sent.dated.is_some() && kept != KeptTimes::All);
+            let blocks = |sent: &InFlight, next: &Request| may_wait(&sent.request) || conflict(&sent.request, next);
             let is_free = |next: &Request| !in_flight.iter().any(|sent| blocks(sent, next));
             if let Some((number, mut request)) = next.take_if(|(_, request)| is_free(request)) {
-                if summary.lost_times {
-                    drop_time(&mut request);
-                }
+                drop_time(&mut request, kept);
                 in_flight.push_back(self.send(number, request));
             }
             tokio::select! {
@@ -174,12 +183,19 @@ impl Importer<'_> {
         mut response: Result<Outcome, ClientError>,
         summary: &mut Summary,
     ) -> Result<(), Error> {
+        if request.dated.is_some() && response.is_ok() {
+            summary.kept_times = KeptTimes::All;
+        }
         if !matches!(response, Ok(Outcome::Imported | Outcome::UnderReplicated)) {
-            // An older cluster rejects a post with its time.
+            // An older cluster rejects a line with its time.
+            let fewer = if request.dated.is_some() { KeptTimes::Posts } else { KeptTimes::None };
             let is_undated = matches!(&response, Err(ClientError::Refused(error)) if error.code.may_need_upgrade())
-                && drop_time(&mut request);
+                && summary.kept_times != KeptTimes::All
+                && drop_time(&mut request, fewer);
             response = self.send(number, request).response.await?;
-            summary.lost_times |= is_undated && response.is_ok();
+            if is_undated && response.is_ok() {
+                summary.kept_times = fewer;
+            }
         }
         match response {
             Ok(Outcome::Imported) => summary.imported += 1,
@@ -199,9 +215,13 @@ impl Importer<'_> {
     }
 }
 
-/// Removes the original time of a post. Returns whether the request had one.
-fn drop_time(request: &mut Request) -> bool {
-    if let Operation::Post(post) = &mut request.op { post.created.take().is_some() } else { false }
+/// Removes a request's original time, unless it is among those that are kept. Returns whether it removed one.
+fn drop_time(request: &mut Request, kept: KeptTimes) -> bool {
+    match (kept, &mut request.op) {
+        (KeptTimes::Unknown | KeptTimes::All, _) => false,
+        (KeptTimes::None, Operation::Post(post)) => post.created.take().is_some(),
+        (KeptTimes::Posts | KeptTimes::None, _) => request.dated.take().is_some(),
+    }
 }
 
 /// Whether the result depends on the order of two requests.
@@ -241,8 +261,9 @@ async fn first_response(in_flight: &mut VecDeque<InFlight>) -> Result<Result<Out
 async fn write(client: Client, request: Request, hosts: u32) -> Result<Outcome, ClientError> {
     let has_no_effect = |code| matches!(code, ErrorCode::AlreadyJoined | ErrorCode::NotJoined | ErrorCode::UnknownPost);
     let mut upgrade_retries = 0;
+    let op = request.dated.map_or(request.op, |dated| Operation::Dated(dated.into()));
     loop {
-        match client.import(request.id.clone(), request.op.clone()).await {
+        match client.import(request.id.clone(), op.clone()).await {
             Ok(written) if written.lacks_copies(hosts) => return Ok(Outcome::UnderReplicated),
             Ok(_) => return Ok(Outcome::Imported),
             Err(ClientError::Refused(error)) if has_no_effect(error.code) => return Ok(Outcome::Unchanged),
@@ -268,7 +289,7 @@ mod tests {
     fn a_follow_keeps_its_order_with_the_lock_and_the_approvals_of_its_target() {
         let [ann, bob, cat] = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
         let name = |key| name_by_id(UserId::of(&key));
-        let by = |key, op| Request { key: Some(key), id: "a".parse().unwrap(), op, version: 2 };
+        let by = |key, op| Request { key: Some(key), id: "a".parse().unwrap(), op, dated: None, version: 2 };
         let (follows_ann, follows_cat) = (by(bob, Operation::follow(name(ann))), by(bob, Operation::follow(name(cat))));
         for op in [Operation::set_own(Collection::Locked, Value::On), Operation::approve_follower(name(bob))] {
             let decision = by(ann, op);

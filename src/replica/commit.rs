@@ -106,7 +106,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
         if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
             let hlc = self.meta.hlc.tick_at(self.wall, id.origin);
-            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload };
+            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
             self.create(entry).map_err(|error| error.to_string())?;
         }
         Ok(())
@@ -119,7 +119,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         self.rows.put(Table::Log, &keys::log(entry.id), bytes);
         self.sums.add(&mut self.rows, entry.id, bytes);
         merge::apply(&mut self.rows, &mut self.meta.trim, entry);
-        self.raise_version(entry.payload.since());
+        self.raise_version(entry::since(entry));
         self.meta.vector.raise(origin, seq);
         self.meta.hlc = self.meta.hlc.max(entry.hlc);
     }

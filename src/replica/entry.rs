@@ -8,7 +8,7 @@ use crate::convert;
 use crate::id::{EntryId, RequestId, Seq, UserId, VersionVector};
 use crate::limits;
 use crate::replica::keys::Timestamp;
-use crate::replica::payload::{Carrier, Payload};
+use crate::replica::payload::{Action, Carrier, Payload};
 use crate::time::Hlc;
 
 /// One write, as the primary of its origin committed it.
@@ -28,6 +28,9 @@ pub struct Entry<P> {
     pub after: VersionVector,
     /// What it does.
     pub payload: P,
+    /// The earlier timestamp of its effect, if an import kept that. In the entry's bytes it follows the other fields.
+    #[serde(skip)]
+    pub(crate) backdated: Option<Hlc>,
 }
 
 /// The highest timestamp that an entry may carry (in the year 2112). Above it, timestamps could overflow.
@@ -51,6 +54,22 @@ impl<P> Entry<P> {
     }
 }
 
+/// The timestamp of an entry's effect, if that is earlier than its own.
+pub(crate) fn backdated<P: Payload>(entry: &Entry<P>) -> Option<Hlc> {
+    entry.backdated.or_else(|| entry.payload.backdated())
+}
+
+/// The cluster version since which every process understands an entry.
+pub(crate) fn since<P: Payload>(entry: &Entry<P>) -> u16 {
+    entry.payload.since().max(entry.backdated.map_or(0, |_| limits::VERSION_9))
+}
+
+/// Decodes an entry without validating it. This is enough for the host's own log.
+pub(crate) fn parse<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, String> {
+    let (entry, rest) = postcard::take_from_bytes::<Entry<P>>(bytes).map_err(|error| error.to_string())?;
+    Ok(Entry { backdated: (!rest.is_empty()).then(|| convert::decode(rest)).transpose()?, ..entry })
+}
+
 fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
     if bytes.len() <= limits::ENTRY_BYTES_MAX { Ok(()) } else { Err(EntryError::TooLong(bytes.len())) }
 }
@@ -58,7 +77,7 @@ fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
 /// Decodes an entry, and rejects bytes that [`encode`] would not have written.
 pub(crate) fn decode<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, EntryError> {
     check_length(bytes)?;
-    let entry = convert::decode(bytes).map_err(EntryError::Malformed)?;
+    let entry = parse(bytes).map_err(EntryError::Malformed)?;
     if encode(&entry)? != bytes {
         return Err(EntryError::Malformed("not in canonical form".into()));
     }
@@ -74,7 +93,15 @@ pub(crate) fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError
         return Err(EntryError::Malformed("a timestamp beyond the maximum".into()));
     }
     entry.payload.check(entry.user, entry.hlc).map_err(|reason| EntryError::Malformed(reason.into()))?;
-    let bytes = convert::encode(entry);
+    let mut bytes = convert::encode(entry);
+    if let Some(at) = entry.backdated {
+        // An expiring effect has its time in its payload, and a trim has no effect of its own.
+        let is_datable = entry.payload.kind() != P::EXPIRING && !matches!(entry.payload.action(), Action::Trim(_));
+        if !is_datable || at == Hlc::ZERO || at >= entry.hlc {
+            return Err(EntryError::Malformed("an original timestamp that it cannot have".into()));
+        }
+        bytes.extend(convert::encode(&at));
+    }
     check_length(&bytes)?;
     Ok(bytes)
 }
@@ -88,6 +115,6 @@ pub(crate) fn content<P: Payload>(payload: &P) -> [u8; 8] {
 
 /// An entry as the carrier of its request.
 pub(crate) fn carrier<P: Payload>(entry: &Entry<P>) -> Carrier {
-    let hlc = entry.payload.backdated().unwrap_or(entry.hlc);
-    Carrier { hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload) }
+    let (hlc, is_backdated) = (backdated(entry).unwrap_or(entry.hlc), entry.backdated.is_some());
+    Carrier { hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload), is_backdated }
 }

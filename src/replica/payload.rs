@@ -110,13 +110,35 @@ pub(crate) type Known<'a, P> = (&'a [Carrier], &'a [KnownRevision<<P as Payload>
 
 /// An entry that carries a request. Carriers sort by timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "StoredCarrier", into = "StoredCarrier")]
 pub(crate) struct Carrier {
-    /// The timestamp of the entry, unless its payload is [backdated](Payload::backdated).
+    /// The timestamp of the entry, unless it is [backdated](super::entry::backdated).
     pub(crate) hlc: Hlc,
     pub(crate) origin: Origin,
     pub(crate) seq: Seq,
     /// A hash of the payload. It distinguishes a retry from an id that is reused for something else.
     pub(crate) content: [u8; 8],
+    /// Whether the entry itself, as opposed to its payload, has an original timestamp.
+    pub(crate) is_backdated: bool,
+}
+
+/// The released layout of a carrier. It has no spare field, so [`BACKDATED`] is a bit of the sequence number.
+#[derive(Serialize, Deserialize)]
+struct StoredCarrier(Hlc, Origin, u64, [u8; 8]);
+
+/// A bit that no log is long enough to set.
+const BACKDATED: u64 = 1 << 63;
+
+impl From<StoredCarrier> for Carrier {
+    fn from(StoredCarrier(hlc, origin, seq, content): StoredCarrier) -> Self {
+        Self { hlc, origin, seq: Seq(seq & !BACKDATED), content, is_backdated: seq & BACKDATED != 0 }
+    }
+}
+
+impl From<Carrier> for StoredCarrier {
+    fn from(Carrier { hlc, origin, seq, content, is_backdated }: Carrier) -> Self {
+        Self(hlc, origin, if is_backdated { seq.0 | BACKDATED } else { seq.0 }, content)
+    }
 }
 
 impl Carrier {

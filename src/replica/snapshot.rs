@@ -125,7 +125,10 @@ pub(crate) fn merge_chunk<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta, 
     meta.hlc = meta.hlc.max(chunk.trim);
     for KnownRequest { user, request, row } in chunk.requests {
         let revisions = row.revisions.iter().map(|revision| &revision.entry);
-        meta.hlc = row.entries.iter().chain(revisions).map(|entry| entry.hlc).fold(meta.hlc, Hlc::max);
+        for entry in row.entries.iter().chain(revisions) {
+            meta.hlc = meta.hlc.max(entry.hlc);
+            meta.version = meta.version.max(if entry.is_backdated { limits::VERSION_9 } else { 0 });
+        }
         meta.version = meta.version.max(row.payload.as_ref().map_or(0, P::since));
         merge::merge(rows, meta.trim, user, &request, row);
     }

@@ -29,7 +29,7 @@ use crate::social::model::references;
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
-use crate::social::{graph, moderation, records, scheduled};
+use crate::social::{dated, graph, moderation, records, scheduled};
 use crate::time::{Hlc, Wall, micros};
 
 /// A write request, before it has a place in any log.
@@ -94,6 +94,10 @@ pub(crate) fn admit(
     request: &OperationRequest,
 ) -> Result<Admitted, Refusal> {
     let is_import = request.rules.source == Source::Import;
+    let dated = if let Operation::Dated(dated) = &request.op { Some(&**dated) } else { None };
+    if dated.is_some() && host.version < limits::VERSION_9 {
+        return Err(needs_upgrade());
+    }
     let request = if is_import { Cow::Owned(with_local_ids(rows, request.clone())) } else { Cow::Borrowed(request) };
     let OperationRequest { key, id, op, rules, scope } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
@@ -112,9 +116,11 @@ pub(crate) fn admit(
     let caller = caller(cx, op)?;
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
-        Operation::Register(_) | Operation::Post(_) | Operation::Record(_) | Operation::Revision(_) => {
-            (caller, id.clone())
-        }
+        Operation::Register(_)
+        | Operation::Post(_)
+        | Operation::Record(_)
+        | Operation::Revision(_)
+        | Operation::Dated(_) => (caller, id.clone()),
     };
     if let Some(accepted) = done_before(cx, op) {
         return Ok(Admitted::Known(accepted));
@@ -129,7 +135,9 @@ pub(crate) fn admit(
         return Err(devices::not_registered());
     }
     let hlc = host.hlc.tick_at(host.wall, host.next.origin);
-    let payload = placed(cx, op, NextEntry { hlc, origin: host.next.origin, trim: host.trim })?;
+    let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
+    let payload = dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
+    let backdated = dated.and_then(|dated| dated::place(cx, dated, next, &payload));
     if rules.in_debt.contains(&caller) && !op.revokes() {
         let message =
             "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
@@ -140,7 +148,7 @@ pub(crate) fn admit(
         return Err(needs_upgrade());
     }
     let after = VersionVector::new();
-    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload };
+    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 
@@ -170,7 +178,7 @@ fn needs_account(op: &Operation, source: Source) -> bool {
     match op {
         Operation::Register(_) => false,
         Operation::Record(record) => records::needs_account(record, source),
-        Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) => true,
+        Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => true,
     }
 }
 
@@ -196,6 +204,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
         Operation::Record(record) => records::admit(cx, record).map(Payload::Record),
         Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
+        Operation::Dated(_) => Err(Refusal::new(ErrorCode::NotOperator, "only an import can set the time of a write")),
     }
 }
 
@@ -206,7 +215,7 @@ fn done_before(cx: Context<'_>, op: &Operation) -> Option<Accepted> {
         Operation::Revision(revision) => {
             (revise::done_before(cx, revision).map(|entry| (entry.id(), entry.hlc))?, revision.post.request.to_string())
         }
-        Operation::Post(_) | Operation::Record(_) | Operation::RemoveFollower(_) => return None,
+        Operation::Post(_) | Operation::Record(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return None,
     };
     Some(Accepted { entry, hlc, user: cx.user, name })
 }
@@ -234,6 +243,7 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
         }
         Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
         Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
+        Operation::Dated(_) => Vec::new(),
     };
     let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
     let may_differ = cx.is_import() && (is_quote || referenced_post(&mut op.clone()).is_some());
@@ -263,12 +273,15 @@ fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
         Operation::Post(post) => post.reply_to.as_mut(),
         Operation::Revision(revision) => Some(&mut revision.post),
         Operation::Record(Record { key: RecordKey::Post(post), .. }) => Some(post),
-        Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) => None,
+        Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
     }
 }
 
-/// An imported request with the ids that it and its posts have in this cluster.
+/// An imported request without its time, and with the ids that it and its posts have in this cluster.
 fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRequest {
+    if let Operation::Dated(dated) = &request.op {
+        request.op = dated.undated();
+    }
     let local =
         |user, id: &RequestId| request_age::imported(id, |id| RequestRow::<Payload>::get(rows, user, id).is_some());
     let localize = |post: &mut PostId| post.request = local(post.author, &post.request);
@@ -279,6 +292,8 @@ fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRe
         localize(quoted);
     } else if let Operation::Record(record) = &mut request.op {
         references::change_posts(record.collection, &mut record.value, localize);
+    } else if let Operation::Revision(revision) = &mut request.op {
+        revision.change.parent.iter_mut().for_each(localize);
     }
     // A revision is removed with its post, whatever its own id is.
     if !matches!(request.op, Operation::Revision(_)) {

@@ -17,6 +17,7 @@ pub(crate) mod auth;
 pub(crate) mod cache;
 pub(crate) mod context;
 mod conversations;
+mod dated;
 pub(crate) mod evidence;
 mod export;
 mod graph;

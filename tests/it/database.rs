@@ -127,6 +127,16 @@ async fn a_mirror_connects_when_psql_does() {
     chains(&setup).await;
     setup.serve("own.crt", "own.key", "").await;
     setup.check(&[("user=plain", ""), ("user=plain sslmode=require", "does not support TLS")]).await;
+    warns_of_plaintext(&setup).await;
+}
+
+async fn warns_of_plaintext(setup: &Setup) {
+    let address = format!("postgres://plain@localhost:{}/postgres?sslmode=prefer", setup.port());
+    let mut child = setup.cluster.program(GAGGLE).args(["mirror", &address]).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    let warned = async { while !lines.next_line().await.unwrap().unwrap().contains("is not encrypted") {} };
+    assert!(timeout(PATIENCE, warned).await.is_ok());
+    child.kill().await.unwrap();
 }
 
 async fn modes(setup: &Setup) {

@@ -29,6 +29,7 @@ mod gateway_status;
 mod greeter;
 mod harness;
 mod hosts;
+mod import_times;
 mod inputs;
 mod intruders;
 mod kills;

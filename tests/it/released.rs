@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::harness::app::text;
 use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
+use crate::import_times::events;
 use crate::media::download;
 
 const PASSWORD: &str = "correct horse battery";
@@ -143,9 +144,8 @@ async fn an_early_backup_is_migrated() {
     check_early(&cluster, &early_posts()[..2]).await;
 }
 
-/// Checks what the scenario `version-3` wrote, as far as an export contains it. `first` are the kinds of bob's first
-/// notifications.
-async fn check_content(cluster: &Cluster, first: [&str; 2]) {
+/// Checks what the scenario `version-3` wrote, as far as an export contains it.
+async fn check_content(cluster: &Cluster) {
     login(cluster, &["eve", "bob", "ann"]).await;
     let keys = ["id", "author", "text", "reply_to", "likes", "boosts", "replies", "warning"];
     let home = json!([
@@ -160,7 +160,7 @@ async fn check_content(cluster: &Cluster, first: [&str; 2]) {
     assert_eq!(lists, json!([[["ann", "bob", "dan", "eve"], ["bob"], ["bob"], ["eve"]]]));
     assert_eq!(read(cluster, "profile", &["display_name", "about"]).await, json!([["Ann B.", "I like geese"]]));
     let notifications = read(cluster, "notifications --all --as bob", &["kind", "by"]).await;
-    let expected = json!([[first[0], "ann"], [first[1], "ann"], ["like", "ann"], ["boost", "ann"]]);
+    let expected = json!([["join", "ann"], ["reply", "ann"], ["like", "ann"], ["boost", "ann"]]);
     assert_eq!(notifications, expected);
     assert_eq!(read(cluster, "suspend", &["name"]).await, json!([["sam"]]));
     assert!(login_with(cluster, "home", "sam", "sam").await.err.contains(r#""error":"suspended""#));
@@ -201,7 +201,7 @@ async fn check_release_times(cluster: &Cluster) {
 async fn a_data_folder_of_the_release_opens_whole() {
     let mut cluster = unpack("host-2f6f3f83.txt");
     start(&mut cluster).await;
-    check_content(&cluster, ["join", "reply"]).await;
+    check_content(&cluster).await;
     check_release_times(&cluster).await;
     check_credentials(&cluster).await;
 }
@@ -211,28 +211,39 @@ async fn a_backup_of_the_release_is_restored_whole() {
     let mut cluster = without_store(unpack("host-2f6f3f83.txt"));
     restore(&cluster).await;
     start(&mut cluster).await;
-    check_content(&cluster, ["join", "reply"]).await;
+    check_content(&cluster).await;
     check_release_times(&cluster).await;
     check_credentials(&cluster).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_export_of_the_release_is_imported_whole() {
-    let mut cluster = without_store(unpack("host-2f6f3f83.txt"));
+/// Imports a fixture's export, and checks that a new export has the same events at the same times.
+async fn import_whole(fixture: &str) -> Cluster {
+    let mut cluster = without_store(unpack(fixture));
     start(&mut cluster).await;
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
-    // The reply keeps its time, and the follow gets that of the import.
-    check_content(&cluster, ["reply", "join"]).await;
-    let times = json!([["2026-12-27T09:46:36.184399Z"], ["2026-12-27T09:46:36.525092Z"]]);
-    assert_eq!(read(&cluster, "timeline --user bob", &["at"]).await, times);
+    let recorded = fs::read_to_string(cluster.path("export.jsonl")).unwrap();
+    assert_eq!(events(&cluster.gaggle(&["export"]).await.out), events(&recorded));
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_the_release_is_imported_whole() {
+    let cluster = import_whole("host-2f6f3f83.txt").await;
+    check_content(&cluster).await;
+    check_release_times(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_the_second_release_is_imported_whole() {
+    check_content(&import_whole("host-c640e3dc.txt").await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_data_folder_of_the_second_release_opens_whole() {
     let mut cluster = unpack("host-c640e3dc.txt");
     start(&mut cluster).await;
-    check_content(&cluster, ["join", "reply"]).await;
+    check_content(&cluster).await;
     check_credentials(&cluster).await;
 }
 
@@ -241,7 +252,7 @@ async fn a_backup_of_the_second_release_is_restored_whole() {
     let mut cluster = without_store(unpack("host-c640e3dc.txt"));
     restore(&cluster).await;
     start(&mut cluster).await;
-    check_content(&cluster, ["join", "reply"]).await;
+    check_content(&cluster).await;
     check_credentials(&cluster).await;
 }
 

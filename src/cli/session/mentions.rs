@@ -9,7 +9,7 @@ pub(super) fn shorten(op: &mut Operation, bases: &[String]) {
     let text = match op {
         Operation::Post(post) => Some(&mut post.text),
         Operation::Revision(revision) => revision.change.text.as_mut(),
-        Operation::Register(_) | Operation::Record(_) | Operation::RemoveFollower(_) => None,
+        Operation::Register(_) | Operation::Record(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
     };
     let names = || bases.iter().filter_map(|base| Some(base.split_once("://")?.1));
     let without_port = names().filter_map(|name| Some(name.rsplit_once(':')?.0));

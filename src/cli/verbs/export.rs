@@ -46,7 +46,7 @@ impl Verb for Export {
         as_operator(context, async |session| {
             let mut exporter =
                 Exporter::new(session.client(), scope, since.unwrap_or_default(), until, &context.output);
-            let mut unsaved = 0_u64;
+            let (mut unsaved, mut private) = (0_u64, 0);
             while let Some(page) = exporter.next_page().await? {
                 // Before the lines, so that an import at the other end of a pipe finds the files.
                 for file in page.lines.iter().flat_map(|line| &line.files) {
@@ -61,6 +61,11 @@ impl Verb for Export {
                     unsaved += 1;
                 }
                 print(context.output, &page.lines)?;
+                private += page.lines.iter().filter(|line| line.is_private_post()).count();
+                // With --follow there is no end to wait for.
+                if private > 0 && exporter.has_caught_up() {
+                    report_private(context.output, std::mem::take(&mut private));
+                }
             }
             if media.is_some() && unsaved > 0 {
                 let hint = "export again when `gaggle status` reports healthy";
@@ -69,6 +74,12 @@ impl Verb for Export {
             Ok(())
         })
     }
+}
+
+fn report_private(output: Output, count: usize) {
+    let posts = if count == 1 { "post" } else { "posts" };
+    let message = format!("exported {count} private or direct {posts}; --no-private-posts leaves such posts out");
+    output.notice("private-posts", &message);
 }
 
 /// Blocks while it prints, so that a signal cannot cut off the last line, whose cursor is needed to resume.

@@ -14,7 +14,7 @@ use crate::cli::input;
 use crate::cli::output::{Output, read_or_not};
 use crate::cli::runner::{Verb, as_operator, as_person};
 use crate::client::v2::Visibility;
-use crate::ops::import::{Importer, Summary};
+use crate::ops::import::{Importer, KeptTimes, Summary};
 
 /// Import your Mastodon or Twitter archive, a CSV list, or a cluster's export
 #[derive(Debug, Args)]
@@ -83,11 +83,14 @@ fn print(output: Output, summary: &Summary) -> Result<(), Failure> {
         let next = "export them with --media FOLDER, and import again with the same option";
         output.notice("missing-media", &format!("{absent_files} media files were not imported: {next}"));
     }
-    if summary.lost_times {
-        output.notice(
-            "times-not-kept",
-            "the posts have the time of the import, because some processes run an older release",
-        );
+    let undated = match summary.kept_times {
+        KeptTimes::Unknown | KeptTimes::All => None,
+        KeptTimes::Posts => Some("all lines but the posts"),
+        KeptTimes::None => Some("the posts and all other lines"),
+    };
+    if let Some(lines) = undated {
+        let message = format!("{lines} have the time of the import, because some processes run an older release");
+        output.notice("times-not-kept", &message);
     }
     let next = "keep the file, and import it again when `gaggle status` reports healthy";
     if *under_replicated_files > 0 {

@@ -53,6 +53,8 @@ pub use crate::social::model::account::{Device, FollowState, Profile, Relationsh
 pub use crate::social::model::attachment::Attachment;
 pub(crate) use crate::social::model::attachment::Processing;
 pub use crate::social::model::collection::Collection;
+pub use crate::social::model::dated::Dated;
+pub(crate) use crate::social::model::dated::DatedWrite;
 pub use crate::social::model::export::{ExportCursor, ExportItem};
 pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use crate::social::model::operation::Operation;

@@ -13,7 +13,7 @@ use crate::client::v2::{
     Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostExtension, PostId,
     Presentation, Record, RecordKey, Revision, Value, Visibility,
 };
-use crate::client::v2::{Poll, QuotePolicy};
+use crate::client::v2::{Dated, DatedWrite, Poll, QuotePolicy};
 use crate::convert;
 use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 use crate::limits;
@@ -37,7 +37,7 @@ pub(crate) struct Line {
     v: u8,
     /// The idempotency key.
     id: RequestId,
-    /// The time of the event. An import preserves that of a post.
+    /// The time of the event, which an import keeps.
     #[serde(default)]
     pub(crate) at: String,
     /// The acting account, or `None` for an action by operators.
@@ -105,7 +105,12 @@ pub(crate) enum Event {
         poll: Option<Box<Poll>>,
     },
     /// The author deleted a post.
-    Delete { post: String },
+    Delete {
+        post: String,
+        /// What the post replied to.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reply_to: Option<String>,
+    },
     /// A record changed. Its subject is another account, a post, a hashtag, an id or, if none is given, the acting account.
     Set {
         setting: Collection,
@@ -169,6 +174,8 @@ pub(crate) struct Request {
     pub(crate) key: Option<PublicKey>,
     pub(crate) id: RequestId,
     pub(crate) op: Operation,
+    /// The write with its time, which replaces `op` if the cluster accepts it. A post has its time in `op`.
+    pub(crate) dated: Option<Dated>,
     /// The lowest line version whose cluster accepts the write.
     pub(crate) version: u8,
 }
@@ -180,7 +187,7 @@ impl Request {
             Operation::Post(post) => post.attachments.clone(),
             Operation::Revision(revision) => revision.change.attachments.clone(),
             Operation::Record(record) => record.attachment().map(|attachment| vec![attachment]),
-            Operation::Register(_) | Operation::RemoveFollower(_) => None,
+            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
         };
         attachments.iter().flatten().flat_map(|attachment| attachment.files.iter()).cloned().collect()
     }
@@ -249,7 +256,9 @@ impl Line {
                 attachments: attachment_values(attachments.as_deref()),
                 poll: poll.clone(),
             },
-            Payload::Revision(Revision { post, .. }) => Event::Delete { post: post_text(post) },
+            Payload::Revision(Revision { post, change }) => {
+                Event::Delete { post: post_text(post), reply_to: change.parent.as_ref().map(post_text) }
+            }
             Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) => return None,
         };
@@ -296,8 +305,30 @@ impl Line {
         }
     }
 
+    /// Whether it creates a followers-only or direct post.
+    pub(crate) fn is_private_post(&self) -> bool {
+        matches!(self.event, Event::Post { .. }) && self.visibility.is_some_and(Visibility::is_restricted)
+    }
+
     /// Converts the line to the write that imports it.
     pub(crate) fn request(self) -> Result<Request, String> {
+        let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
+        let parent = if let Event::Delete { reply_to, .. } = &self.event { reply_to.as_deref() } else { None };
+        let (parent, request) = (parent.map(parse_post).transpose()?, self.undated_request()?);
+        let write = match &request.op {
+            Operation::Register(login) => DatedWrite::Register(login.clone()),
+            Operation::Record(record) => DatedWrite::Record(record.clone()),
+            // A tombstone has no audience, so it would reveal that a restricted post existed.
+            Operation::Revision(Revision { post, change }) if change.is_delete() && is_public => {
+                DatedWrite::Tombstone(Revision { post: post.clone(), change: Change { parent, ..Change::default() } })
+            }
+            Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),
+            Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return Ok(request),
+        };
+        Ok(Request { dated: at.map(|at| Dated { at, write }), ..request })
+    }
+
+    fn undated_request(self) -> Result<Request, String> {
         let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
         let op = match self.event {
             Event::Person { registered } => Operation::register(registered),
@@ -338,7 +369,7 @@ impl Line {
                 };
                 Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
-            Event::Delete { post } => Operation::delete(parse_post(&post)?),
+            Event::Delete { post, .. } => Operation::delete(parse_post(&post)?),
             Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
                 Operation::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
             }
@@ -357,7 +388,7 @@ impl Line {
             }
         };
         let version = if matches!(op, Operation::Post(NewPost { created: Some(_), .. })) { VERSION_4 } else { self.v };
-        Ok(Request { key, id: self.id, op, version })
+        Ok(Request { key, id: self.id, op, dated: None, version })
     }
 }
 

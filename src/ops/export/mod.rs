@@ -55,6 +55,11 @@ impl<'a> Exporter<'a> {
         Self { client, reporter, scope, until, cursor, has_caught_up: false }
     }
 
+    /// Whether the last page reached the end of what the cluster held.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.has_caught_up
+    }
+
     /// The next page, which may be empty, or `None` at the end.
     pub(crate) async fn next_page(&mut self) -> Result<Option<Page>, Error> {
         if self.has_caught_up && self.until == Until::CaughtUp {

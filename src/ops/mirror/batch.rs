@@ -39,7 +39,7 @@ impl Batch {
                         *last = (text.to_string(), at);
                     }
                 }
-                Event::Delete { post } => drop(batch.deletes.insert(post)),
+                Event::Delete { post, .. } => drop(batch.deletes.insert(post)),
                 Event::Set { setting, person, post, tag, value, .. }
                     if setting.is_public() && !setting.holds_media() =>
                 {

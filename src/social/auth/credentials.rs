@@ -170,7 +170,7 @@ impl Operation {
                 factors(text.as_str()).1.map(second_factor_id)
             }
             Self::Register(Login { invite, .. }) => invite.as_ref().map(|text| invite_id(invite_key(text.as_str()))),
-            Self::Record(_) | Self::Post(_) | Self::Revision(_) | Self::RemoveFollower(_) => None,
+            Self::Record(_) | Self::Post(_) | Self::Revision(_) | Self::RemoveFollower(_) | Self::Dated(_) => None,
         }
     }
 

@@ -11,7 +11,6 @@ use crate::id::{RequestId, UserId, VersionVector};
 use crate::limits;
 use crate::replica::entry;
 use crate::replica::log::{self, LogReader};
-use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
 use crate::social::model::collection::Collection;
@@ -130,6 +129,8 @@ impl Page<'_> {
         }
         if let Payload::Post(post) = &mut payload {
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
+        } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
+            change.parent.take_if(|id| posts::request(view.rows, id).is_none() || !self.viewer.may_know_post(id));
         }
         // A post that retention has forgotten may have been restricted.
         if let Payload::Record(Record { key: RecordKey::Post(post), value: Value::On, .. }) = &payload
@@ -186,7 +187,7 @@ impl Page<'_> {
             cursor.held.raise(record.id.origin, record.id.seq);
             if let Some(entry) = new {
                 self.push(
-                    entry.payload.backdated().unwrap_or(entry.hlc),
+                    entry::backdated(&entry).unwrap_or(entry.hlc),
                     entry.user,
                     (entry.request, entry.payload),
                     cursor,

@@ -2,7 +2,7 @@
 
 use super::embeds;
 use super::push;
-use crate::replica::payload::Payload as _;
+use crate::replica::entry::backdated;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::Entry;
 use crate::social::tables::view::View;
@@ -10,8 +10,8 @@ use crate::social::tables::view::View;
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let mut jobs = embeds::jobs(view, entry);
-    if entry.payload.backdated().is_some() {
-        // An imported post is not news, but its poll must end.
+    if backdated(entry).is_some() {
+        // An imported write is not news, but a poll must end.
         jobs.retain(|job| matches!(job.task, Task::EndPoll(..)));
     } else {
         jobs.extend(push::jobs(view, entry));

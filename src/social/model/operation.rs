@@ -4,6 +4,7 @@ use minicbor::{Decode, Encode};
 
 use super::account::Login;
 use super::collection::{Collection, Marker, PostingDefaults};
+use super::dated::{Dated, DatedWrite};
 use super::files::MediaId;
 use super::poll::{Poll, Vote};
 use super::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
@@ -32,6 +33,9 @@ pub enum Operation {
     /// Removes a follower of the caller, or rejects a follow request.
     #[n(4)]
     RemoveFollower(#[n(0)] String),
+    /// Another write with its original time. Only an import may send it.
+    #[n(20)]
+    Dated(#[n(0)] Box<Dated>),
 }
 
 impl Operation {
@@ -141,6 +145,9 @@ impl Operation {
     ///
     /// A registration waits for every reachable host, so that only a partition can give a name to two accounts.
     pub fn ack_level(&self, requested: AckLevel) -> AckLevel {
+        if let Self::Dated(dated) = self {
+            return dated.undated().ack_level(requested);
+        }
         if matches!(self, Self::Register(_)) { AckLevel::All } else { requested }
     }
 
@@ -166,7 +173,19 @@ impl Operation {
                     || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
             }
             Self::RemoveFollower(_) => true,
+            Self::Dated(dated) => dated.undated().frees_space(),
             Self::Register(_) | Self::Post(_) => false,
+        }
+    }
+}
+
+impl Dated {
+    /// The same write without its time.
+    pub(crate) fn undated(&self) -> Operation {
+        match self.write.clone() {
+            DatedWrite::Register(login) => Operation::Register(login),
+            DatedWrite::Record(record) => Operation::Record(record),
+            DatedWrite::Revision(revision) | DatedWrite::Tombstone(revision) => Operation::Revision(revision),
         }
     }
 }

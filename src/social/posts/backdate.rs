@@ -9,16 +9,17 @@ use crate::error::Refusal;
 use crate::id::Origin;
 use crate::replica::keys;
 use crate::replica::payload::Carrier;
-use crate::replica::rows::Rows;
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::post::Post;
+use crate::social::tables::backdated;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
 use crate::time::{Hlc, Wall};
 
 /// The start of 1990. The API takes much smaller ids for dates in Mastodon's format.
 const EARLIEST: Hlc = Hlc::at(Wall(631_152_000_000_000));
-/// The timestamps that are tried for one original time.
+/// The microseconds that are tried for one original time.
 const ATTEMPTS_MAX: usize = 256;
 
 /// The entry that a post is about to become.
@@ -48,15 +49,25 @@ pub(crate) fn place(cx: Context<'_>, entry: NextEntry, post: &mut Post) -> Resul
     Ok(())
 }
 
-fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> Result<Hlc, &'static str> {
-    let next = |hlc: &Hlc| Some(hlc.tick_at(time, entry.origin));
-    let is_free = |hlc: &Hlc| {
-        [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place).all(|(table, list)| {
-            let prefix = [&list[..], &keys::timestamp_of(*hlc)].concat();
-            !rows.has_any(table, &prefix, &keys::end(&prefix))
-        })
+/// An unused timestamp for an original time. Writes of one microsecond keep the order in which they are imported.
+pub(crate) fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> Result<Hlc, &'static str> {
+    let lists =
+        [Source::POSTS.place(), Source::all(Topic::Boosts).place(), (Table::Topics, backdated::PREFIX.to_vec())];
+    // The last timestamp in use from this one to the end of its microsecond.
+    let last_used = |hlc: Hlc| {
+        let (end, mut last) = (Hlc(Hlc::at(hlc.wall()).0.saturating_add(Hlc::at(Wall(1)).0)), None);
+        for (table, list) in &lists {
+            let [from, to] = [hlc, end].map(|bound| [&list[..], &keys::timestamp_of(bound)].concat());
+            rows.descend(*table, &from, &to, &mut |key, _| {
+                last = last.max(key.get(list.len()..list.len() + keys::TIMESTAMP).and_then(keys::parse_timestamp));
+                Walk::Stop
+            });
+        }
+        last.map(|at| at.hlc)
     };
-    match successors(next(&Hlc::ZERO), next).take(ATTEMPTS_MAX).find(is_free) {
+    let after = |hlc: Hlc| hlc.tick_at(time, entry.origin);
+    let attempts = successors(Some(after(Hlc::ZERO)), |hlc| last_used(*hlc).map(after)).take(ATTEMPTS_MAX + 1);
+    match attempts.enumerate().last().and_then(|(attempt, hlc)| (attempt < ATTEMPTS_MAX).then_some(hlc)) {
         None => Err("too many posts have exactly its date"),
         Some(hlc) if hlc < EARLIEST => Err("its date is before 1990"),
         Some(hlc) if hlc >= entry.hlc => Err("its date is in the future"),

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::subscribers::Subscribers;
 use crate::id::{EntryId, Seq, UserId, VersionVector};
+use crate::replica::entry;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::log::{self, LogReader};
 use crate::replica::requests::RequestRow;
@@ -40,7 +41,7 @@ impl<'a> Entries<'a> {
 
     pub(super) fn next(&mut self) -> Option<Entry> {
         match self {
-            Self::Log(reader) => reader.find_map(|record| postcard::from_bytes(&record.bytes).ok()),
+            Self::Log(reader) => reader.find_map(|record| entry::parse(&record.bytes).ok()),
             Self::Tables(reader) => reader.next(),
         }
     }
@@ -151,6 +152,7 @@ impl<'a> TableReader<'a> {
                     request,
                     after: VersionVector::new(),
                     payload,
+                    backdated: None,
                 });
             }
         }

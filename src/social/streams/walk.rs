@@ -71,7 +71,6 @@ impl<'a> Walk<'a> {
         self.before = Some((origin, self.reached.get(origin)));
         self.reached.raise(origin, entry.id.seq);
         match &entry.payload {
-            Payload::Post(post) if post.extension.created.is_some() => 0,
             Payload::Post(_) => self.pass_item(entry),
             Payload::Record(record) => self.pass_record(entry, record),
             Payload::Revision(Revision { post, change }) => match posts::request(self.view.rows, post) {
@@ -170,8 +169,11 @@ impl<'a> Walk<'a> {
         homes
     }
 
-    /// Delivers a post or a toggle: to timelines, and as a notification.
+    /// Delivers a post or a toggle: to timelines, and as a notification. Imported ones are not news.
     fn pass_item(&mut self, entry: &Entry) -> usize {
+        if crate::replica::entry::backdated(entry).is_some() {
+            return 0;
+        }
         let (rows, by) = (self.view.rows, entry.user);
         let topics = entry.payload.topics(by);
         let view = View::new(rows, &self.reached);

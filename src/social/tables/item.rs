@@ -8,9 +8,9 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::PostId;
-use crate::social::tables::posts;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::{Topic, TopicRow};
+use crate::social::tables::{backdated, posts};
 
 /// The table and key of an effect's row.
 pub(super) fn locate(&Effect { user, kind, subject, at }: &Effect<'_, Kind>) -> (Table, Vec<u8>) {
@@ -77,11 +77,15 @@ impl Item {
         rows::decode_first(&self.row(rows)?)
     }
 
-    /// Whether it is a post that has kept its time in an import. Unlike other items, those are not in the order of their
+    /// Whether it has kept its time in an import. Unlike other items, those are not in the order of their
     /// sequence numbers, so whatever advances a cursor must leave them out.
     pub(crate) fn is_imported(&self, rows: &dyn Rows) -> bool {
         let key = || keys::listed(&Topic::Imported(self.user).key(), self.timestamp, self.user);
-        self.kind == Kind::Post && rows.get(Table::Topics, &key()).is_some()
+        if self.kind == Kind::Post {
+            rows.get(Table::Topics, &key()).is_some()
+        } else {
+            backdated::contains(rows, self.timestamp)
+        }
     }
 
     /// The post that it edits or deletes, if it is a revision.

@@ -3,6 +3,7 @@
 //! Every row here is a function of the set of entries. A change to a merged row changes the digest, so it needs a new
 //! cluster version. Rows in `Meta` are local to a host, and are not part of the digest.
 
+pub(crate) mod backdated;
 pub(crate) mod files;
 pub(crate) mod item;
 pub(crate) mod jobs;

@@ -8,7 +8,7 @@ use crate::replica::trim::Trim;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{files, item, jobs, names, posts, records, topic};
+use crate::social::tables::{backdated, files, item, jobs, names, posts, records, topic};
 use crate::time::Hlc;
 
 impl Payload {
@@ -177,6 +177,7 @@ impl payload::Payload for Payload {
         old: Known<'_, Self>,
         new: Known<'_, Self>,
     ) {
+        backdated::index(rows, old, new);
         posts::index_aliases(rows, old.0, new.0);
         posts::index_revisions(rows, request, old.1, new.1);
     }

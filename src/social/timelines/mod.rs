@@ -19,7 +19,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::{IMPORTED, Topic};
 use crate::social::tables::view::View;
-use crate::social::tables::{posts, spellings};
+use crate::social::tables::{backdated, posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
 use crate::time::Hlc;
 
@@ -73,12 +73,13 @@ fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
     let (view, user) = (viewer.view, viewer.user);
     let follows = Follows::new(view);
     let followees = follows.followees(user).filter(|(author, _)| *author != user && !viewer.is_blocked_by(*author));
-    // An import keeps the times of posts but not those of follows, so imported posts do not start at the follow.
+    // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
     let adds_imported =
         filter != Filter::HomeWithHistory && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
     let followees = followees.flat_map(|(author, since)| {
         let posts =
             Source { topic: Some(Topic::By(author)), after: (filter != Filter::HomeWithHistory).then_some(since) };
+        let adds_imported = adds_imported && !backdated::contains(view.rows, since);
         std::iter::once(posts).chain(adds_imported.then(|| Source::all(Topic::Imported(author))))
     });
     let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {

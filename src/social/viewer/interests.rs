@@ -16,7 +16,7 @@ use crate::social::model::record::RecordKey;
 use crate::social::model::response::PostDetails;
 use crate::social::moderation;
 use crate::social::tables::view::View;
-use crate::social::tables::{posts, records};
+use crate::social::tables::{backdated, posts, records};
 use crate::time::micros;
 
 /// The mutes and follows of one user.
@@ -103,10 +103,13 @@ impl<'a> Interests<'a> {
         };
         let id = boost.post_id();
         let created = posts::find(rows, &id).map(|(at, _)| at);
-        // An operator's import keeps the time of a post, and dates its boosts and its author's registration today.
+        // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
         let is_imported_with_it = || {
             self.is_own_or_followed(id.author)
-                && self.view.registration(id.author).is_some_and(|(at, _)| is_near(at))
+                && self
+                    .view
+                    .registration(id.author)
+                    .is_some_and(|(at, _)| is_near(at) && !backdated::contains(rows, at))
                 && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
         };
         let is_recent = created.is_some_and(|at| is_near(at) && self.includes(id.author, at)) || is_imported_with_it();

@@ -1,7 +1,10 @@
-//! Posts that keep their original time.
+//! Posts and other writes that keep their original time.
 
 use super::*;
 use crate::limits;
+use crate::service::admission::AdmissionRules;
+use crate::service::snapshot;
+use crate::social::model::dated::{Dated, DatedWrite};
 use crate::time::{Hlc, Wall};
 
 /// Times in 2020 and 2026.
@@ -82,4 +85,48 @@ fn an_impossible_time_or_a_reply_to_another_account_is_rejected() {
     let mut old = club();
     old.wall = Wall(NOW);
     assert_eq!(refused(old.try_run(ANN, Operation::Post(public(THEN, "early")))), ErrorCode::NeedsUpgrade);
+}
+
+fn dated_record(op: Operation) -> Operation {
+    let Operation::Record(record) = op else { panic!("not a record") };
+    Operation::Dated(Dated { at: Hlc::at(Wall(THEN + 1)), write: DatedWrite::Record(record) }.into())
+}
+
+#[test]
+fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
+    let mut host = upgraded_club();
+    let post = host.publish(CAT, public(THEN, "boosted"));
+    let boost = |value| dated_record(Operation::set_post(Collection::Boost, post.clone(), value));
+    assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NeedsUpgrade);
+    host.write(Write::RaiseVersion(limits::VERSION_9));
+    assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NotOperator);
+    let start = host.store_state().vector;
+    host.publish(ANN, new_post(Visibility::Public, "today"));
+    host.rules = AdmissionRules::of_import();
+    for value in [Value::On, Value::Off].into_iter().cycle().take(301) {
+        host.run(ANN, boost(value));
+    }
+    let (by_log, mut by_snapshot) = (replica_of(&host), Host::new("c", NOW));
+    let (chunk, vector) = (snapshot::read_chunk(&host.rows, &[], usize::MAX), host.store_state().vector);
+    by_snapshot.write(Write::Snapshot(snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector }));
+    for other in [by_log, by_snapshot] {
+        assert_eq!(other.rows.table(Table::Topics), host.rows.table(Table::Topics));
+        assert_eq!(other.store_state().digest, host.store_state().digest);
+        assert_eq!(other.sees(BOB, Timeline::Home), ["boosted", "today"]);
+        let events = other.events(BOB, Scope::All, StreamKind::Home, &start).into_iter();
+        assert_eq!(events.filter_map(StreamEvent::into_post).map(|post| post.text).collect::<Vec<_>>(), ["today"]);
+    }
+}
+
+#[test]
+fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
+    let mut host = upgraded_club();
+    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.run(DAN, Operation::follow("ann"));
+    host.run(ANN, lock(Value::On));
+    let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
+    host.rules = AdmissionRules::of_import();
+    host.run(CAT, dated_record(Operation::follow("ann")));
+    host.run(DAN, dated_record(Operation::unfollow("ann")));
+    assert_eq!(host.readers(&private), [ANN, BOB]);
 }

@@ -87,7 +87,7 @@ impl Operation {
             Self::Revision(revision) => revision.change.text.as_ref().is_some_and(PostText::is_long),
             Self::Record(Record { key: RecordKey::Tag(tag), .. }) => tag.has_joiner(),
             Self::Record(Record { value: Value::Text(text), .. }) => text.is_long(),
-            Self::Record(_) | Self::Register(_) | Self::RemoveFollower(_) => false,
+            Self::Record(_) | Self::Register(_) | Self::RemoveFollower(_) | Self::Dated(_) => false,
         }
     }
 
@@ -123,7 +123,7 @@ impl Operation {
                 && revision.change.poll.is_none()
                 && revision.change.redraft.is_none())
             .then(|| WriteOp::Revision(revision.into_v1())),
-            Self::RemoveFollower(_) => None,
+            Self::RemoveFollower(_) | Self::Dated(_) => None,
         }
     }
 }
@@ -177,14 +177,15 @@ impl Payload {
 
 impl From<v1::Entry> for model::Entry {
     fn from(v1::Entry { id, hlc, user, request, after, payload }: v1::Entry) -> Self {
-        Self { id, hlc, user, request, after, payload: payload.into() }
+        Self { id, hlc, user, request, after, payload: payload.into(), backdated: None }
     }
 }
 
 impl model::Entry {
     pub(crate) fn into_v1(self) -> Option<v1::Entry> {
-        let Self { id, hlc, user, request, after, payload } = self;
-        Some(v1::Entry { id, hlc, user, request, after, payload: payload.into_v1()? })
+        let Self { id, hlc, user, request, after, payload, backdated } = self;
+        let payload = payload.into_v1().filter(|_| backdated.is_none())?;
+        Some(v1::Entry { id, hlc, user, request, after, payload })
     }
 }
 
