@@ -3,10 +3,12 @@
 //! At a limit the caller gets a typed refusal ([`crate::error::ErrorCode`]), a connection is closed, or, where only
 //! this process can exceed it, an assertion fails. The compiler checks how limits depend on each other, at the end.
 
+mod archives;
 mod evidence;
 
 use std::time::Duration;
 
+pub(crate) use archives::*;
 pub(crate) use evidence::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].

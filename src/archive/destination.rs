@@ -10,8 +10,28 @@ pub(crate) trait Destination: Sync {
     /// Uploads a file as the user.
     fn upload(&self, file: &Path) -> impl Future<Output = Result<Attachment, UploadError>> + Send;
 
+    /// Makes a file the user's avatar or header.
+    fn set_picture(&self, picture: Picture, file: &Path) -> impl Future<Output = Result<(), String>> + Send;
+
     /// Shows the state of the import. It is called for every post and row.
     fn progress(&self, report: &Report);
+}
+
+/// A picture of a profile.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Picture {
+    Avatar,
+    Header,
+}
+
+impl Picture {
+    /// Its name in the API and in reports.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Avatar => "avatar",
+            Self::Header => "header",
+        }
+    }
 }
 
 /// Why an upload failed.

@@ -35,6 +35,16 @@ pub(super) fn each(
     items.failure.map_or_else(|| parsed.map_err(|error| Error::damaged(format!("{name}: {error}"))), Err)
 }
 
+/// Reads a small file that has one value, or a list of one.
+pub(super) fn only(name: &str, input: impl Read) -> Result<Value, Error> {
+    let mut bytes = Vec::new();
+    input.take(ITEM_BYTES_MAX).read_to_end(&mut bytes).map_err(Error::damaged)?;
+    let start = bytes.iter().position(|byte| b"[{".contains(byte)).unwrap_or(0);
+    let value = serde::Deserialize::deserialize(&mut serde_json::Deserializer::from_slice(&bytes[start..]));
+    let value: Value = value.map_err(|error| Error::damaged(format!("{name}: {error}")))?;
+    Ok(list(&value).first().cloned().unwrap_or_default())
+}
+
 struct Items<'a> {
     visit: &'a mut dyn FnMut(Value) -> Result<(), Error>,
     allowance: Allowance,

@@ -9,7 +9,7 @@ use unicode_normalization::UnicodeNormalization;
 use super::options::{ListKind, Options};
 use super::report::Error;
 use crate::convert::text;
-use crate::id::UserName;
+use crate::id::{Language, UserName};
 use crate::limits;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
@@ -78,13 +78,15 @@ fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, 
     table.drain(..header_at.map_or(0, |at| at + 1));
     table.retain(|(_, cells)| !cells.iter().any(|cell| is_address_title(cell)));
     let has = |column: &str| header.iter().any(|title| title == column);
-    let kind = kind
-        .or(has("showboosts").then_some(ListKind::Follows))
-        .or(has("hidenotifications").then_some(ListKind::Mutes))
-        .or_else(|| ListKind::of_file(name));
-    let unknown =
-        "the name of the file does not say whether it lists follows, blocks, mutes, lists or bookmarks: choose one";
-    let kind = kind.ok_or_else(|| Error::Invalid(unknown.to_owned()))?;
+    let is_follows = has("showboosts") || has("notifyonnewposts");
+    let stated = is_follows.then_some(ListKind::Follows).or(has("hidenotifications").then_some(ListKind::Mutes));
+    if let Some((chosen, stated)) = kind.zip(stated).filter(|(chosen, stated)| chosen != stated) {
+        let (chosen, stated) = (chosen.name(), stated.name());
+        return Err(Error::Invalid(format!(
+            "the header of the file says that it lists {stated}, not {chosen}: nothing was imported"
+        )));
+    }
+    let kind = kind.or(stated).or_else(|| ListKind::of_file(name)).ok_or(Error::UnknownList)?;
     let describe = |number, cells: &[String]| format!("line {number}: {}", cells.join(" ").trim());
     let rows = table.iter().map(|(number, cells)| (describe(number, cells), row(kind, &header, cells))).collect();
     Ok(ListFile { kind, rows })
@@ -120,14 +122,24 @@ fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'sta
             account(target).ok_or("not the address of an account")?
         }
     };
-    let languages = column("languages").unwrap_or_default().split([',', ';', ' ']).filter(|code| !code.is_empty());
+    let languages =
+        column("languages").unwrap_or_default().split(|char: char| char.is_whitespace() || ",;".contains(char));
+    let languages: Vec<String> =
+        languages.filter(|code| !code.is_empty()).map(|code| code.to_lowercase().replace('_', "-")).collect();
+    if kind == ListKind::Follows && languages.iter().any(|code| code.parse::<Language>().is_err()) {
+        return Err("a language is not a code such as en or pt-BR");
+    }
+    let title: String = title.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect();
+    if kind == ListKind::Lists && !(1..=limits::TITLE_CHARS_MAX).contains(&title.chars().count()) {
+        return Err("the title of the list is missing or too long");
+    }
     Ok(Row {
         target: target.to_owned(),
-        title: title.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect(),
+        title,
         show_boosts: flag("showboosts")?,
         notify: flag("notifyonnewposts")?,
         hide_notifications: flag("hidenotifications")?,
-        languages: languages.map(str::to_lowercase).collect(),
+        languages,
     })
 }
 

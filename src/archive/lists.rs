@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::join_all;
+use tokio::sync::Mutex;
+
 use super::destination::Destination;
 use super::list_file::{ListFile, Row};
 use super::old_post::local_id;
@@ -16,6 +19,8 @@ use crate::id::UserId;
 /// The errors that concern one row. Any other ends the import.
 const ROW_ERRORS: [ErrorCode; 5] =
     [ErrorCode::BadRequest, ErrorCode::Blocked, ErrorCode::Oneself, ErrorCode::UnknownUser, ErrorCode::UnknownPost];
+/// The rows that are written at the same time, so that they share commits.
+const ROWS_AT_ONCE: usize = 16;
 
 /// Imports a list.
 pub(super) async fn import(
@@ -25,38 +30,66 @@ pub(super) async fn import(
     report: &mut Report,
 ) -> Result<(), Error> {
     (report.kind, report.total) = (kind.name(), rows.len() as u64);
-    let mut writer = Writer { client, me: client.profile(None).await?.user, lists: Vec::new() };
+    let writer = Writer { client, me: client.profile(None).await?.user, lists: Mutex::default() };
     if kind == ListKind::Lists {
         for (id, list) in client.lists().await? {
             let members = client.list_members(id).await?.into_iter().map(|member| member.user).collect();
-            writer.lists.push((id, list.title, members));
+            writer.lists.lock().await.push((id, list.title, members));
         }
     }
-    for (example, row) in rows {
+    // Lists and bookmarks are shown in the order of their rows.
+    let at_once = if matches!(kind, ListKind::Lists | ListKind::Bookmarks) { 1 } else { ROWS_AT_ONCE };
+    let mut rows = rows.into_iter().peekable();
+    while rows.peek().is_some() {
         destination.progress(report);
-        let result = match row {
-            Ok(row) => writer.write(kind, row).await,
-            Err(reason) => Ok(Outcome::Skipped(reason.to_owned())),
-        };
-        let outcome = match result {
-            Err(ClientError::Refused(error)) if ROW_ERRORS.contains(&error.code) => Outcome::Skipped(error.message),
-            Err(ClientError::Refused(error)) if error.code == ErrorCode::AlreadyJoined => Outcome::Existing,
-            result => result?,
-        };
-        report.count(outcome, &example);
+        let (mut targets, mut examples, mut writes) = (BTreeSet::new(), Vec::new(), Vec::new());
+        // A second row about an account waits for the first.
+        while writes.len() < at_once
+            && let Some((example, row)) =
+                rows.next_if(|(_, row)| row.iter().all(|row| targets.insert(row.target.to_lowercase())))
+        {
+            examples.push(example);
+            writes.push(writer.write(kind, row));
+        }
+        let mut failure = None;
+        for (result, example) in join_all(writes).await.into_iter().zip(examples) {
+            match or_rejected(result, Outcome::Skipped) {
+                Ok(outcome) => report.count(outcome, &example),
+                Err(error) => failure = Some(error),
+            }
+        }
+        failure.map_or(Ok(()), Err)?;
     }
     Ok(())
+}
+
+/// Turns an error that concerns one row into an outcome.
+fn or_rejected(result: Result<Outcome, ClientError>, rejected: fn(String) -> Outcome) -> Result<Outcome, ClientError> {
+    match result {
+        Err(ClientError::Refused(error)) if ROW_ERRORS.contains(&error.code) => Ok(rejected(error.message)),
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::AlreadyJoined => Ok(Outcome::Existing),
+        result => result,
+    }
+}
+
+/// The outcome of a row whose follow was written before the rest was rejected. A skipped row must have changed nothing.
+fn only_followed(reason: String) -> Outcome {
+    Outcome::Partial(format!("an account was followed, but the rest of its row was left out: {reason}"))
 }
 
 struct Writer<'a> {
     client: &'a Client,
     me: UserId,
     /// The id, title and members of each of the user's lists.
-    lists: Vec<(u64, String, BTreeSet<UserId>)>,
+    lists: Mutex<Vec<(u64, String, BTreeSet<UserId>)>>,
 }
 
 impl Writer<'_> {
-    async fn write(&mut self, kind: ListKind, row: Row) -> Result<Outcome, ClientError> {
+    async fn write(&self, kind: ListKind, row: Result<Row, &'static str>) -> Result<Outcome, ClientError> {
+        let row = match row {
+            Ok(row) => row,
+            Err(reason) => return Ok(Outcome::Skipped(reason.to_owned())),
+        };
         if kind == ListKind::Bookmarks {
             return self.bookmark(&row.target).await;
         }
@@ -66,7 +99,10 @@ impl Writer<'_> {
         };
         let name = format!("~{}", other.user);
         match kind {
-            ListKind::Follows if other.outgoing == FollowState::None => self.follow(name, row).await?,
+            ListKind::Follows if other.outgoing == FollowState::None => {
+                self.client.write_unless(ErrorCode::AlreadyJoined, Operation::follow(name.clone())).await?;
+                return or_rejected(self.set_options(name, row).await, only_followed);
+            }
             ListKind::Blocks if !other.blocked => {
                 let [block, unfollow] = Operation::block(name);
                 self.client.write(block).await?;
@@ -76,6 +112,11 @@ impl Writer<'_> {
                 let options = MuteOptions { keeps_notifications: row.hide_notifications == Some(false), expires: None };
                 self.client.mute(&name, options).await?;
             }
+            // Only followed accounts can be in a list, so the account is followed too, as in Mastodon's import.
+            ListKind::Lists if other.outgoing == FollowState::None && other.user != self.me => {
+                self.client.write_unless(ErrorCode::AlreadyJoined, Operation::follow(name)).await?;
+                return or_rejected(self.add_to_list(row.title, other).await, only_followed);
+            }
             ListKind::Lists => return self.add_to_list(row.title, other).await,
             ListKind::Follows | ListKind::Blocks | ListKind::Mutes | ListKind::Bookmarks => {
                 return Ok(Outcome::Existing);
@@ -84,8 +125,7 @@ impl Writer<'_> {
         Ok(Outcome::Imported)
     }
 
-    async fn follow(&self, name: String, row: Row) -> Result<(), ClientError> {
-        self.client.write_unless(ErrorCode::AlreadyJoined, Operation::follow(name.clone())).await?;
+    async fn set_options(&self, name: String, row: Row) -> Result<Outcome, ClientError> {
         let options = FollowOptions { hides_boosts: row.show_boosts == Some(false), languages: row.languages };
         if options != FollowOptions::default() {
             self.client.put(Collection::FollowOptions, RecordKey::Account(name.clone()), Value::of(&options)).await?;
@@ -93,20 +133,17 @@ impl Writer<'_> {
         if row.notify == Some(true) {
             self.client.put(Collection::NotifyOfPosts, RecordKey::Account(name), Value::On).await?;
         }
-        Ok(())
+        Ok(Outcome::Imported)
     }
 
-    /// Only followed accounts can be in a list, so this follows the account too, as Mastodon's import does.
-    async fn add_to_list(&mut self, title: String, other: Relationship) -> Result<Outcome, ClientError> {
-        if other.outgoing == FollowState::None && other.user != self.me {
-            self.follow(format!("~{}", other.user), Row::default()).await?;
-        }
-        let at = self.lists.iter().position(|(_, known, _)| *known == title).unwrap_or(self.lists.len());
-        if at == self.lists.len() {
+    async fn add_to_list(&self, title: String, other: Relationship) -> Result<Outcome, ClientError> {
+        let mut lists = self.lists.lock().await;
+        let at = lists.iter().position(|(_, known, _)| *known == title).unwrap_or(lists.len());
+        if at == lists.len() {
             let id = self.client.create_list(&ListSettings::titled(title.clone())).await?;
-            self.lists.push((id, title, BTreeSet::new()));
+            lists.push((id, title, BTreeSet::new()));
         }
-        let (id, _, members) = &mut self.lists[at];
+        let (id, _, members) = &mut lists[at];
         if members.contains(&other.user) {
             return Ok(Outcome::Existing);
         }

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::html;
 use super::items::{list, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
+use super::profile::OldProfile;
 use crate::client::v2::Visibility;
 
 /// The file with the posts.
@@ -30,6 +31,16 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         words = format!("{words}\n{options}");
         changes.push("a poll became text".to_owned());
     }
+    if let Some(quoted) = ["quote", "quoteUri", "quoteUrl", "_misskey_quote"].iter().find_map(|key| note[key].as_str())
+    {
+        if !words.contains(quoted) && !text(&note["content"]).contains("quote-inline") {
+            words = format!("{words}\n\n{quoted}");
+        }
+        changes.push("a quote became a link".to_owned());
+    }
+    if list(&note["tag"]).iter().any(|tag| tag["type"] == "Emoji") {
+        changes.push("a custom emoji became its :name:".to_owned());
+    }
     let visibility = visibility(activity);
     if visibility == Visibility::Direct {
         changes.push("a direct message is visible only to you".to_owned());
@@ -37,6 +48,7 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
     let media = |attachment: &Value| OldMedia {
         paths: vec![text(&attachment["url"]).to_owned()],
         description: text(&attachment["name"]).to_owned(),
+        focus: hundredths(&attachment["focalPoint"][0]).zip(hundredths(&attachment["focalPoint"][1])),
     };
     Ok(OldPost {
         micros: micros.ok_or_else(|| skipped("it has no valid date"))?,
@@ -50,6 +62,25 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         changes,
         uri,
     })
+}
+
+fn hundredths(coordinate: &Value) -> Option<i8> {
+    format!("{:.0}", coordinate.as_f64()?.clamp(-1.0, 1.0) * 100.0).parse().ok()
+}
+
+/// The profile in `actor.json`.
+pub(super) fn profile(actor: &Value) -> OldProfile {
+    let domain = host_of(text(&actor["id"])).unwrap_or_else(|| "unknown.invalid".to_owned());
+    let plain = |value: &Value| with_domain(&html::to_text(text(value)), &domain);
+    let fields = list(&actor["attachment"]).iter().filter(|field| field["type"] == "PropertyValue");
+    OldProfile {
+        display_name: printable(text(&actor["name"])),
+        bio: plain(&actor["summary"]),
+        fields: fields.map(|field| (printable(text(&field["name"])), plain(&field["value"]))).collect(),
+        is_locked: actor["manuallyApprovesFollowers"] == true,
+        opt_outs: ["discoverable", "indexable"].into_iter().filter(|key| actor[key] == false).collect(),
+        pictures: ["icon", "image"].map(|key| actor[key]["url"].as_str().map(str::to_owned)),
+    }
 }
 
 fn poll_option(option: &Value) -> String {

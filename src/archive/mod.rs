@@ -10,17 +10,22 @@ mod html;
 mod items;
 mod list_file;
 mod lists;
+mod long_tweets;
 mod mastodon;
 mod old_post;
 mod options;
 mod posts;
+mod profile;
 mod report;
+mod source;
+mod split;
 mod spool;
+mod tweet_fields;
 mod twitter;
 
 use std::fs::File;
 
-pub(crate) use destination::{Destination, UploadError};
+pub(crate) use destination::{Destination, Picture, UploadError};
 pub(crate) use options::{ListKind, Options};
 pub(crate) use report::{Error, Report};
 

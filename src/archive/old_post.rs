@@ -7,7 +7,7 @@ use crate::client::v2::{PostId, Visibility};
 use crate::id::{RequestId, UserId};
 
 /// A post of an archive.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct OldPost {
     /// Its permanent URL on the old site.
     pub(super) uri: String,
@@ -27,11 +27,13 @@ pub(super) struct OldPost {
 }
 
 /// An attachment of an archived post.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct OldMedia {
     /// The paths that its file may have in the archive, the most likely first.
     pub(super) paths: Vec<String>,
     pub(super) description: String,
+    /// The focal point, in hundredths.
+    pub(super) focus: Option<(i8, i8)>,
 }
 
 /// An item of an archive that cannot be imported.

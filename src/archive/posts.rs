@@ -5,14 +5,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use tempfile::NamedTempFile;
+
 use super::container::{Container, Format};
-use super::destination::{Destination, UploadError};
+use super::destination::{Destination, Picture, UploadError};
 use super::old_post::{OldMedia, OldPost, local_id, printable};
 use super::options::Options;
+use super::profile::{self, OldProfile};
 use super::report::{Error, Outcome, Report};
+use super::split;
 use super::spool::Spool;
 use crate::client::text::{self, TextError};
-use crate::client::v2::{Attachment, Client, NewPost, Operation, PageOf, PostId, Presentation, Timeline};
+use crate::client::v2::{
+    Attachment, Client, NewPost, Operation, PageOf, PostId, PostView, Presentation, Profile, Timeline, Visibility,
+};
 use crate::client::{ClientError, ErrorCode};
 use crate::id::UserId;
 use crate::limits;
@@ -21,15 +27,16 @@ use crate::time::{Hlc, Wall};
 /// The pause before an upload is tried again, and how often. The hourly limit admits the largest video within that time.
 const UPLOAD_PAUSE: Duration = Duration::from_secs(10);
 const UPLOAD_ATTEMPTS_MAX: usize = 200;
+const MISSING: &str = "it is not in the archive";
 
-/// Imports the posts of an archive.
+/// Imports the profile and the posts of an archive.
 pub(super) async fn import(
     client: &Client,
     destination: &impl Destination,
     (file, format, options): (File, Format, Options),
     report: &mut Report,
 ) -> Result<(), Error> {
-    let (author, scratch) = (client.profile(None).await?.user, options.scratch.clone());
+    let (me, scratch) = (client.profile(None).await?, options.scratch.clone());
     let (archive, (spool, read)) = blocking(move || {
         let mut archive = Container::open(file, format, &options.scratch)?;
         let file = tempfile::tempfile_in(&options.scratch).map_err(Error::scratch)?;
@@ -37,15 +44,24 @@ pub(super) async fn import(
     })
     .await?;
     *report = read;
-    let mut writer = Writer { client, destination, author, archive: Arc::new(Mutex::new(archive)), scratch, report };
-    let mut last = 0;
+    // Before the posts, because a lock protects those for followers.
+    profile::import(client, &me, &spool.profile, report).await?;
+    let archive = Arc::new(Mutex::new(archive));
+    let mut writer = Writer { client, destination, author: me.user, archive, scratch, report };
+    writer.set_pictures(&me, &spool.profile).await?;
+    let (is_open, mut last) = (!me.locked && !spool.profile.is_locked, 0);
     for place in &spool.places {
         writer.destination.progress(writer.report);
         let post = spool.read(*place)?;
         // Posts of one second keep their order, whichever hosts take them.
-        last = post.micros.max(last + 1);
-        let outcome = writer.write(&post, Wall(last)).await?;
-        writer.report.count(outcome, &post.uri);
+        let (uri, visibility, start) = (post.uri.clone(), post.visibility, post.micros.max(last + 1));
+        let thread = blocking(move || Ok(split::into_thread(post))).await?;
+        last = start + thread.len() as u64 - 1;
+        let outcome = writer.write_thread(&thread, start).await?;
+        if is_open && visibility == Visibility::Private && matches!(outcome, Outcome::Imported) {
+            writer.report.note("a post is for followers, and anybody can follow you until you lock your account", &uri);
+        }
+        writer.report.count(outcome, &uri);
     }
     Ok(())
 }
@@ -56,7 +72,11 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + S
 
 /// Whether the client's account can read a post.
 pub(super) async fn exists(client: &Client, post: &PostId) -> Result<bool, ClientError> {
-    Ok(!client.page(Timeline::One(post.clone()), PageOf::Newest { before: None }, 1).await?.is_empty())
+    Ok(find(client, post).await?.is_some())
+}
+
+async fn find(client: &Client, post: &PostId) -> Result<Option<PostView>, ClientError> {
+    Ok(client.page(Timeline::One(post.clone()), PageOf::Newest { before: None }, 1).await?.pop())
 }
 
 struct Writer<'a, D> {
@@ -69,12 +89,84 @@ struct Writer<'a, D> {
 }
 
 impl<D: Destination> Writer<'_, D> {
+    async fn set_pictures(&mut self, me: &Profile, old: &OldProfile) -> Result<(), Error> {
+        let [avatar, header] = old.pictures.clone();
+        for (picture, here, path) in [(Picture::Avatar, &me.avatar, avatar), (Picture::Header, &me.header, header)] {
+            let Some(path) = path else { continue };
+            let result = if here.is_some() {
+                Ok(profile::KEPT)
+            } else if let Some(file) = self.extract(vec![path]).await? {
+                self.destination.set_picture(picture, file.path()).await.map(|()| profile::IMPORTED)
+            } else {
+                Err(MISSING.to_owned())
+            };
+            let note = result.map_or_else(|reason| format!("{}: {reason}", profile::LEFT_OUT), str::to_owned);
+            self.report.note(&note, picture.name());
+        }
+        Ok(())
+    }
+
+    /// Writes the parts of one post. It ends at a part that was rejected, or that the user has changed or deleted since.
+    async fn write_thread(&mut self, thread: &[OldPost], start: u64) -> Result<Outcome, Error> {
+        let mut outcome = Outcome::Existing;
+        for (at, part) in thread.iter().enumerate() {
+            match self.write(part, Wall(start + at as u64)).await? {
+                Outcome::Skipped(reason) if at == 0 => return Ok(Outcome::Skipped(reason)),
+                Outcome::Skipped(reason) => {
+                    return Ok(Outcome::Partial(format!("the end of a long post was left out: {reason}")));
+                }
+                Outcome::Existing => {
+                    let Some(id) = local_id(self.author, &part.uri).filter(|_| at + 1 < thread.len()) else { break };
+                    let here = find(self.client, &id).await?;
+                    if here.is_none_or(|here| here.text != part.text || here.visibility() != part.visibility) {
+                        break;
+                    }
+                }
+                written @ (Outcome::Imported | Outcome::Partial(_)) => outcome = written,
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// Checks the post of an earlier import. Earlier releases cut long tweets, and published those for a Circle.
+    async fn compare(&mut self, old: &OldPost, here: &PostView) -> Result<Outcome, Error> {
+        if here.visibility() < old.visibility {
+            self.report
+                .note("an earlier import gave a post a wider audience: delete it if you do not want that", &old.uri);
+        } else if let Some((start, _)) = here.text.rsplit_once('…')
+            && old.text.strip_prefix(start).is_some_and(|rest| !rest.starts_with('…'))
+            && here.details.edited.is_none()
+            && here.visibility() == old.visibility
+            && let Ok((whole, _)) = text::compose(&old.text, &old.warning, 0)
+        {
+            return match self.client.write(Operation::edit(here.post_id(), whole)).await {
+                Ok(_) => Ok(Outcome::Partial("a post that an earlier import had cut was completed".to_owned())),
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => {
+                    Ok(Outcome::Skipped(error.message))
+                }
+                Err(error) => Err(error.into()),
+            };
+        }
+        Ok(Outcome::Existing)
+    }
+
+    /// Copies the first of these files that the archive has.
+    async fn extract(&self, paths: Vec<String>) -> Result<Option<NamedTempFile>, Error> {
+        let (archive, scratch) = (Arc::clone(&self.archive), self.scratch.clone());
+        blocking(move || {
+            let mut archive = archive.lock().unwrap_or_else(PoisonError::into_inner);
+            let path = paths.iter().find(|path| archive.has(path));
+            path.map(|path| archive.extract(path, &scratch)).transpose()
+        })
+        .await
+    }
+
     async fn write(&mut self, old: &OldPost, time: Wall) -> Result<Outcome, Error> {
         let Some(id) = local_id(self.author, &old.uri).filter(|_| time <= Hlc(u64::MAX).wall()) else {
             return Ok(Outcome::Skipped("its date is in the future".to_owned()));
         };
-        if exists(self.client, &id).await? {
-            return Ok(Outcome::Existing);
+        if let Some(here) = find(self.client, &id).await? {
+            return self.compare(old, &here).await;
         }
         if let Err(error) = text::compose(&old.text, &old.warning, old.media.len()) {
             return Ok(skipped(error));
@@ -140,19 +232,17 @@ impl<D: Destination> Writer<'_, D> {
 
     /// Uploads an attachment. The inner error says why its post must do without it.
     async fn upload(&mut self, media: &OldMedia) -> Result<Result<Attachment, String>, Error> {
-        let (archive, paths, scratch) = (Arc::clone(&self.archive), media.paths.clone(), self.scratch.clone());
-        let file = blocking(move || {
-            let mut archive = archive.lock().unwrap_or_else(PoisonError::into_inner);
-            let path = paths.iter().find(|path| archive.has(path));
-            path.map(|path| archive.extract(path, &scratch)).transpose()
-        });
-        let Some(file) = file.await? else { return Ok(Err("it is not in the archive".to_owned())) };
+        let Some(file) = self.extract(media.paths.clone()).await? else { return Ok(Err(MISSING.to_owned())) };
         let description: String = printable(&media.description).chars().take(limits::DESCRIPTION_CHARS_MAX).collect();
         if media.description.chars().count() > limits::DESCRIPTION_CHARS_MAX {
             self.report.note("an alt text was shortened", &description);
         }
         let description = Some(description).filter(|text| !text.trim().is_empty());
-        Ok(self.upload_patiently(file.path()).await?.map(|upload| Attachment { description, ..upload }))
+        Ok(self.upload_patiently(file.path()).await?.map(|upload| Attachment {
+            description,
+            focus: media.focus,
+            ..upload
+        }))
     }
 
     async fn upload_patiently(&mut self, file: &Path) -> Result<Result<Attachment, String>, Error> {

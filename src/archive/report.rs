@@ -17,6 +17,11 @@ pub(crate) enum Error {
     /// The file is damaged, too large, or of another kind.
     #[error("{0}")]
     Invalid(String),
+    /// Nothing says what a list is for.
+    #[error(
+        "the name of the file does not say whether it lists follows, blocks, mutes, lists or bookmarks: choose one"
+    )]
+    UnknownList,
     /// This machine or an upload failed.
     #[error("{0}")]
     Failed(String),
@@ -26,6 +31,16 @@ pub(crate) enum Error {
 }
 
 impl Error {
+    /// Fails if an archive has so many posts that it is over the limit.
+    pub(super) fn check_posts(count: u64) -> Result<(), Self> {
+        let max = crate::limits::ARCHIVE_POSTS_MAX;
+        if count > max {
+            Err(Self::Invalid(format!("the archive has more than the limit of {max} posts")))
+        } else {
+            Ok(())
+        }
+    }
+
     pub(super) fn damaged(reason: impl std::fmt::Display) -> Self {
         Self::Invalid(format!("the archive is damaged or incomplete ({reason}): download it again"))
     }
@@ -70,6 +85,8 @@ pub(crate) struct Note {
 #[derive(Debug)]
 pub(super) enum Outcome {
     Imported,
+    /// Only a part was imported. The text says which.
+    Partial(String),
     Existing,
     Skipped(String),
 }
@@ -83,6 +100,10 @@ impl Report {
     pub(super) fn count(&mut self, outcome: Outcome, example: &str) {
         match outcome {
             Outcome::Imported => self.imported += 1,
+            Outcome::Partial(reason) => {
+                self.imported += 1;
+                self.note(&reason, example);
+            }
             Outcome::Existing => self.existing += 1,
             Outcome::Skipped(reason) => {
                 self.skipped += 1;

@@ -4,14 +4,13 @@ use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::FileExt;
 
-use serde_json::Value;
-
 use super::container::{Container, check_space};
+use super::items;
 use super::old_post::{OldPost, Skipped};
+use super::profile::OldProfile;
 use super::report::{Error, Outcome, Report};
-use super::{items, mastodon, twitter};
+use super::source::Source;
 use crate::client::v2::Visibility;
-use crate::limits;
 
 /// Where a post is in the file. Places sort by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,10 +22,11 @@ pub(super) struct Place {
     bytes: usize,
 }
 
-/// The posts of an archive.
+/// The posts and the profile of an archive.
 pub(super) struct Spool {
     file: File,
     pub(super) places: Vec<Place>,
+    pub(super) profile: OldProfile,
 }
 
 impl Spool {
@@ -36,16 +36,14 @@ impl Spool {
         mut file: File,
         widest: Option<Visibility>,
     ) -> Result<(Self, Report), Error> {
-        let (names, convert) = sources(archive, widest)?;
+        let (mut source, names) = Source::of(archive, widest)?;
         let (mut places, mut offset, mut report) = (Vec::new(), 0, Report { kind: "posts", ..Report::default() });
         for name in names {
             items::each(&name, archive.read(&name)?.0, &mut |item| {
+                let Some(converted) = source.post(&name, &item) else { return Ok(()) };
                 report.total += 1;
-                if report.total > limits::ARCHIVE_POSTS_MAX {
-                    let max = limits::ARCHIVE_POSTS_MAX;
-                    return Err(Error::Invalid(format!("the archive has more than the limit of {max} posts")));
-                }
-                match convert(&item) {
+                Error::check_posts(report.total)?;
+                match converted {
                     Ok(mut post) => {
                         post.visibility = post.visibility.max(widest.unwrap_or_default());
                         let bytes = crate::convert::encode(&post);
@@ -61,7 +59,9 @@ impl Spool {
             })?;
         }
         places.sort_unstable();
-        Ok((Self { file, places }, report))
+        source.report_rest(archive, &mut report);
+        let profile = source.profile(archive, &mut report);
+        Ok((Self { file, places, profile }, report))
     }
 
     pub(super) fn read(&self, place: Place) -> Result<OldPost, Error> {
@@ -69,24 +69,4 @@ impl Spool {
         self.file.read_exact_at(&mut bytes, place.offset).map_err(Error::scratch)?;
         postcard::from_bytes(&bytes).map_err(Error::scratch)
     }
-}
-
-type Converter = fn(&Value) -> Result<OldPost, Skipped>;
-
-/// The files that have posts, and the converter of their items.
-fn sources(archive: &mut Container, widest: Option<Visibility>) -> Result<(Vec<String>, Converter), Error> {
-    if archive.has(mastodon::OUTBOX) {
-        return Ok((vec![mastodon::OUTBOX.to_owned()], mastodon::post));
-    }
-    let names: Vec<String> = archive.names().filter(|name| twitter::has_tweets(name)).map(str::to_owned).collect();
-    if names.is_empty() {
-        let message = "this is not a Mastodon or Twitter archive: it has neither outbox.json nor tweets.js";
-        return Err(Error::Invalid(message.to_owned()));
-    }
-    if widest.is_none() && archive.has(twitter::PROTECTED_HISTORY) {
-        let message = "this account's tweets were protected at some time: choose the visibility that they get here";
-        let history = archive.read(twitter::PROTECTED_HISTORY)?.0;
-        items::each(twitter::PROTECTED_HISTORY, history, &mut |_| Err(Error::Invalid(message.to_owned())))?;
-    }
-    Ok((names, twitter::post))
 }

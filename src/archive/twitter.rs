@@ -1,80 +1,152 @@
 //! The items of `tweets.js` in a Twitter or X archive.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
-use super::items::{list, text};
-use super::old_post::{OldMedia, OldPost, Skipped, with_domain};
+use super::container::Container;
+use super::items::{self, list, text};
+use super::long_tweets::{LongTweets, is_cut};
+use super::old_post::{OldMedia, OldPost, Skipped, printable, with_domain};
+use super::profile::OldProfile;
+use super::report::Error;
+use super::tweet_fields::{micros, unescaped, with_full_links};
 use crate::client::v2::Visibility;
 
 /// The file that has items if the account was ever protected. Tweets do not say who could read them.
 pub(super) const PROTECTED_HISTORY: &str = "protected-history.js";
 const DOMAIN: &str = "twitter.com";
 
-/// Whether a file has tweets: `tweets.js`, `tweets-part1.js`, or the same with `tweet` in older archives.
-pub(super) fn has_tweets(name: &str) -> bool {
+/// What a file lists: `tweets` for both `tweets.js` and `tweets-part1.js`.
+pub(super) fn stem(name: &str) -> &str {
     let stem = name.strip_suffix(".js").unwrap_or_default();
-    matches!(stem.split_once("-part").map_or(stem, |(start, _)| start), "tweets" | "tweet")
+    stem.split_once("-part").map_or(stem, |(start, _)| start)
+}
+
+/// Whether a file has tweets. The earliest archives have one file per month, such as `2016_05.js`.
+pub(super) fn has_tweets(name: &str) -> bool {
+    let is_month = stem(name).replace(|char: char| char.is_ascii_digit(), "0") == "0000_00";
+    is_month || matches!(stem(name), "tweets" | "tweet") || is_restricted(name)
+}
+
+/// Whether a file has tweets for a limited audience. `tweets.js` may repeat them without saying so.
+fn is_restricted(name: &str) -> bool {
+    matches!(stem(name).trim_end_matches('s'), "twitter-circle-tweet" | "community-tweet")
 }
 
 fn uri_of(id: &str) -> String {
     format!("https://{DOMAIN}/i/status/{id}")
 }
 
-/// The post of an item.
-pub(super) fn post(item: &Value) -> Result<OldPost, Skipped> {
-    let tweet = item.get("tweet").unwrap_or(item);
-    let id = text(&tweet["id_str"]);
-    let skipped = |reason| Skipped { reason, uri: uri_of(id) };
-    let written = tweet["full_text"].as_str().unwrap_or(text(&tweet["text"]));
-    if id.is_empty() {
-        return Err(skipped("not a post"));
-    }
-    if written.starts_with("RT @") {
-        return Err(skipped("a retweet"));
-    }
-    if is_superseded(tweet) {
-        return Err(skipped("an earlier version of an edited tweet"));
-    }
-    let created = jiff::Timestamp::strptime("%a %b %d %H:%M:%S %z %Y", text(&tweet["created_at"]));
-    let created = created.or_else(|_| text(&tweet["created_at"]).parse());
-    let micros = created.ok().and_then(|time| u64::try_from(time.as_microsecond()).ok());
-    let media = list(tweet["extended_entities"].get("media").unwrap_or(&tweet["entities"]["media"]));
-    let words = written.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&");
-    Ok(OldPost {
-        uri: uri_of(id),
-        micros: micros.ok_or_else(|| skipped("it has no valid date"))?,
-        parent: tweet["in_reply_to_status_id_str"].as_str().map(uri_of),
-        text: with_domain(&with_full_links(&words, list(&tweet["entities"]["urls"]), media), DOMAIN),
-        warning: String::new(),
-        sensitive: tweet["possibly_sensitive"] == true,
-        // Longer codes, such as `und` and `zxx`, mostly mean that there is no language.
-        language: tweet["lang"].as_str().filter(|code| code.len() == 2).map(str::to_owned),
-        visibility: Visibility::Public,
-        media: media.iter().map(|entity| attachment(id, entity)).collect(),
-        changes: Vec::new(),
-    })
+fn tweet_of(item: &Value) -> &Value {
+    item.get("tweet").unwrap_or(item)
 }
 
-/// Whether a later version exists. Each version of an edited tweet is an item of its own.
-fn is_superseded(tweet: &Value) -> bool {
-    let versions = list(&tweet["edit_info"]["initial"]["editTweetIds"]);
-    versions.last().is_some_and(|last| *last != tweet["id_str"])
+/// The ids of all versions of an edited tweet, the latest last. Each version is an item of its own.
+fn versions(tweet: &Value) -> &[Value] {
+    let info = &tweet["edit_info"];
+    list(&info.get("initial").unwrap_or(&info["edit"]["editControlInitial"])["editTweetIds"])
 }
 
-/// Replaces each short link with its target, and removes those to the tweet's own media.
-fn with_full_links(words: &str, links: &[Value], media: &[Value]) -> String {
-    let links = links.iter().filter_map(|link| Some((link["url"].as_str()?, link["expanded_url"].as_str()?)));
-    let links: Vec<(&str, &str)> = links.chain(media.iter().map(|entity| (text(&entity["url"]), ""))).collect();
-    let (mut full, mut rest) = (String::new(), words);
-    // A text over the limit is skipped anyway, and must not grow without end.
-    while let Some(start) = rest.find("://t.co/").filter(|_| full.len() <= crate::limits::TEXT_BYTES_MAX) {
-        let start = rest[..start].rfind("http").unwrap_or(start);
-        let link = links.iter().find(|(short, _)| !short.is_empty() && rest[start..].starts_with(short));
-        let (short, target) = link.copied().unwrap_or((&rest[start..=start], &rest[start..=start]));
-        full.extend([&rest[..start], target]);
-        rest = &rest[start + short.len()..];
+/// Converts tweets, with what the archive's other files say about them.
+#[derive(Default)]
+pub(super) struct Tweets {
+    /// The ids of the tweets for a Circle or a Community.
+    restricted: BTreeSet<u64>,
+    pub(super) long: LongTweets,
+}
+
+impl Tweets {
+    pub(super) fn read(archive: &mut Container) -> Result<Self, Error> {
+        let mut tweets = Self::default();
+        for name in archive.names().map(str::to_owned).collect::<Vec<_>>() {
+            if is_restricted(&name) {
+                items::each(&name, archive.read(&name)?.0, &mut |item| {
+                    let id = text(&tweet_of(&item)["id_str"]).parse();
+                    tweets.restricted.insert(id.map_err(|_| Error::damaged(format!("{name}: a tweet has no id")))?);
+                    Error::check_posts(tweets.restricted.len() as u64)
+                })?;
+            } else if stem(&name) == "note-tweet" {
+                items::each(&name, archive.read(&name)?.0, &mut |item| tweets.long.add(&item["noteTweet"]))?;
+            }
+        }
+        Ok(tweets)
     }
-    full + rest
+
+    fn restricts(&self, id: &Value) -> bool {
+        text(id).parse().is_ok_and(|id: u64| self.restricted.contains(&id))
+    }
+
+    /// Whether an item of this file is imported from another one.
+    pub(super) fn is_repeat(&self, file: &str, item: &Value) -> bool {
+        !is_restricted(file) && self.restricts(&tweet_of(item)["id_str"])
+    }
+
+    /// The post of an item.
+    pub(super) fn post(&mut self, item: &Value) -> Result<OldPost, Skipped> {
+        let tweet = tweet_of(item);
+        let (id, parent) = (text(&tweet["id_str"]), &tweet["in_reply_to_status_id_str"]);
+        let skipped = |reason| Skipped { reason, uri: uri_of(id) };
+        let written = tweet["full_text"].as_str().unwrap_or(text(&tweet["text"]));
+        if id.is_empty() {
+            return Err(skipped("not a post"));
+        }
+        if written.starts_with("RT @") || tweet["retweeted_status"].is_object() {
+            return Err(skipped("a retweet"));
+        }
+        let micros = micros(&tweet["created_at"]).ok_or_else(|| skipped("it has no valid date"))?;
+        let written = unescaped(written);
+        let (whole, mut changes) = (self.long.complete(micros, &written), Vec::new());
+        if versions(tweet).last().is_some_and(|last| *last != tweet["id_str"]) {
+            return Err(skipped("an earlier version of an edited tweet"));
+        }
+        if whole.is_none() && (tweet["truncated"] == true || is_cut(&written)) {
+            changes.push("a tweet seems to be cut short, and the archive does not have the rest".to_owned());
+        }
+        let visibility = if versions(tweet).iter().chain([&tweet["id_str"], parent]).any(|id| self.restricts(id)) {
+            changes.push("a tweet for a Circle or a Community is visible only to you".to_owned());
+            Visibility::Direct
+        } else if tweet["user"]["protected"] == true {
+            Visibility::Private
+        } else {
+            Visibility::Public
+        };
+        let media = list(tweet["extended_entities"].get("media").unwrap_or(&tweet["entities"]["media"]));
+        let words = with_full_links(&whole.unwrap_or(written), list(&tweet["entities"]["urls"]), media);
+        Ok(OldPost {
+            uri: uri_of(id),
+            micros,
+            parent: parent.as_str().map(uri_of),
+            text: with_domain(&words, DOMAIN),
+            warning: String::new(),
+            sensitive: tweet["possibly_sensitive"] == true,
+            // Longer codes, such as `und` and `zxx`, mostly mean that there is no language.
+            language: tweet["lang"].as_str().filter(|code| code.len() == 2).map(str::to_owned),
+            visibility,
+            media: media.iter().map(|entity| attachment(id, entity)).collect(),
+            changes,
+        })
+    }
+}
+
+/// The profile in `account.js` and `profile.js`, or in `user_details.js` of the monthly layout.
+pub(super) fn profile(archive: &Container, [account, profile, details]: &[Value; 3]) -> OldProfile {
+    let (account, profile) = (&account["account"], &profile["profile"]);
+    let about = profile.get("description").unwrap_or(details);
+    let fields = [("Location", "location"), ("Website", "website")];
+    let fields = fields.map(|(label, key)| (label.to_owned(), with_domain(text(&about[key]), DOMAIN)));
+    // A file is named after the account and its URL, which lacks the extension of a header.
+    let path = |key: &str| {
+        let start = format!("{}-{}", text(&account["accountId"]), profile[key].as_str()?.rsplit('/').next()?);
+        Some(archive.names().find(|name| name.starts_with(&start)).unwrap_or(&start).to_owned())
+    };
+    OldProfile {
+        display_name: printable(text(account.get("accountDisplayName").unwrap_or(&details["full_name"]))),
+        bio: with_domain(&unescaped(text(&about["bio"])), DOMAIN),
+        fields: fields.into_iter().filter(|(_, value)| !value.is_empty()).collect(),
+        pictures: ["avatarMediaUrl", "headerMediaUrl"].map(path),
+        ..OldProfile::default()
+    }
 }
 
 /// A file is named after its tweet and its URL. Of a video, the archive has one of the variants.
@@ -85,5 +157,5 @@ fn attachment(id: &str, entity: &Value) -> OldMedia {
         format!("{id}-{}", url.rsplit('/').next().unwrap_or_default())
     };
     let paths = variants.chain([&entity["media_url_https"]]).map(path).collect();
-    OldMedia { paths, description: text(&entity["ext_alt_text"]).to_owned() }
+    OldMedia { paths, description: text(&entity["ext_alt_text"]).to_owned(), focus: None }
 }

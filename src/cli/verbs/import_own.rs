@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use crate::archive::{self, Destination, Error, ListKind, Options, Report, UploadError};
+use crate::archive::{self, Destination, Error, ListKind, Options, Picture, Report, UploadError};
 use crate::cli::escape::escape;
 use crate::cli::failure::{Failure, Kind};
 use crate::cli::output::Output;
@@ -29,7 +29,9 @@ pub(super) fn recognises(path: &Path) -> bool {
     let first = std::iter::from_fn(|| lines.next_line().ok()??.ok()).find(|line| !line.trim().is_empty());
     let (first, name) = (first.unwrap_or_default().to_lowercase(), name_of(path).to_lowercase());
     let is_table = name.ends_with(".csv") || name.ends_with(".tsv") || ListKind::of_file(&name).is_some();
-    !first.trim_start().starts_with('{') && (is_table || first.contains("account address"))
+    let is_text = name.ends_with(".txt") && !first.is_empty();
+    let is_row = !first.contains(['{', '[']) && (is_text || first.contains('@') || first.contains("://"));
+    !first.trim_start().starts_with('{') && (is_table || is_row || first.contains("account address"))
 }
 
 pub(super) fn name_of(path: &Path) -> String {
@@ -46,6 +48,7 @@ pub(super) async fn run(session: &Session, file: File, options: Options) -> Resu
     let again = "run the same command again to continue";
     let result = printed.and(result.map_err(|error| match error {
         Error::Invalid(message) => Failure::usage(message).hint("see `gaggle import --help`"),
+        Error::UnknownList => Failure::usage(error.to_string()).hint("name it with --list, such as --list follows"),
         Error::Failed(message) => Failure::failed(message).hint(again),
         Error::Client(error) => Failure::from(error).hint(again),
     }));
@@ -89,6 +92,12 @@ impl Destination for ThroughGateway<'_> {
                 UploadError::Fatal(message)
             }
         })
+    }
+
+    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), String> {
+        let reason = |failure: Failure| failure.message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
+        let uploader = self.uploader.get_or_try_init(|| Uploader::open(self.session, &[])).await.map_err(reason)?;
+        uploader.profile_picture(picture.name(), file).await.map_err(reason)
     }
 
     fn progress(&self, report: &Report) {

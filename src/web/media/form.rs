@@ -119,11 +119,11 @@ async fn begin(caller: &Caller, purpose: Purpose, declared: Option<u64>) -> ApiR
     Ok(Received { job, permit })
 }
 
-/// Receives an attachment from a file of this machine.
-pub(crate) async fn from_file(caller: &Caller, path: &Path) -> ApiResult<Received> {
+/// Receives an upload from a file of this machine.
+pub(crate) async fn from_file(caller: &Caller, path: &Path, purpose: Purpose) -> ApiResult<Received> {
     let file = tokio::fs::File::open(path).await.map_err(ApiError::internal)?;
     let bytes = file.metadata().await.map_err(ApiError::internal)?.len();
-    let mut received = begin(caller, Purpose::Attachment, Some(bytes)).await?;
+    let mut received = begin(caller, purpose, Some(bytes)).await?;
     let mut chunks = ReaderStream::with_capacity(file, 128 << 10);
     while let Some(chunk) = chunks.next().await {
         received.job.write(&chunk.map_err(ApiError::internal)?).await?;

@@ -1,5 +1,6 @@
 //! Moving in and out: archives and CSV lists, through the API and the command line.
 
+mod losses;
 pub(crate) mod samples;
 
 use std::io::{Cursor, Read};

@@ -58,7 +58,7 @@ pub(crate) fn mastodon() -> Files {
         create(3, &followers, &format!("{ben} secret"), &Value::Null),
         create(4, "https://old.example/users/ben", &format!("{ben} whisper"), &Value::Null),
         create(5, PUBLIC, "hello @ben", &Value::Null),
-        create(6, PUBLIC, &"long ".repeat(300), &Value::Null),
+        create(6, PUBLIC, &"long ".repeat(30_000), &Value::Null),
         json!({"id": format!("{ACTOR}/statuses/7/activity"), "type": "Announce", "object": "https://far.example/1"}),
     ];
     let outbox =

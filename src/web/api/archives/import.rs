@@ -14,9 +14,10 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
-use crate::archive::{self, Destination, ListKind, Options, Report, UploadError};
-use crate::client::v2::{Attachment, Visibility};
+use crate::archive::{self, Destination, ListKind, Options, Picture, Report, UploadError};
+use crate::client::v2::{Attachment, Collection, Operation, Value, Visibility};
 use crate::limits;
+use crate::media::Purpose;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::{form, uploads};
 use crate::web::server::caller::{Caller, User};
@@ -105,8 +106,8 @@ struct InGateway {
 }
 
 impl InGateway {
-    async fn store(&self, file: &Path) -> ApiResult<Attachment> {
-        let clean = form::from_file(&self.caller, file).await?.process(&self.caller).await?;
+    async fn store(&self, file: &Path, purpose: Purpose) -> ApiResult<Attachment> {
+        let clean = form::from_file(&self.caller, file, purpose).await?.process(&self.caller).await?;
         let upload = clean.store(&self.caller, uploads::new_id()?).await?;
         uploads::save(&self.caller, &upload).await.map(|()| upload)
     }
@@ -114,7 +115,7 @@ impl InGateway {
 
 impl Destination for InGateway {
     async fn upload(&self, file: &Path) -> Result<Attachment, UploadError> {
-        self.store(file).await.map_err(|error| {
+        self.store(file, Purpose::Attachment).await.map_err(|error| {
             let message = error.message().to_owned();
             match error.into_response().status().as_u16() {
                 413 | 422 => UploadError::unprocessable(message),
@@ -122,6 +123,18 @@ impl Destination for InGateway {
                 _ => UploadError::Fatal(message),
             }
         })
+    }
+
+    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), String> {
+        let (purpose, collection) = match picture {
+            Picture::Avatar => (Purpose::Avatar, Collection::Avatar),
+            Picture::Header => (Purpose::Header, Collection::Header),
+        };
+        let upload = self.store(file, purpose).await.map_err(|error| error.message().to_owned())?;
+        let written = self.caller.client.write(Operation::set_own(collection, Value::of(&upload))).await;
+        // Otherwise it expires in a day.
+        let _ = self.caller.client.end_upload(upload.files.id).await;
+        written.map(drop).map_err(|error| error.to_string())
     }
 
     fn progress(&self, report: &Report) {

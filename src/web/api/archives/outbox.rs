@@ -120,6 +120,7 @@ impl Archive {
             "name": entity["display_name"], "summary": entity["note"], "url": entity["url"],
             "published": entity["created_at"], "manuallyApprovesFollowers": me.locked, "attachment": fields,
             "followers": format!("{id}/followers"), "following": format!("{id}/following"),
+            "discoverable": entity["discoverable"], "indexable": entity["indexable"],
             "outbox": "outbox.json", "likes": "likes.json", "bookmarks": "bookmarks.json",
         });
         for (key, stem, files) in [("icon", "avatar", me.avatar), ("image", "header", me.header)] {
@@ -145,6 +146,7 @@ fn document(attachment: &Attachment) -> Option<Value> {
     Some(json!({
         "type": "Document", "mediaType": file.content_type, "url": format!("/{path}"), "name": attachment.description,
         "blurhash": attachment.blurhash, "width": width, "height": height,
+        "focalPoint": attachment.focus.map(|(x, y)| [x, y].map(|hundredths| f64::from(hundredths) / 100.0)),
     }))
 }
 
@@ -175,6 +177,9 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     });
     if let Some(language) = entity["language"].as_str() {
         note["contentMap"][language] = entity["content"].clone();
+    }
+    if let Some(quoted) = entity["quote"]["quoted_status"]["uri"].as_str() {
+        note["quote"] = quoted.into();
     }
     if post.details.edited.is_some() {
         note["updated"] = entity["edited_at"].clone();

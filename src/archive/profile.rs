@@ -1,0 +1,72 @@
+//! Imports the profile of an archive. It fills what is empty here, and changes a privacy setting only to the stricter value.
+
+use serde_json::{Map, Value as Json, json};
+
+use super::report::{Error, Report};
+use crate::client::v2::{Client, Collection, Operation, Profile, Value};
+use crate::client::{ClientError, ErrorCode};
+use crate::id::PostText;
+
+/// The report's notes about a part of the profile, whose name is the example.
+pub(super) const IMPORTED: &str = "a part of the profile was imported";
+pub(super) const KEPT: &str = "a part of the profile is already set here, and was not replaced";
+pub(super) const LEFT_OUT: &str = "a part of the profile was left out";
+
+/// A profile on another site.
+#[derive(Debug, Default)]
+pub(super) struct OldProfile {
+    pub(super) display_name: String,
+    pub(super) bio: String,
+    pub(super) fields: Vec<(String, String)>,
+    pub(super) is_locked: bool,
+    /// The preferences that were turned off.
+    pub(super) opt_outs: Vec<&'static str>,
+    /// The paths of the avatar and the header in the archive.
+    pub(super) pictures: [Option<String>; 2],
+}
+
+/// Writes everything but the pictures.
+pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, report: &mut Report) -> Result<(), Error> {
+    if old.is_locked && !me.locked {
+        client.write_unless(ErrorCode::AlreadyJoined, Operation::set_own(Collection::Locked, Value::On)).await?;
+        report.note("new followers now need your approval, as on the old site", &me.name);
+    }
+    let mut writes = Vec::new();
+    for (part, collection, here, text) in [
+        ("display name", Collection::DisplayName, &me.display_name, old.display_name.trim()),
+        ("bio", Collection::About, &me.about, old.bio.trim()),
+    ] {
+        match here.as_str() {
+            here if text.is_empty() || here == text => {}
+            "" => writes.push((part, collection, text.to_owned())),
+            _ => report.note(KEPT, part),
+        }
+    }
+    // The fields come last, because they may be too long.
+    let mut preferences: Map<String, Json> = serde_json::from_str(&me.preferences).unwrap_or_default();
+    let fields = (!old.fields.is_empty()).then(|| ("fields", json!(old.fields)));
+    for (key, value) in old.opt_outs.iter().map(|key| (*key, json!(false))).chain(fields) {
+        match preferences.get(key) {
+            Some(here) if *here == value => {}
+            Some(Json::Array(here)) if !here.is_empty() => report.note(KEPT, key),
+            Some(_) | None => {
+                preferences.insert(key.to_owned(), value);
+                writes.push((key, Collection::Preferences, json!(preferences).to_string()));
+            }
+        }
+    }
+    for (part, collection, text) in writes {
+        let Ok(text) = PostText::stored(text) else {
+            report.note(&format!("{LEFT_OUT}: it is too long"), part);
+            continue;
+        };
+        match client.write(Operation::set_own(collection, Value::Text(text))).await {
+            Ok(_) => report.note(IMPORTED, part),
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => {
+                report.note(&format!("{LEFT_OUT}: {}", error.message), part);
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,97 @@
+//! Recognises the site that an archive comes from, and reads its files accordingly.
+
+use std::io::Read;
+
+use serde_json::Value;
+
+use super::container::Container;
+use super::old_post::{OldPost, Skipped};
+use super::profile::OldProfile;
+use super::report::{Error, Report};
+use super::twitter::Tweets;
+use super::{items, mastodon, twitter};
+use crate::client::v2::Visibility;
+
+/// The layout of an archive.
+pub(super) enum Source {
+    Mastodon,
+    Twitter(Tweets),
+}
+
+impl Source {
+    /// The layout, and the files that have posts.
+    pub(super) fn of(archive: &mut Container, widest: Option<Visibility>) -> Result<(Self, Vec<String>), Error> {
+        if archive.has(mastodon::OUTBOX) {
+            return Ok((Self::Mastodon, vec![mastodon::OUTBOX.to_owned()]));
+        }
+        let names: Vec<String> = archive.names().filter(|name| twitter::has_tweets(name)).map(str::to_owned).collect();
+        if names.is_empty() {
+            let message = "this is not a Mastodon or Twitter archive: it has neither outbox.json nor tweets.js";
+            return Err(Error::Invalid(message.to_owned()));
+        }
+        if widest.is_none() && archive.has(twitter::PROTECTED_HISTORY) {
+            let message = "this account's tweets were protected at some time: choose the visibility that they get here";
+            let history = archive.read(twitter::PROTECTED_HISTORY)?.0;
+            items::each(twitter::PROTECTED_HISTORY, history, &mut |_| Err(Error::Invalid(message.to_owned())))?;
+        }
+        Ok((Self::Twitter(Tweets::read(archive)?), names))
+    }
+
+    /// The post of an item in this file; `None` if it is imported from another file.
+    pub(super) fn post(&mut self, file: &str, item: &Value) -> Option<Result<OldPost, Skipped>> {
+        match self {
+            Self::Mastodon => Some(mastodon::post(item)),
+            Self::Twitter(tweets) => (!tweets.is_repeat(file, item)).then(|| tweets.post(item)),
+        }
+    }
+
+    /// The profile. A damaged one does not stop the import of the posts.
+    pub(super) fn profile(&self, archive: &mut Container, report: &mut Report) -> OldProfile {
+        let mut read = |name: &str| {
+            let value = archive.read(name).and_then(|(input, _)| items::only(name, input));
+            if value.is_err() && archive.has(name) {
+                report.note("a part of the profile was left out: its file is damaged", name);
+            }
+            value.unwrap_or_default()
+        };
+        match self {
+            Self::Mastodon => mastodon::profile(&read("actor.json")),
+            Self::Twitter(_) => {
+                let files = ["account.js", "profile.js", "user_details.js"].map(read);
+                twitter::profile(archive, &files)
+            }
+        }
+    }
+
+    /// Names what the archive has besides the posts and the profile. Call it after all posts were converted.
+    pub(super) fn report_rest(&self, archive: &mut Container, report: &mut Report) {
+        if let Self::Twitter(tweets) = self {
+            // Nothing says who could read them.
+            tweets.long.unused().for_each(|text| report.note("a long text without a tweet was left out", text));
+        }
+        let files: Vec<_> = archive.names().filter_map(|name| Some((name.to_owned(), omitted(name)?))).collect();
+        for (name, what) in files {
+            let check_empty = |(input, _): (Box<dyn Read + '_>, u64)| {
+                items::each(&name, input, &mut |_| Err(Error::Invalid(String::new())))
+            };
+            if archive.read(&name).and_then(check_empty).is_err() {
+                report.note(&format!("{what} are not imported from an archive"), &name);
+            }
+        }
+    }
+}
+
+/// What a file holds, if users may miss it.
+fn omitted(name: &str) -> Option<&'static str> {
+    Some(match name.strip_suffix(".json").unwrap_or(twitter::stem(name)) {
+        "likes" | "like" => "likes",
+        "bookmarks" => "bookmarks",
+        "direct-messages" | "direct-messages-group" | "direct-message" | "direct-message-group" => "direct messages",
+        "following" | "follower" => "follows",
+        "block" => "blocks",
+        "mute" => "mutes",
+        "lists-created" => "lists",
+        "article" => "articles",
+        _ => return None,
+    })
+}
