@@ -49,6 +49,7 @@ mod health;
 mod heartbeats;
 mod peers;
 mod schedule;
+mod versions;
 
 /// What a node is told at its start.
 #[derive(Debug, Clone)]
@@ -374,6 +375,7 @@ impl Node {
             self.on_verdict(now, duty, verdict, out);
         }
         self.spread_changes(now, out);
+        self.spread_versions(now, out);
         self.leave_if_done(now, out);
     }
 
@@ -415,7 +417,10 @@ impl Node {
                 self.relay.end();
                 self.members.on_relay_ends();
             }
-            (Duty::Relay, Verdict::Follow) => self.notify_relay(None, out),
+            (Duty::Relay, Verdict::Follow) => {
+                self.notify_relay(None, out);
+                self.spread_reports(self.process_reports.to_repeat(now.mono), out);
+            }
             (Duty::Direct, Verdict::Won) => self.duties.announce(Duty::Direct, out),
             (Duty::Direct, Verdict::Lost | Verdict::Follow) => {}
         }
@@ -461,6 +466,7 @@ impl Node {
                 let made = committed.made.take();
                 self.hlc = self.hlc.max(committed.store_state.hlc);
                 self.serving.on_persisted(now, committed, out);
+                self.report_store_version(out);
                 // The relay rarely sends what other hosts made, so a heartbeat tells it of that in time. But it passes on
                 // the last entries of a host where nobody serves, and somebody may wait for them.
                 let all_serve = self.members.views().all(|view| view.serving().is_some());

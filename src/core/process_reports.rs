@@ -11,7 +11,7 @@ use crate::limits::{self, VERSION_5};
 use crate::time::Instant;
 use crate::topology::Topology;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
-use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, ProcessReport};
+use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::heartbeat::Life;
 
 /// The alarms and the gauges of one process. More are dropped.
@@ -20,6 +20,8 @@ const ITEMS_MAX: usize = 32;
 const DOWN: &str = "down";
 /// The code for a running process whose report has not arrived.
 const UNREPORTED: &str = "unreported";
+/// The gauge in which a primary reports the version of its store.
+const VERSION_GAUGE: &str = "cluster_version";
 
 /// The latest report of each process.
 #[derive(Debug)]
@@ -28,24 +30,50 @@ pub(crate) struct ProcessReports {
     /// `None` if this node runs without a gateway's surroundings, as in the simulator.
     own: Option<ProcessReport>,
     others: BTreeMap<ProcessId, (Instant, ProcessReport)>,
+    /// The version of the store, while this process is the primary.
+    store_version: Option<u16>,
+}
+
+fn version_in(report: &ProcessReport) -> Option<u64> {
+    report.gauges.iter().find(|gauge| gauge.name == VERSION_GAUGE).map(|gauge| gauge.value)
 }
 
 /// Whether two reports agree in all that is urgent.
 fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
     let state = |report: &ProcessReport| report.gateway.clone().map(|gateway| (gateway.problem, gateway.is_listening));
-    state(one) == state(other) && one.alarms == other.alarms && one.floating_clients == other.floating_clients
+    state(one) == state(other)
+        && one.alarms == other.alarms
+        && one.floating_clients == other.floating_clients
+        && version_in(one) == version_in(other)
 }
 
 impl ProcessReports {
     pub(crate) fn new(host: HostId) -> Self {
-        Self { host, own: None, others: BTreeMap::new() }
+        Self { host, own: None, others: BTreeMap::new(), store_version: None }
     }
 
-    /// Stores this process's report. Returns whether it must be passed on at once.
-    pub(crate) fn set_own(&mut self, report: ProcessReport) -> bool {
+    /// Stores this process's report. Returns it if it must be passed on at once.
+    pub(crate) fn set_own(&mut self, mut report: ProcessReport) -> Option<ProcessReport> {
+        report.gauges.retain(|gauge| gauge.name != VERSION_GAUGE);
+        report
+            .gauges
+            .extend(self.store_version.map(|version| Gauge { name: VERSION_GAUGE.into(), value: version.into() }));
         let is_news = !self.own.as_ref().is_some_and(|own| is_alike(own, &report));
         self.own = Some(report);
-        is_news
+        self.own.clone().filter(|_| is_news)
+    }
+
+    /// Sets the store's version in this process's report. Returns the report if that has changed it.
+    pub(crate) fn set_store_version(&mut self, version: Option<u16>) -> Option<ProcessReport> {
+        if std::mem::replace(&mut self.store_version, version) == version {
+            return None;
+        }
+        self.set_own(self.own.clone()?)
+    }
+
+    /// The version that a primary has reported for its store.
+    pub(crate) fn store_version(&self, now: Instant, primary: ProcessId) -> Option<u64> {
+        version_in(self.get(now, primary)?)
     }
 
     /// Stores another process's report. Returns whether it must be passed on at once.

@@ -1,8 +1,8 @@
 //! What hosts report of themselves, and which wire version every process has said that it understands.
 //!
-//! Each process says in its `Hello` what it understands. A host's primary knows that of all its siblings, and tells the
-//! oldest of their versions in its [`HostReport`]: to its siblings, whose relay tells the other hosts' relays, and those their
-//! siblings. Nothing here is urgent, so it is told at intervals, which also repairs whatever was lost.
+//! Each process states its versions in its `Hello`. A host's primary sends the oldest of its host's in a [`HostReport`] to
+//! its siblings. Their relay sends it to the other hosts' relays, and those to their siblings. A report with a version that
+//! is new to its receiver is sent at once. All reports are repeated at intervals, which repairs losses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +33,11 @@ pub(crate) struct Reports {
     seen_held: BTreeSet<Difference>,
     /// Hosts whose state differs from this host's.
     state_differs: BTreeMap<HostId, StateDiffers>,
+    /// The version of each host that each peer was sent last, on its current link.
+    announced: BTreeMap<(ProcessId, HostId), u16>,
+    /// The common version that the primary of an epoch has acted on.
+    agreed: (Epoch, u16),
+    started: Instant,
     due: Instant,
 }
 
@@ -51,12 +56,26 @@ impl Reports {
     pub(crate) fn new(host: HostId, ours: Versions, now: Instant) -> Self {
         let (versions, known, differing) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         let seen_held = BTreeSet::new();
-        Self { host, ours, versions, known, differing, seen_held, state_differs: BTreeMap::new(), due: now }
+        let (state_differs, announced, agreed) = (BTreeMap::new(), BTreeMap::new(), (Epoch::ZERO, VERSION_OLDEST));
+        Self {
+            host,
+            ours,
+            versions,
+            known,
+            differing,
+            seen_held,
+            state_differs,
+            announced,
+            agreed,
+            started: now,
+            due: now,
+        }
     }
 
     /// A peer says what it understands.
     pub(crate) fn on_hello(&mut self, peer: ProcessId, theirs: Versions) {
         self.versions.insert(peer, self.ours.common(theirs).unwrap_or(VERSION_OLDEST));
+        self.announced.retain(|(to, _), _| *to != peer);
     }
 
     /// The newest version that a peer understands, as far as it has said so.
@@ -157,8 +176,7 @@ impl Reports {
         health: HostHealth,
         members: &Membership,
     ) {
-        let siblings = members.siblings().map(|(process, _)| self.version_of(process));
-        let wire = siblings.chain([self.ours.newest]).min().unwrap_or(VERSION_OLDEST);
+        let wire = self.own_version(members);
         let differing = self.differing.iter().copied().collect();
         self.take(now, HostReport { host: self.host, at, wire, trimmed_before, differing, health });
     }
@@ -191,8 +209,47 @@ impl Reports {
 
     /// The newest version that every process of these hosts has said it understands. A host that is silent counts as old.
     pub(crate) fn common_version(&self, now: Instant, hosts: impl Iterator<Item = HostId>) -> u16 {
-        let versions = hosts.map(|host| self.last(now, host).map_or(VERSION_OLDEST, |report| report.wire));
-        versions.min().unwrap_or(VERSION_OLDEST)
+        hosts.map(|host| self.reported_version(now, host)).min().unwrap_or(VERSION_OLDEST)
+    }
+
+    /// The version in a host's report, if that is current.
+    pub(crate) fn reported_version(&self, now: Instant, host: HostId) -> u16 {
+        self.known.get(&host).filter(|(at, _)| is_fresh(now, *at)).map_or(VERSION_OLDEST, |(_, report)| report.wire)
+    }
+
+    /// The newest version that every process of this host has said it understands.
+    pub(crate) fn own_version(&self, members: &Membership) -> u16 {
+        members.siblings().map(|(process, _)| self.version_of(process)).fold(self.ours.newest, u16::min)
+    }
+
+    /// Whether some process is known to run an older release than this one.
+    pub(crate) fn knows_older(&self) -> bool {
+        let reported = self.known.values().map(|(_, report)| report.wire).filter(|wire| *wire > VERSION_OLDEST);
+        self.versions.values().copied().chain(reported).any(|version| version < self.ours.newest)
+    }
+
+    /// When this process started.
+    pub(crate) fn started(&self) -> Instant {
+        self.started
+    }
+
+    /// Notes the common version. Returns whether it is new to the primary of this epoch.
+    pub(crate) fn agree(&mut self, epoch: Epoch, version: u16) -> bool {
+        std::mem::replace(&mut self.agreed, (epoch, version)) != (epoch, version)
+    }
+
+    /// Sends a host's report to those of the peers that have not been sent its version.
+    pub(crate) fn announce(
+        &mut self,
+        now: Instant,
+        host: HostId,
+        peers: impl Iterator<Item = ProcessId>,
+        out: &mut Outputs,
+    ) {
+        let version = self.reported_version(now, host);
+        if let Some((_, report)) = self.known.get(&host).filter(|_| version > VERSION_OLDEST) {
+            tell(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);
+        }
     }
 
     /// Whether reports are to be told now; the next time comes after the interval.

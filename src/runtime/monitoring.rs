@@ -138,6 +138,9 @@ impl Watched {
     async fn readiness(&self) -> Result<(), String> {
         let (status, health) = self.status().await?;
         readiness(&status, self.me)?;
+        if health.is_starting() {
+            return Err("the cluster is enabling its features".to_owned());
+        }
         let own = health.gateways.into_iter().find(|gateway| gateway.process == self.me);
         own.and_then(|gateway| gateway.problem)
             .map_or(Ok(()), |problem| Err(format!("its gateway reports {}", problem.code)))
@@ -278,7 +281,7 @@ mod tests {
         let gauges = vec![crate::wire::health::Gauge { name: "used_bytes".into(), value: 7 }];
         let processes =
             vec![ProcessReport { process, gateway: None, alarms: Vec::new(), gauges, floating_clients: Vec::new() }];
-        let health = ClusterHealth { gateways: vec![gateway], processes, hosts_up: vec![host] };
+        let health = ClusterHealth { gateways: vec![gateway], processes, hosts_up: vec![host], starting: None };
         let text = encode(&status, &health).unwrap();
         assert!(text.contains("gaggle_gateway_ready{host=\"a\",process=\"W1\"} 1.0"), "{text}");
         assert!(text.contains("gaggle_process_gauge{process=\"W1\",name=\"used_bytes\"} 7.0"), "{text}");

@@ -31,6 +31,10 @@ pub(super) fn no_primary() -> Alarm {
     Alarm::new("no_primary", "it cannot reach a primary", "if this lasts, run `gaggle doctor` on its machine")
 }
 
+fn starting() -> Alarm {
+    Alarm::new("starting", "the cluster is enabling its features", "wait a few seconds")
+}
+
 impl Readiness {
     pub(super) fn new() -> Self {
         Self(watch::Sender::new(Some(no_primary())))
@@ -43,13 +47,17 @@ impl Readiness {
         certificate: Option<Arc<CurrentCertificate>>,
         connections: impl Fn() -> usize,
     ) {
-        let mut had_primary = None;
+        let (mut had_primary, mut is_starting) = (None, true);
         loop {
             if client.served_by().is_some() {
                 had_primary = Some(Instant::now());
             }
             let is_cut_off = had_primary.is_none_or(|at| at.elapsed() > FAILOVER_GRACE);
             let problem = is_cut_off.then(no_primary).or_else(|| certificate.as_ref()?.problem(unix_now()));
+            if is_starting && !is_cut_off {
+                is_starting = LocalStatus::get().cluster().await.is_some_and(|health| health.is_starting());
+            }
+            let problem = problem.or_else(|| is_starting.then(starting));
             let validity = certificate.as_ref().and_then(|certificate| certificate.get()?.validity);
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
             // First, so that whoever sees `ready` in the status gets the same at `/readyz`.

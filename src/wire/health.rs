@@ -9,8 +9,8 @@ use minicbor::{Decode, Encode};
 
 use crate::id::{HostId, ProcessId};
 
-/// The characters of each text of an alarm. The rest is cut off.
-const ALARM_CHARS_MAX: usize = 600;
+/// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.
+const ALARM_CHARS_MAX: usize = 4_000;
 
 /// A problem that needs an operator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -148,9 +148,17 @@ pub struct ClusterHealth {
     /// The hosts that are reachable, including the responding one.
     #[n(2)]
     pub hosts_up: Vec<HostId>,
+    /// See [`Self::is_starting`]. Since version 9.
+    #[n(3)]
+    pub(crate) starting: Option<bool>,
 }
 
 impl ClusterHealth {
+    /// Whether the cluster has just started, and is about to enable the features of the current version.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.starting == Some(true)
+    }
+
     /// The gateways of these hosts that do not serve.
     pub fn unready<'a>(&'a self, hosts: &'a [HostId]) -> impl Iterator<Item = &'a GatewayStatus> {
         self.gateways.iter().filter(|gateway| hosts.contains(&gateway.host) && !gateway.is_ready())

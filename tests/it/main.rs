@@ -25,6 +25,7 @@ mod database;
 mod differences;
 mod dns;
 mod drill;
+mod first_requests;
 mod gateway_status;
 mod greeter;
 mod harness;

@@ -93,10 +93,10 @@ struct View {
     removals: Vec<String>,
     /// Where the data is, if the user has not chosen that.
     data_note: Option<String>,
-    /// Why a gateway of these hosts does not serve, a line for each.
-    gateway_problems: Vec<String>,
+    /// What delays `ready`, such as a gateway that does not serve, a line for each.
+    delays: Vec<String>,
     /// The last of those that were logged.
-    reported_problems: Vec<String>,
+    reported_delays: Vec<String>,
 }
 
 /// Runs until it is interrupted, or cannot go on.
@@ -274,7 +274,9 @@ async fn ask(
         match &status {
             // A host that cannot start is never ready.
             Some((status, health))
-                if (is_ready(&file.topology, &hosts, status) && health.unready(&hosts).next().is_none())
+                if (is_ready(&file.topology, &hosts, status)
+                    && health.unready(&hosts).next().is_none()
+                    && !health.is_starting())
                     || now() > started + START_USUAL =>
             {
                 pause = ASK_WHEN_READY;
@@ -312,8 +314,8 @@ impl View {
             link: None,
             removals: file.retention_warnings(),
             data_note: data_note(context, file),
-            gateway_problems: Vec::new(),
-            reported_problems: Vec::new(),
+            delays: Vec::new(),
+            reported_delays: Vec::new(),
             children: BTreeSet::new(),
             failed: BTreeSet::new(),
             missing: BTreeMap::new(),
@@ -376,13 +378,13 @@ impl View {
         let problems = started.filter_map(|gateway| {
             Some(format!("waiting for the gateway {}: {}", gateway.process, gateway.problem.as_ref()?))
         });
-        self.gateway_problems = problems.collect();
-        if self.ready.is_some() || now() < self.started + START_USUAL || self.gateway_problems == self.reported_problems
-        {
+        self.delays = problems.collect();
+        self.delays.extend(health.is_starting().then(|| "waiting for the cluster version".to_owned()));
+        if self.ready.is_some() || now() < self.started + START_USUAL || self.delays == self.reported_delays {
             return Ok(());
         }
-        self.reported_problems = self.gateway_problems.clone();
-        self.gateway_problems.clone().iter().try_for_each(|line| self.tell(line))
+        self.reported_delays = self.delays.clone();
+        self.delays.clone().iter().try_for_each(|line| self.tell(line))
     }
 
     /// Prints `ready` once, when everything is.
@@ -391,7 +393,7 @@ impl View {
         let all = wanted.all(|process| self.children.contains(&process.id) || self.failed.contains(&process.id));
         let hosts = self.hosts_left(topology, hosts);
         let duties = self.status.as_ref().is_some_and(|status| is_ready(topology, &hosts, status));
-        if self.ready.is_none() && all && duties && self.gateway_problems.is_empty() {
+        if self.ready.is_none() && all && duties && self.delays.is_empty() {
             self.ready(self.started.elapsed())
         } else {
             Ok(())

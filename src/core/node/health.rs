@@ -24,6 +24,7 @@ impl Node {
         let cluster = self.members.cluster(&self.config.topology, own, director);
         let mut status = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);
+        health.starting = self.is_starting(now, &status).then_some(true);
         if rank != Rank::Operator {
             redact(&mut health);
             status = for_strangers(status);
@@ -34,7 +35,7 @@ impl Node {
     }
 
     pub(super) fn on_own_report(&mut self, report: ProcessReport, out: &mut Outputs) {
-        if self.process_reports.set_own(report.clone()) {
+        if let Some(report) = self.process_reports.set_own(report) {
             self.spread_reports(vec![report], out);
         }
     }

@@ -56,6 +56,7 @@ impl Node {
                 if self.may_tell_of(from, report.host) {
                     self.hlc = self.hlc.max(report.at);
                     self.reports.on_report(now.mono, report);
+                    self.spread_versions(now, out);
                 }
             }
             PeerMessage::ProcessReports(reports) => self.on_process_reports(now, from, reports, out),

@@ -163,7 +163,7 @@ fn a_store_is_raised_once_every_process_has_said_that_it_understands_the_version
     assert_eq!(raised(&[]), [0; 0], "W2 has said nothing, and may be old");
     assert_eq!(raised(&[Versions::upto(0)]), [0; 0]);
     let newest = Versions::OURS.newest;
-    assert_eq!(raised(&[Versions::upto(0), Versions::OURS]), [newest; 2], "until the store has done it");
+    assert_eq!(raised(&[Versions::upto(0), Versions::OURS]), [newest; 3], "at once, and until the store has done it");
 }
 
 #[test]

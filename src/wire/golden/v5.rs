@@ -69,7 +69,12 @@ fn health() -> Vec<Sample> {
         connections: 3,
         certificate_expires,
     };
-    let health = ClusterHealth { gateways: vec![gateway], processes: vec![report.clone()], hosts_up: vec![host()] };
+    let health = ClusterHealth {
+        gateways: vec![gateway],
+        processes: vec![report.clone()],
+        hosts_up: vec![host()],
+        starting: None,
+    };
     vec![
         sample("ProcessReports", PeerMessage::ProcessReports(vec![report])),
         sample("Request.Health", RequestBody::Health),
