@@ -12,6 +12,7 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::verbs::post;
 use crate::cli::when::Reading;
+use crate::client::PageOf;
 use crate::client::text::Syntax;
 use crate::client::v2::{Conversation, ConversationId, Operation, Timeline};
 use crate::convert::to_usize;
@@ -81,6 +82,12 @@ async fn show(session: &Session, names: Vec<String>, count: u32) -> Result<(), F
     }
     let id = ConversationId::of(participants);
     let messages = session.timeline(Timeline::Conversation(id), count, None).await?.posts;
+    if let Some(first) = messages.first().filter(|_| messages.len() == to_usize(count) && !output.is_json()) {
+        let before = PageOf::Newest { before: Some(first.details.created) };
+        if !client.page(Timeline::Conversation(id), before, 1).await?.is_empty() {
+            output.notice("more", "earlier messages are not shown: pass a larger -n");
+        }
+    }
     session.show_list(&messages, Reading::Now)?;
     let Some(last) = messages.last() else {
         if !output.is_json() {

@@ -16,9 +16,6 @@ use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use crate::time::Hlc;
 
-/// The newest messages of a conversation that are scanned for one that the viewer sees.
-const MESSAGES_SCANNED: usize = 100;
-
 /// The viewer's conversations whose last message is before a timestamp, the most recent first.
 pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
     let mut reader = Reader::new(viewer, Filter::Muted);
@@ -48,7 +45,8 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 /// A conversation, unless the viewer sees none of its messages or has removed it since the last one.
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
-    let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None).take(MESSAGES_SCANNED);
+    let mut messages =
+        Merged::new(view, &[Source::all(Topic::Conversation(id))], None).take(limits::ANSWER_EFFECTS_MAX);
     let last = messages.find_map(|item| reader.read(&item))?;
     let is_after = |collection| {
         let marker = view.value(user, collection, &RecordKey::Id(id.0)).get::<Marker>();

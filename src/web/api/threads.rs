@@ -1,6 +1,9 @@
 //! The context of a status: its ancestors and its replies.
+//!
+//! Apps open a conversation as the context of its last message. So the ancestors of a direct message also hold the earlier
+//! messages of its conversation, which it need not reply to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::routing::get;
@@ -23,7 +26,14 @@ async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     let thread = Timeline::Thread(post.post_id());
     let posts = caller.client.page(thread, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
-    let (ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));
+    let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));
+    if let Some(id) = post.conversation() {
+        let page = PageOf::Newest { before: Some(post.details.created) };
+        let earlier = caller.client.page(Timeline::Conversation(id), page, limits::ANSWER_POSTS_MAX).await?;
+        let listed: BTreeSet<PostId> = ancestors.iter().chain(&descendants).map(PostView::post_id).collect();
+        ancestors.extend(earlier.into_iter().filter(|message| !listed.contains(&message.post_id())));
+        ancestors.sort_by_key(|message| message.details.created);
+    }
     let accounts = caller.accounts(names(ancestors.iter().chain(&descendants))).await?;
     let parts = [("ancestors", &ancestors), ("descendants", &descendants)];
     json(&BTreeMap::from(parts.map(|(name, posts)| (name, statuses(posts, &accounts, &caller.base)))))
