@@ -18,10 +18,11 @@ use crate::social::model::personal::{
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{PostDetails, PostView};
+use crate::social::model::text::{FilteredText, Keyword};
 use crate::social::tables::view::View;
 
-/// A filter with its rules. Keywords are in lowercase.
-type LoadedFilter = (u64, FilterSettings, Vec<FilterRule>);
+/// A filter with its rules, and their keywords as they are compared.
+type LoadedFilter = (u64, FilterSettings, Vec<(FilterRule, Option<Keyword>)>);
 
 /// The settings of one account.
 pub(crate) struct Preferences<'a> {
@@ -145,11 +146,11 @@ impl<'a> Preferences<'a> {
     }
 
     fn load_filters(&self) -> Vec<LoadedFilter> {
-        let lowercase = |(_, rule): (u64, FilterRule)| match rule {
-            FilterRule::Keyword(text, is_whole) => FilterRule::Keyword(text.to_lowercase(), is_whole),
-            FilterRule::Post(..) => rule,
+        let prepare = |(_, rule): (u64, FilterRule)| {
+            let keyword = if let FilterRule::Keyword(text, _) = &rule { Some(Keyword::new(text)) } else { None };
+            (rule, keyword)
         };
-        let rules = |id| self.values(Collection::FilterRule, Some(id)).into_iter().map(lowercase).collect();
+        let rules = |id| self.values(Collection::FilterRule, Some(id)).into_iter().map(prepare).collect();
         let filters = self.values::<FilterSettings>(Collection::Filter, None).into_iter();
         let filters = filters.filter(|(_, filter)| !filter.expires.is_some_and(|end| mutes::is_past(self.view, end)));
         filters.map(|(id, filter)| (id, filter, rules(id))).collect()
@@ -164,16 +165,17 @@ impl<'a> Preferences<'a> {
         let descriptions = post.attachments().iter().filter_map(|one| one.description.as_deref());
         let descriptions =
             descriptions.chain(post.details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str));
-        let parts: Vec<&str> = post.warning().into_iter().chain([post.text.as_str()]).chain(descriptions).collect();
-        let (text, post_id) = (parts.join("\n\n").to_lowercase(), post.post_id());
+        let text = FilteredText::new(post.warning().into_iter().chain([post.text.as_str()]).chain(descriptions));
+        let post_id = post.post_id();
         let matching = |(id, filter, rules): &LoadedFilter| {
-            let keywords = rules.iter().filter_map(|rule| match rule {
-                FilterRule::Keyword(keyword, true) => has_word(&text, keyword).then(|| keyword.clone()),
-                FilterRule::Keyword(keyword, false) => text.contains(keyword.as_str()).then(|| keyword.clone()),
-                FilterRule::Post(..) => None,
+            let keywords = rules.iter().filter_map(|rule| {
+                let (FilterRule::Keyword(typed, is_whole), Some(keyword)) = rule else { return None };
+                let is_found = if *is_whole { text.has_word(keyword) } else { text.contains(keyword) };
+                is_found.then(|| typed.to_lowercase())
             });
             let keywords: Vec<String> = keywords.take(limits::FILTER_MATCHES_MAX).collect();
-            let names_post = rules.iter().any(|rule| matches!(rule, FilterRule::Post(named, _) if *named == post_id));
+            let names_post =
+                rules.iter().any(|(rule, _)| matches!(rule, FilterRule::Post(named, _) if *named == post_id));
             (names_post || !keywords.is_empty()).then(|| FilterMatch {
                 id: *id,
                 filter: filter.clone(),
@@ -183,14 +185,4 @@ impl<'a> Preferences<'a> {
         };
         filters.iter().filter_map(matching).take(limits::FILTER_MATCHES_MAX).collect()
     }
-}
-
-/// Whether a text has a keyword that neither continues a word nor is continued.
-fn has_word(text: &str, keyword: &str) -> bool {
-    let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
-    text.match_indices(keyword).any(|(at, _)| {
-        let continues = keyword.starts_with(is_word) && text[..at].ends_with(is_word);
-        let is_continued = keyword.ends_with(is_word) && text[at + keyword.len()..].starts_with(is_word);
-        !continues && !is_continued
-    })
 }

@@ -8,6 +8,7 @@
 mod compose;
 mod first;
 mod fold;
+mod keyword;
 mod length;
 mod link;
 mod part;
@@ -18,6 +19,7 @@ mod tests;
 pub(crate) use compose::{NO_TEXT, check_length};
 pub use compose::{TextError, compose};
 pub(crate) use fold::{VARIANTS, fold, has_word, is_variant, tag_key, terms};
+pub(crate) use keyword::{FilteredText, Keyword};
 pub use length::length;
 pub(crate) use length::{graphemes, shorten_local_mentions};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
