@@ -43,7 +43,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("archive", &["client"]),
     ("web", &["archive", "jobs", "files", "client", "media"]),
     ("ops", &["files", "client", "runtime", "web"]),
-    ("cli", &["archive", "media", "client", "ops", "runtime", "web"]),
+    ("cli", &["files", "archive", "media", "client", "ops", "runtime", "web"]),
     ("main", &["cli"]),
 ];
 

@@ -8,11 +8,6 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Method, Request, StatusCode, header};
 use data_encoding::HEXLOWER;
 use futures_util::{StreamExt, stream};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client as HttpClient;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
-use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value as Json, json};
 use tokio_util::io::ReaderStream;
 
@@ -22,6 +17,7 @@ use crate::cli::session::Session;
 use crate::client::v2::{Attachment, MediaId, Operation};
 use crate::client::{AckLevel, random_bytes, read_code, token_key};
 use crate::error::ErrorCode;
+use crate::files::http_client::{HttpClient, HttpClientBuilder};
 use crate::id::UserId;
 
 /// How long the login code is valid.
@@ -49,7 +45,7 @@ enum Content<'a> {
 /// A login at the cluster's gateways. It must be [closed](Self::close).
 pub(crate) struct Uploader<'a> {
     session: &'a Session,
-    http: HttpClient<HttpsConnector<HttpConnector>, Body>,
+    http: HttpClient<Body>,
     token: String,
 }
 
@@ -65,7 +61,8 @@ impl<'a> Uploader<'a> {
                 failure.hint("log in with a topology file that sets `url` under [web], or `http` for a process")
             );
         }
-        let uploader = Self { session, http: http_client(session.gateways())?, token: format!("p.{}", secret()?) };
+        let http = HttpClientBuilder::for_urls(session.gateways(), CONNECT_WAIT).and_then(HttpClientBuilder::build);
+        let uploader = Self { session, http: http.map_err(failed)?, token: format!("p.{}", secret()?) };
         let (username, code) = (session.who_am_i().await?.name, read_code(&secret()?)?);
         let offer = Operation::offer_code(code.as_str(), session.client().time_in(CODE_LIFETIME));
         session.write_anew(offer.map_err(failed)?, Some(AckLevel::All)).await?;
@@ -169,24 +166,6 @@ fn rejection(status: u16, content: &Content<'_>, message: &str) -> Failure {
         Content::File(_, path) => Failure::new(kind, format!("{}: {message}", path.display())),
         Content::Empty | Content::Json(_) => Failure::new(kind, message),
     }
-}
-
-/// A client that trusts this machine's certificate authorities. Plain HTTP works on a machine that has none.
-fn http_client(gateways: &[String]) -> Result<HttpClient<HttpsConnector<HttpConnector>, Body>, Failure> {
-    let provider = rustls::crypto::ring::default_provider();
-    let tls = if gateways.iter().any(|base| base.starts_with("https:")) {
-        HttpsConnectorBuilder::new().with_provider_and_native_roots(provider).map_err(failed)?
-    } else {
-        let config = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
-        let config = config.map_err(failed)?.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
-        HttpsConnectorBuilder::new().with_tls_config(config)
-    };
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    tcp.set_connect_timeout(Some(CONNECT_WAIT));
-    tcp.set_tcp_user_timeout(Some(LOGIN_WAIT));
-    tcp.set_keepalive(Some(CONNECT_WAIT));
-    Ok(HttpClient::builder(TokioExecutor::new()).build(tls.https_or_http().enable_http1().wrap_connector(tcp)))
 }
 
 /// Opens a regular file, and returns its size too.

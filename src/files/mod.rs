@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`plan`] | decides what to fetch, delete and scrub; pure |
 //! | [`disk`], [`bucket`] | the folder of one host, and an S3-compatible store |
+//! | [`http_client`] | builds the HTTP client of the bucket, and those of the gateway and the CLI |
 //! | [`storage`] | keeps and opens a host's files in either |
 //! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
@@ -15,6 +16,7 @@ mod bucket;
 pub(crate) mod disk;
 mod error;
 mod handle;
+pub(crate) mod http_client;
 mod maintenance;
 mod peers;
 pub(crate) mod plan;

@@ -1,8 +1,9 @@
 //! Link previews, from a web server that the test runs on loopback.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 
+use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
@@ -11,15 +12,36 @@ use crate::polls::{eventually, path, post, users};
 
 /// Waits for the next request, responds with a page in Windows-1252, and returns the request's path.
 fn serve(server: &TcpListener, title: &[u8]) -> String {
+    let rest = b"</title><meta property=og:description content='a &amp; b'><meta property=og:image content=/a.png>";
+    respond(server, "content-type: text/html", &[b"<meta charset=windows-1252><title>", title, rest].concat())
+}
+
+/// Waits for the next request, responds with a header and a body, and returns the request's path.
+fn respond(server: &TcpListener, header: &str, body: &[u8]) -> String {
     let (mut socket, _) = eventually("a request", || server.accept().ok());
     socket.set_nonblocking(false).unwrap();
     let head: Vec<String> =
         BufReader::new(&socket).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-    let rest = b"</title><meta property=og:description content='a &amp; b'><meta property=og:image content=/a.png>";
-    let body = [b"<meta charset=windows-1252><title>", title, rest].concat();
-    write!(socket, "HTTP/1.1 200 OK\r\ncontent-type: text/html\r\ncontent-length: {}\r\n\r\n", body.len()).unwrap();
-    socket.write_all(&body).unwrap();
+    write!(socket, "HTTP/1.1 200 OK\r\n{header}\r\ncontent-length: {}\r\n\r\n", body.len()).unwrap();
+    socket.write_all(body).unwrap();
     head[0].split(' ').nth(1).unwrap().to_owned()
+}
+
+/// The header and the body of pages with this title, from servers that mislabel or always compress them.
+fn awkward_pages(title: &str) -> [(&'static str, Vec<u8>); 6] {
+    let page = format!("<meta charset=Shift_JIS><title>{title}</title>");
+    let shift_jis = encoding_rs::SHIFT_JIS.encode(&page).0.into_owned();
+    // It expands to more than is read of a page.
+    let (long, level) = (page.clone() + &" ".repeat(2 << 20), flate2::Compression::fast());
+    let all = |encoder: &mut dyn Read| BufReader::new(encoder).bytes().map(Result::unwrap).collect();
+    [
+        ("content-type: text/html; charset=utf-8", shift_jis.clone()),
+        ("content-type: text/html; charset=iso-8859-1", shift_jis),
+        ("content-type: text/html; charset=iso-8859-1", page.clone().into_bytes()),
+        ("content-encoding: gzip", all(&mut GzEncoder::new(long.as_bytes(), level))),
+        ("content-encoding: deflate", all(&mut ZlibEncoder::new(page.as_bytes(), level))),
+        ("content-encoding: deflate", all(&mut DeflateEncoder::new(page.as_bytes(), level))),
+    ]
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -51,6 +73,15 @@ async fn a_link_gets_a_preview_that_only_the_readers_of_its_post_see() {
         assert_eq!(edited["card"], Value::Null);
         assert_eq!(serve(&server, b"Third"), "/third");
         assert_eq!(card(&status)["title"], "Third");
+
+        let title = "将棋クラブからのお知らせ";
+        let pages = awkward_pages(title);
+        let posts: Vec<Value> =
+            (0..pages.len()).map(|n| post(&ann, &json!({"status": link(&format!("/{n}"))}))).collect();
+        for (header, body) in &pages {
+            let number: usize = respond(&server, header, body)[1..].parse().unwrap();
+            assert_eq!(card(&posts[number])["title"], title, "{header}");
+        }
 
         // The same link in another post reveals nothing about the private one.
         assert_eq!(post(&bob, &json!({"status": link("/secret")}))["card"], Value::Null);

@@ -14,21 +14,9 @@ const BYTES_MAX: [usize; 3] = [400, 800, 200];
 const TITLE: &str = "<title>";
 
 /// The preview without its URL; `None` if the page has no title. `content_type` is the lowercase header.
-///
-/// As in a browser, a byte order mark overrides the header's encoding, and that overrides the page's own declaration.
 pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
-    let declared = || {
-        let fields = fields(&String::from_utf8_lossy(body));
-        let label = fields.get("charset").and_then(|label| Encoding::for_label(label.as_bytes()));
-        let encoding = label.or_else(|| charset(&fields.get("content-type")?.to_ascii_lowercase()));
-        // A page whose declaration could be read as ASCII is not in UTF-16.
-        encoding.map(Encoding::output_encoding)
-    };
-    // The limit on the size may have cut the last character.
-    let is_utf_8 = || std::str::from_utf8(body).err().is_none_or(|error| error.error_len().is_none());
-    let encoding =
-        charset(content_type).or_else(declared).unwrap_or_else(|| if is_utf_8() { UTF_8 } else { WINDOWS_1252 });
-    let fields = fields(&encoding.decode(body).0);
+    // A byte order mark overrides the encoding.
+    let fields = fields(&encoding(body, content_type).decode(body).0);
     let first = |names: &[&str], max: usize| {
         let mut found = names.iter().filter_map(|name| fields.get(*name)).map(|text| one_line(text, max));
         found.find(|text| !text.is_empty()).unwrap_or_default()
@@ -40,6 +28,28 @@ pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
         site: first(&["og:site_name"], BYTES_MAX[2]),
     };
     (!preview.title.is_empty()).then_some(preview)
+}
+
+/// The page's encoding. Servers add a default to their header and pages keep outdated declarations, so the bytes decide:
+/// UTF-8 if they look like it, or else the first declared encoding that fits them best.
+fn encoding(body: &[u8], content_type: &str) -> &'static Encoding {
+    let as_utf_8 = String::from_utf8_lossy(body);
+    // The limit on the size may have cut the last character.
+    let errors = |text: &str| text.strip_suffix('\u{fffd}').unwrap_or(text).matches('\u{fffd}').count();
+    let multibyte = as_utf_8.chars().filter(|char| !char.is_ascii() && *char != '\u{fffd}').count();
+    if multibyte > 2 * errors(&as_utf_8) {
+        return UTF_8;
+    }
+    let fields = fields(&as_utf_8);
+    let label = fields.get("charset").and_then(|label| Encoding::for_label(label.as_bytes()));
+    let in_page = label.or_else(|| charset(&fields.get("content-type")?.to_ascii_lowercase()));
+    // A page whose declaration could be read as ASCII is not in UTF-16.
+    let declared = charset(content_type).into_iter().chain(in_page.map(Encoding::output_encoding));
+    // Windows-1252 is the usual default, and any bytes fit it.
+    declared
+        .filter(|encoding| *encoding != UTF_8 || multibyte > 0)
+        .min_by_key(|encoding| (errors(&encoding.decode(body).0), *encoding == WINDOWS_1252))
+        .unwrap_or(WINDOWS_1252)
 }
 
 /// The encoding that a lowercase media type names.

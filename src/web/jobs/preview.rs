@@ -28,7 +28,7 @@ pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: Reques
 async fn fetch(gateway: &Gateway, link: &str) -> Option<LinkPreview> {
     let url = Url::parse(link).ok().filter(|url| gateway.has_link_previews && !is_reserved(url))?;
     let page = gateway.outbound.get(&url, "text/html", PAGE_BYTES_MAX).await.ok()?;
-    let kind = page.headers.get(CONTENT_TYPE)?.to_str().ok()?.to_ascii_lowercase();
+    let kind = page.headers.get(CONTENT_TYPE).map_or(Ok("text/html"), |kind| kind.to_str()).ok()?.to_ascii_lowercase();
     if !page.status.is_success() || !["text/html", "application/xhtml+xml"].iter().any(|html| kind.starts_with(html)) {
         return None;
     }

@@ -3,6 +3,7 @@
 //! Each hop resolves its host once, checks the addresses, and connects only to those. So neither a redirect nor a changing
 //! DNS response can lead it into a private network.
 
+mod compression;
 mod guard;
 #[cfg(test)]
 mod tests;
@@ -10,7 +11,6 @@ mod tests;
 use std::convert::Infallible;
 use std::error::Error;
 use std::future::{Ready, ready};
-use std::iter::successors;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
@@ -19,14 +19,12 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt, Full};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
-use hyper_util::rt::TokioExecutor;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::RootCertStore;
 use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
+
+use crate::files::http_client::{HttpClient, HttpClientBuilder, machine_roots, with_causes};
 
 /// How long a request may take, with all its redirects and its body.
 const TIME_MAX: Duration = Duration::from_secs(10);
@@ -48,10 +46,8 @@ pub(crate) enum OutboundError {
     Failed(String),
 }
 
-/// The error with its causes, which hyper does not print.
 fn failed(error: impl Error + 'static) -> OutboundError {
-    let causes = successors(Some(&error as &(dyn Error + 'static)), |error| (*error).source());
-    OutboundError::Failed(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
+    OutboundError::Failed(with_causes(&error))
 }
 
 fn timed_out(_: Elapsed) -> OutboundError {
@@ -76,9 +72,16 @@ impl Fetched {
         self.status.is_server_error() || matches!(self.status.as_u16(), 408 | 429)
     }
 
+    /// The seconds that `Retry-After` asks for, as a delay or as a date. `now` is in seconds since 1970.
+    pub(crate) fn retry_after(&self, now: u64) -> Option<u64> {
+        let value = self.headers.get(header::RETRY_AFTER)?.to_str().ok()?;
+        let date = || u64::try_from(jiff::fmt::rfc2822::parse(value).ok()?.timestamp().as_second()).ok();
+        value.parse().ok().or_else(|| Some(date()?.saturating_sub(now)))
+    }
+
     fn redirect(&self) -> Option<Url> {
         let location = self.headers.get(header::LOCATION).filter(|_| self.status.is_redirection())?;
-        self.url.join(location.to_str().ok()?).ok()
+        self.url.join(std::str::from_utf8(location.as_bytes()).ok()?).ok()
     }
 }
 
@@ -140,7 +143,10 @@ impl Outbound {
         let hops = async {
             let mut url = url.clone();
             for _ in 0..=REDIRECTS_MAX {
-                let headers = HeaderMap::from_iter([(header::ACCEPT, HeaderValue::from_static(accept))]);
+                let headers = HeaderMap::from_iter([
+                    (header::ACCEPT, HeaderValue::from_static(accept)),
+                    (header::ACCEPT_ENCODING, HeaderValue::from_static(compression::ACCEPTED)),
+                ]);
                 let fetched = self.send(Method::GET, url, (headers, Vec::new()), bytes_max).await?;
                 let Some(next) = fetched.redirect() else { return Ok(fetched) };
                 url = next;
@@ -180,19 +186,6 @@ impl Outbound {
         Ok(addrs)
     }
 
-    fn tls(&self) -> Result<ClientConfig, rustls::Error> {
-        let roots = self.roots.get_or_init(|| {
-            let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-            Arc::new(roots)
-        });
-        let config = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-        Ok(config
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(Arc::clone(roots))
-            .with_no_client_auth())
-    }
-
     /// One hop, on its own connection.
     async fn send(
         &self,
@@ -201,13 +194,10 @@ impl Outbound {
         (mut headers, body): (HeaderMap, Vec<u8>),
         bytes_max: usize,
     ) -> Result<Fetched, OutboundError> {
-        let mut tcp = HttpConnector::new_with_resolver(Resolved(self.resolve(&url).await?));
-        tcp.enforce_http(false);
-        tcp.set_connect_timeout(Some(CONNECT_MAX));
-        let tls = HttpsConnectorBuilder::new().with_tls_config(self.tls().map_err(failed)?);
-        let connector = tls.https_or_http().enable_http1().wrap_connector(tcp);
-        let client: Client<_, Full<Bytes>> =
-            Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector);
+        let addrs = Resolved(self.resolve(&url).await?);
+        let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
+        let client: HttpClient<Full<Bytes>, _> =
+            HttpClientBuilder::new(roots, CONNECT_MAX).build_with_resolver(addrs).map_err(failed)?;
         let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(Full::from(body));
         let mut request = request.map_err(|error| OutboundError::Forbidden(error.to_string()))?;
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
@@ -218,7 +208,9 @@ impl Outbound {
             let Some(frame) = incoming.frame().await else { break };
             body.extend_from_slice(&frame.map_err(failed)?.into_data().unwrap_or_default());
         }
-        let is_truncated = body.len() > bytes_max;
+        let is_cut = body.len() > bytes_max;
+        let mut body = compression::decode(&parts.headers, body, bytes_max.saturating_add(1));
+        let is_truncated = is_cut || body.len() > bytes_max;
         body.truncate(bytes_max);
         Ok(Fetched { url, status: parts.status, headers: parts.headers, body, is_truncated })
     }

@@ -93,3 +93,12 @@ async fn a_body_is_limited_in_size_and_time() {
     let hasty = Outbound { time_max: Duration::from_millis(100), ..Outbound::unguarded() };
     assert!(matches!(hasty.get(&unfinished.url, "*/*", 1_000).await, Err(OutboundError::Failed(_))));
 }
+
+#[tokio::test]
+async fn retry_after_is_a_delay_or_a_date() {
+    for (value, seconds) in [("120", Some(120)), ("Fri, 02 Jan 1970 00:00:01 GMT", Some(85_401)), ("soon", None)] {
+        let response = format!("HTTP/1.1 429 Wait\r\nretry-after: {value}\r\ncontent-length: 0\r\n\r\n");
+        let server = Server::start(Ipv4Addr::LOCALHOST, response).await;
+        assert_eq!(Outbound::unguarded().get(&server.url, "*/*", 1).await.unwrap().retry_after(1_000), seconds);
+    }
+}
