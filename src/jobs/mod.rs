@@ -17,16 +17,22 @@ mod turns;
 
 use std::fmt::Display;
 
+use crate::time::Wall;
+
 pub(crate) use crate::social::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
 pub(crate) use scheduler::{Batch, RUN_MAX, Scheduler, begin, fail};
 pub(crate) use turns::{Backoff, Turns};
 
 /// Why an attempt failed that is worth repeating.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Retry(pub(crate) String);
+pub(crate) struct Retry {
+    pub(crate) error: String,
+    /// The next attempt is not before this time, whatever the backoff.
+    pub(crate) not_before: Wall,
+}
 
 impl Retry {
     pub(crate) fn of(error: impl Display) -> Self {
-        Self(error.to_string())
+        Self { error: error.to_string(), not_before: Wall(0) }
     }
 }

@@ -5,13 +5,15 @@ mod poll_end;
 mod preview;
 mod publish;
 mod push;
+mod push_queues;
+mod slot;
 mod tasks;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 
 use crate::client::v2::{Collection, Operation, RecordKey, Value, key_of};
@@ -19,6 +21,8 @@ use crate::client::{ClientError, ErrorCode};
 use crate::id::ProcessId;
 use crate::jobs::{Batch, Job, RUN_MAX, Retry, Scheduler, Task, Turns, begin, fail};
 use crate::web::server::state::Gateway;
+use push::Pusher;
+use slot::Slot;
 
 /// The jobs that a gateway runs at once.
 const RUNNING_MAX: usize = 128;
@@ -33,12 +37,13 @@ struct Runner {
     gateway: Arc<Gateway>,
     me: ProcessId,
     slots: Arc<Semaphore>,
+    pusher: Arc<Pusher>,
 }
 
 /// Runs jobs until the process ends.
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
     let (client, mut scheduler) = (gateway.client(), Scheduler::new(Turns::new(&gateway.topology, me)));
-    let runner = Runner { gateway, me, slots: Arc::new(Semaphore::new(RUNNING_MAX)) };
+    let runner = Runner { gateway, me, slots: Arc::new(Semaphore::new(RUNNING_MAX)), pusher: Arc::new(Pusher::new()) };
     loop {
         let page = client.jobs(scheduler.scanned().clone()).await;
         let Ok(page) = page.inspect_err(|error| tracing::debug!(%error, "cannot read the jobs")) else {
@@ -61,13 +66,18 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
 }
 
 impl Runner {
-    async fn slot(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.slots).acquire_owned().await.ok()
+    async fn slot(&self) -> Slot {
+        Slot::new(Arc::clone(&self.slots).acquire_owned().await.ok())
     }
 
-    async fn attempt(&self, task: &Task) -> Result<(), Retry> {
-        let result = timeout(RUN_MAX, tasks::perform(&self.gateway, task)).await.map_err(Retry::of).flatten();
-        result.inspect_err(|Retry(error)| tracing::info!(job = %task.key(), error, "a job failed, and will be retried"))
+    async fn attempt(&self, task: &Task, slot: &mut Slot) -> Result<(), Retry> {
+        let result = timeout(RUN_MAX, tasks::perform(&self.gateway, &self.pusher, task, slot))
+            .await
+            .map_err(Retry::of)
+            .flatten();
+        result.inspect_err(
+            |Retry { error, .. }| tracing::info!(job = %task.key(), error, "a job failed, and will be retried"),
+        )
     }
 
     /// Replaces the record of a stored job, or with `None` removes it. If that fails, the job runs again.
@@ -77,15 +87,21 @@ impl Runner {
         written.inspect_err(|error| tracing::warn!(%error, "cannot store the state of a job")).is_ok()
     }
 
+    /// The record that replaces `begun` after an attempt, unless that has succeeded.
+    fn next_attempt(&self, begun: &Job, result: Result<(), Retry>) -> Option<Job> {
+        let (retry, failed) = (result.err()?, fail(self.gateway.client().time(), begun));
+        Some(Job { due: failed.due.max(retry.not_before), ..failed })
+    }
+
     async fn finish(&self, begun: &Job, result: Result<(), Retry>) {
-        let failed = result.is_err().then(|| fail(self.gateway.client().time(), begun));
+        let failed = self.next_attempt(begun, result);
         self.store(&begun.task, failed.as_ref()).await;
     }
 
-    async fn run_stored(self, job: Job, _slot: Option<OwnedSemaphorePermit>) {
+    async fn run_stored(self, job: Job, mut slot: Slot) {
         if job.task.has_own_record() {
             // After a failure, the record is still due.
-            let _ = self.attempt(&job.task).await;
+            let _ = self.attempt(&job.task, &mut slot).await;
             return;
         }
         let Some(begun) = begin(self.gateway.client().time(), &job, self.me) else {
@@ -94,7 +110,7 @@ impl Runner {
             return;
         };
         if self.store(&job.task, Some(&begun)).await {
-            self.finish(&begun, self.attempt(&job.task).await).await;
+            self.finish(&begun, self.attempt(&job.task, &mut slot).await).await;
         }
     }
 
@@ -109,7 +125,7 @@ impl Runner {
 
     /// Returns once a job from the log is done or stored.
     async fn run_caused(&self, job: &Job) -> Result<(), ClientError> {
-        let (client, slot) = (self.gateway.client(), self.slot().await);
+        let (client, mut slot) = (self.gateway.client(), self.slot().await);
         // A perishable job does not wait for its cause's timestamp, which may be slightly ahead of this clock.
         let early = Duration::from_micros(job.due.0.saturating_sub(client.time().0));
         let is_due = early.is_zero() || (early < QUICK && job.task.is_perishable());
@@ -117,21 +133,21 @@ impl Runner {
             return client.enqueue_job(job).await;
         };
         let ((sender, mut ended), runner, task) = (oneshot::channel(), self.clone(), job.task.clone());
+        let slow = timeout(QUICK, slot.marked_slow());
         self.gateway.tasks.spawn(async move {
-            let _ = sender.send(runner.attempt(&task).await);
-            drop(slot);
+            let _ = sender.send(runner.attempt(&task, &mut slot).await);
         });
-        match timeout(QUICK, &mut ended).await {
-            Ok(Ok(Ok(()))) => Ok(()),
-            Ok(_) => client.enqueue_job(&fail(client.time(), &begun)).await,
-            Err(_) => {
-                client.enqueue_job(&begun).await?;
-                let runner = self.clone();
-                self.gateway
-                    .tasks
-                    .spawn(async move { runner.finish(&begun, ended.await.map_err(Retry::of).flatten()).await });
-                Ok(())
-            }
+        let result = tokio::select! {
+            result = &mut ended => Some(result.map_err(Retry::of).flatten()),
+            _ = slow => None,
+        };
+        if let Some(result) = result {
+            let Some(next) = self.next_attempt(&begun, result) else { return Ok(()) };
+            return client.enqueue_job(&next).await;
         }
+        client.enqueue_job(&begun).await?;
+        let runner = self.clone();
+        self.gateway.tasks.spawn(async move { runner.finish(&begun, ended.await.map_err(Retry::of).flatten()).await });
+        Ok(())
     }
 }

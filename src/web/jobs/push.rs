@@ -4,22 +4,25 @@
 //! whatever hides a notification from the list also stops its push.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use url::Url;
 
+use super::push_queues::PushQueues;
+use super::slot::Slot;
 use crate::client::ErrorCode;
 use crate::client::v2::{
     Collection, FollowState, Notification, Operation, Query, QueryResponse, ReadOnes, RecordKey, Value, first_of,
 };
 use crate::id::UserId;
-use crate::jobs::{PushPolicy, PushSubscription, Retry, Task};
-use crate::time::Hlc;
+use crate::jobs::{PushPolicy, PushSubscription, Retry};
+use crate::time::{DAY, Hlc, Wall, micros};
 use crate::web::entities::account::named;
 use crate::web::entities::notification::{numeric_id, type_name};
 use crate::web::error::ApiResult;
 use crate::web::outbound::OutboundError;
-use crate::web::push::{Keys, message};
+use crate::web::push::{Keys, VapidTokens, message};
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Gateway;
 use crate::web::token::Token;
@@ -28,41 +31,76 @@ use crate::web::token::Token;
 const NAME_CHARS_MAX: usize = 60;
 const BODY_CHARS_MAX: usize = 140;
 
-pub(super) async fn run(gateway: &Arc<Gateway>, owner: UserId, key: UserId, at: Hlc) -> Result<(), Retry> {
-    let client = gateway.client();
-    let read = || client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key));
-    let stored = read().await?;
-    let Some(subscription) = stored.get::<PushSubscription>() else { return Ok(()) };
-    let keys = Keys::load(&client).await?;
-    let token = keys.unseal(&subscription.sealed_token).and_then(|text| Token::parse(&text));
-    let (Some(token), Ok(endpoint)) = (token, Url::parse(&subscription.endpoint)) else { return Ok(()) };
-    let payload = match payload(gateway, &subscription, token, at).await {
-        Err(error) if error.rejects_token() => None,
-        result => result?,
-    };
-    let Some(payload) = payload.map(|payload| payload.to_string()) else { return Ok(()) };
-    let (id, now) = (Task::Push(owner, key, at).key(), client.time().0 / 1_000_000);
-    let (headers, body) =
-        message(&keys, (&subscription, &endpoint), (id, payload.as_bytes()), now).map_err(Retry::of)?;
-    let host = endpoint.host_str().unwrap_or_default();
-    let response = match gateway.outbound.post(&endpoint, headers, body).await {
-        Err(OutboundError::Forbidden(error)) => {
-            tracing::info!(host, error, "a push endpoint is not allowed");
+/// What the push jobs of a gateway share.
+pub(super) struct Pusher {
+    queues: PushQueues,
+    tokens: VapidTokens,
+}
+
+impl Pusher {
+    pub(super) fn new() -> Self {
+        Self { queues: PushQueues::new(), tokens: VapidTokens::default() }
+    }
+
+    /// Sends the notification with the timestamp `at` to the subscription `key`, through the queue of its service.
+    pub(super) async fn run(
+        &self,
+        gateway: &Arc<Gateway>,
+        owner: UserId,
+        key: UserId,
+        at: Hlc,
+        slot: &mut Slot,
+    ) -> Result<(), Retry> {
+        let stored = gateway.client().account_record(owner, Collection::PushSubscription, RecordKey::Id(key)).await?;
+        let Some(endpoint) = stored.get::<PushSubscription>().and_then(|to| Url::parse(&to.endpoint).ok()) else {
             return Ok(());
+        };
+        self.queues.run(endpoint.origin().ascii_serialization(), slot, self.send(gateway, owner, key, at)).await
+    }
+
+    /// Reads everything only now, because the subscription or the post may have been deleted during the wait.
+    async fn send(&self, gateway: &Arc<Gateway>, owner: UserId, key: UserId, at: Hlc) -> Result<(), Retry> {
+        let client = gateway.client();
+        let read = || client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key));
+        let stored = read().await?;
+        let Some(subscription) = stored.get::<PushSubscription>() else { return Ok(()) };
+        let keys = Keys::load(&client).await?;
+        let token = keys.unseal(&subscription.sealed_token).and_then(|text| Token::parse(&text));
+        let (Some(token), Ok(endpoint)) = (token, Url::parse(&subscription.endpoint)) else { return Ok(()) };
+        let payload = match payload(gateway, &subscription, token, at).await {
+            Err(error) if error.rejects_token() => None,
+            result => result?,
+        };
+        let Some(payload) = payload.map(|payload| payload.to_string()) else { return Ok(()) };
+        self.queues.check_pause(key, client.time())?;
+        let (origin, now) = (endpoint.origin().ascii_serialization(), client.time().0 / 1_000_000);
+        let jwt = self.tokens.get(&keys, &origin, &subscription.base, now).map_err(Retry::of)?;
+        let (headers, body) = message(&keys, &jwt, &subscription, payload.as_bytes()).map_err(Retry::of)?;
+        let host = endpoint.host_str().unwrap_or_default();
+        let response = match gateway.outbound.post(&endpoint, headers, body).await {
+            Err(OutboundError::Forbidden(error)) => {
+                tracing::info!(host, error, "a push endpoint is not allowed");
+                return Ok(());
+            }
+            result => result?,
+        };
+        if response.is_transient() {
+            let mut retry = Retry::of(format_args!("{host} responded with {}", response.status));
+            if let Some(seconds) = response.retry_after(now) {
+                retry.not_before = Wall(client.time().0 + micros(Duration::from_secs(seconds).min(DAY)));
+                self.queues.pause(key, client.time(), retry.not_before);
+            }
+            return Err(retry);
         }
-        result => result?,
-    };
-    if response.is_transient() {
-        return Err(Retry(format!("{host} responded with {}", response.status)));
+        // The subscription has ended, unless the app has replaced it meanwhile.
+        if matches!(response.status.as_u16(), 404 | 410) && read().await? == stored {
+            let op = Operation::set(Collection::PushSubscription, RecordKey::Id(key), Value::Off);
+            client.as_account(owner).write_unless(ErrorCode::NotJoined, op).await?;
+        } else if !response.status.is_success() {
+            tracing::info!(host, status = %response.status, "a push service rejected a message");
+        }
+        Ok(())
     }
-    // The subscription has ended, unless the app has replaced it meanwhile.
-    if matches!(response.status.as_u16(), 404 | 410) && read().await? == stored {
-        let op = Operation::set(Collection::PushSubscription, RecordKey::Id(key), Value::Off);
-        client.as_account(owner).write_unless(ErrorCode::NotJoined, op).await?;
-    } else if !response.status.is_success() {
-        tracing::info!(host, status = %response.status, "a push service rejected a message");
-    }
-    Ok(())
 }
 
 /// The message for the notification with this timestamp, if the subscriber has one and wants it.

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{poll_end, preview};
-use super::{publish, push};
+use super::push::Pusher;
+use super::slot::Slot;
+use super::{poll_end, preview, publish};
 use crate::client::ClientError;
 use crate::jobs::{Retry, Task};
 use crate::web::error::ApiError;
@@ -12,7 +13,12 @@ use crate::web::outbound::OutboundError;
 use crate::web::server::state::Gateway;
 
 /// Makes one attempt. A task that can never succeed returns `Ok` too.
-pub(super) async fn perform(gateway: &Arc<Gateway>, task: &Task) -> Result<(), Retry> {
+pub(super) async fn perform(
+    gateway: &Arc<Gateway>,
+    pusher: &Pusher,
+    task: &Task,
+    slot: &mut Slot,
+) -> Result<(), Retry> {
     match task {
         Task::EndPoll(post, user, end, _) => {
             Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)
@@ -20,7 +26,7 @@ pub(super) async fn perform(gateway: &Arc<Gateway>, task: &Task) -> Result<(), R
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task.key(), base, message).await,
-        Task::Push(owner, key, at) => push::run(gateway, *owner, *key, *at).await,
+        Task::Push(owner, key, at) => pusher.run(gateway, *owner, *key, *at, slot).await,
     }
 }
 

@@ -9,10 +9,8 @@ use ring::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_e
 use ring::error::Unspecified;
 use ring::hkdf;
 use ring::rand::{SystemRandom, generate};
-use url::Url;
 
 use super::keys::Keys;
-use crate::id::UserId;
 use crate::jobs::PushSubscription;
 
 /// The length of an uncompressed P-256 key.
@@ -73,22 +71,23 @@ fn encrypt(to: &PushSubscription, salt: &[u8], payload: &[u8]) -> Result<(Vec<u8
     Ok((sender, record))
 }
 
-/// The headers and the body of a message. A push service replaces an undelivered message that has the same `id`.
+/// The headers and the body of a message.
+///
+/// It has no `Topic`. FCM takes one as a collapse key, and keeps only four of those for a phone that is offline.
 pub(crate) fn message(
     keys: &Keys,
-    (to, endpoint): (&PushSubscription, &Url),
-    (id, payload): (UserId, &[u8]),
-    now: u64,
+    jwt: &str,
+    to: &PushSubscription,
+    payload: &[u8],
 ) -> Result<(HeaderMap, Vec<u8>), Unspecified> {
     let salt: [u8; 16] = generate(&SystemRandom::new())?.expose();
     let (sender, record) = encrypt(to, &salt, payload)?;
-    let (jwt, public) = (keys.sign(&endpoint.origin().ascii_serialization(), &to.base, now)?, keys.public());
+    let public = keys.public();
     let public = public.trim_end_matches('=');
     let mut headers = vec![
         ("content-type", "application/octet-stream".to_owned()),
         ("ttl", TTL.to_string()),
         ("urgency", "normal".to_owned()),
-        ("topic", id.to_string()),
     ];
     let body = if to.is_standard {
         headers.extend([

@@ -1,5 +1,7 @@
 //! The cluster's VAPID key (RFC 8292), which signs messages and seals the access tokens of subscriptions.
 
+use std::collections::BTreeMap;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use data_encoding::{BASE64URL, BASE64URL_NOPAD};
@@ -17,6 +19,8 @@ use crate::jobs::PushKey;
 
 /// How long a signature is valid, in seconds. Push services allow a day, and clocks differ.
 const SIGNATURE_LIFETIME: u64 = 12 * 3_600;
+/// The most tokens that are kept for reuse.
+const TOKENS_MAX: usize = 256;
 /// How long the public key is cached. It changes only if both sides of a partition have created one.
 const TTL: Duration = Duration::from_secs(10);
 /// How long a request that only shows the public key waits for it.
@@ -66,7 +70,7 @@ impl Keys {
     }
 
     /// The JWT that identifies the site at `base` to the push service with this origin. `now` is in seconds since 1970.
-    pub(super) fn sign(&self, origin: &str, base: &str, now: u64) -> Result<String, Unspecified> {
+    fn sign(&self, origin: &str, base: &str, now: u64) -> Result<String, Unspecified> {
         let claims = json!({"aud": origin, "exp": now + SIGNATURE_LIFETIME, "sub": base});
         let parts = [json!({"typ": "JWT", "alg": "ES256"}), claims];
         let signed = parts.map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");
@@ -88,6 +92,27 @@ impl Keys {
         let mut rest = rest.to_vec();
         let token = self.sealing.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::empty(), &mut rest).ok()?;
         String::from_utf8(token.to_vec()).ok()
+    }
+}
+
+/// Signed tokens with their times, by key, service and site. Apple asks senders to sign at most one an hour.
+#[derive(Default)]
+pub(crate) struct VapidTokens(std::sync::Mutex<BTreeMap<[String; 3], (u64, String)>>);
+
+impl VapidTokens {
+    /// The token for a push service. It is reused for half its lifetime. `now` is in seconds since 1970.
+    pub(crate) fn get(&self, keys: &Keys, origin: &str, base: &str, now: u64) -> Result<String, Unspecified> {
+        let mut tokens = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        tokens.retain(|_, (signed, _)| signed.abs_diff(now) < SIGNATURE_LIFETIME / 2);
+        let key = [keys.public(), origin.to_owned(), base.to_owned()];
+        if let Some((_, token)) = tokens.get(&key) {
+            return Ok(token.clone());
+        }
+        let token = keys.sign(origin, base, now)?;
+        if tokens.len() < TOKENS_MAX {
+            tokens.insert(key, (now, token.clone()));
+        }
+        Ok(token)
     }
 }
 
@@ -114,6 +139,14 @@ impl KeyCache {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_token_is_reused_for_six_hours_at_its_own_service() {
+        let (keys, tokens) = (Keys::of(&Keys::generate().unwrap()).unwrap(), VapidTokens::default());
+        let token = |origin, hour: u64| tokens.get(&keys, origin, "https://site.test", hour * 3_600).unwrap();
+        let first = token("a", 0);
+        assert_eq!([token("a", 5), token("b", 5), token("a", 6)].map(|later| later == first), [true, false, false]);
+    }
 
     #[test]
     fn only_the_key_that_sealed_a_token_opens_it() {

@@ -4,4 +4,4 @@ mod encryption;
 mod keys;
 
 pub(crate) use encryption::{is_valid_subscriber, message};
-pub(crate) use keys::{KeyCache, Keys};
+pub(crate) use keys::{KeyCache, Keys, VapidTokens};

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode, Uri};
 use data_encoding::BASE64URL_NOPAD;
+use gaggle::client::v2::{Collection, Query, QueryResponse, Value as Stored};
 use ring::agreement::{ECDH_P256, EphemeralPrivateKey};
 use serde_json::Value;
 use tokio::task::{JoinSet, block_in_place};
@@ -35,7 +36,7 @@ fn list(app: &App, path: &str) -> Vec<Value> {
     app.get(&format!("/api/v1/{path}")).as_array().unwrap().clone()
 }
 
-fn upload(app: &App) -> String {
+pub(super) fn upload(app: &App) -> String {
     let part = b"--x\r\ncontent-disposition: form-data; name=file; filename=a.jpg\r\n\r\n";
     let form = [&part[..], &samples::photo()[..], &b"\r\n--x--\r\n"[..]].concat();
     text(&send(app, "POST", "/api/v1/media", &[("content-type", "multipart/form-data; boundary=x")], form).json["id"])
@@ -83,7 +84,7 @@ async fn a_scheduled_post_is_private_until_it_is_published_cancelled_or_rejected
     assert_eq!(media_status(&bob, post), 404, "nothing else holds the file");
 }
 
-/// A push service. `/gone` responds with 410, and `/flaky` with 503 the first time.
+/// A push service. `/gone` responds with 410, `/limited` asks for a pause of an hour, and `/flaky` responds with 503 the first time.
 struct PushService {
     addr: SocketAddr,
     received: Arc<Mutex<Vec<(String, HeaderMap)>>>,
@@ -99,27 +100,30 @@ impl PushService {
             let mut log = log.lock().unwrap();
             let is_first = log.iter().all(|(path, _): &(String, HeaderMap)| path != uri.path());
             log.push((uri.path().to_owned(), headers));
-            std::future::ready(match uri.path() {
+            let pause = (uri.path() == "/limited").then_some([("retry-after", "3600")]);
+            let status = match uri.path() {
+                "/limited" => StatusCode::TOO_MANY_REQUESTS,
                 "/gone" => StatusCode::GONE,
                 "/flaky" if is_first => StatusCode::SERVICE_UNAVAILABLE,
                 _ => StatusCode::CREATED,
-            })
+            };
+            std::future::ready((status, pause, ()))
         };
         let mut task = JoinSet::new();
         task.spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
         Self { addr, received, _task: task }
     }
 
-    /// The ids of the messages at a path, in order and with repeats.
-    fn topics(&self, path: &str) -> Vec<String> {
+    /// A header of the messages at a path, in order and with repeats.
+    fn headers(&self, path: &str, name: &str) -> Vec<String> {
         let received = self.received.lock().unwrap();
         let found = received.iter().filter(|(at, _)| at == path);
-        found.map(|(_, headers)| headers["topic"].to_str().unwrap().to_owned()).collect()
+        found.filter_map(|(_, headers)| Some(headers.get(name)?.to_str().unwrap().to_owned())).collect()
     }
 
-    /// The number of different messages at a path.
+    /// The number of different messages at a path. The test's messages differ in length.
     fn count(&self, path: &str) -> usize {
-        std::collections::BTreeSet::from_iter(self.topics(path)).len()
+        std::collections::BTreeSet::from_iter(self.headers(path, "content-length")).len()
     }
 }
 
@@ -185,10 +189,46 @@ async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     hasten(&bob, &scheduled).await;
     wait("the scheduled post", || list(&bob, "scheduled_statuses").is_empty()).await;
     let is_retried = || {
-        let topics = service.topics("/flaky");
-        topics[1..].contains(&topics[0])
+        let lengths = service.headers("/flaky", "content-length");
+        lengths[1..].contains(&lengths[0])
     };
     wait("its push, and the retry", || service.count("/all") > 1 && is_retried()).await;
     assert_eq!(list(&bob, &format!("accounts/{}/statuses", bob.id)).len(), 2);
     assert_eq!(["/all", "/gone", "/followed", "/likes"].map(|path| service.count(path)), [2, 1, 0, 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pushes_share_a_token_never_collapse_and_pause_when_asked() {
+    let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\n[outbound]\nallow_private = true";
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
+    site.start(&["A1"]).await;
+    let (service, gateways) = (PushService::start().await, vec![site.gateway("A1").to_string()]);
+    let [ann, bob] = ["ann", "bob"].map(|name| block_in_place(|| App::register(gateways.clone(), name)));
+    for path in ["/all", "/limited"] {
+        assert_eq!(subscribe(&push_token(&ann), &format!("http://{}{path}", service.addr), "").status, 200);
+    }
+    let operator = site.client(site.identity("A1")).await;
+    let in_an_hour = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap() + 3_590_000_000;
+    for (count, status) in [(1, "status=@ann+first"), (2, "status=@ann+second")] {
+        act(&bob, "statuses", status);
+        eventually("a push, and one that waits for an hour", async || {
+            let jobs = operator.query(Query::ClusterRecords(Collection::Job, None), Some).await.unwrap();
+            let QueryResponse::ClusterRecords { found, .. } = jobs else { panic!("{jobs:?}") };
+            let waiting = found.iter().filter(|(.., job)| due_time(job) > in_an_hour).count();
+            (waiting == count && service.count("/all") == count).then_some(()).ok_or(found)
+        })
+        .await;
+    }
+    assert_eq!(service.headers("/limited", "ttl").len(), 1);
+    let tokens = service.headers("/all", "authorization");
+    assert_eq!((&tokens[0], service.headers("/all", "topic")), (&tokens[1], vec![]));
+}
+
+/// When a stored job is due, in microseconds since 1970.
+fn due_time(job: &Stored) -> u64 {
+    #[derive(minicbor::Decode)]
+    #[cbor(map)]
+    struct Job(#[n(1)] gaggle::time::Wall);
+    let Stored::Typed(bytes) = job else { return 0 };
+    minicbor::decode::<Job>(bytes).unwrap().0.0
 }

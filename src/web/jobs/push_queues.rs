@@ -1,0 +1,126 @@
+//! One queue for each push service, so that a slow service delays only its own messages.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use super::slot::Slot;
+use crate::id::UserId;
+use crate::jobs::Retry;
+use crate::time::Wall;
+
+/// The messages that are being sent: to one service, and in all.
+const SERVICE_SENDING_MAX: usize = 32;
+const SENDING_MAX: usize = 512;
+/// The messages that wait or are being sent. More are retried later.
+const SERVICE_QUEUED_MAX: usize = 512;
+const QUEUED_MAX: usize = 8_192;
+/// A service counts as slow while one of its messages has been queued for this long.
+const SLOW: Duration = Duration::from_secs(1);
+/// The subscriptions whose pauses are remembered. A rejected message keeps its own in its job.
+const PAUSES_MAX: usize = 4_096;
+
+/// The queues of one gateway.
+pub(super) struct PushQueues {
+    /// By origin. A plain mutex, because nothing waits while it is held.
+    services: Mutex<BTreeMap<String, Service>>,
+    queued: Semaphore,
+    sending: Semaphore,
+    /// The end of each subscription's `Retry-After`. Services limit single devices too, so it holds back no others.
+    pauses: Mutex<BTreeMap<UserId, Wall>>,
+}
+
+struct Service {
+    sending: Arc<Semaphore>,
+    /// When each message was queued, the oldest first. The message owns the time, so it leaves however its job ends.
+    queued: Vec<Weak<Instant>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl PushQueues {
+    pub(super) fn new() -> Self {
+        let (queued, sending) = (Semaphore::new(QUEUED_MAX), Semaphore::new(SENDING_MAX));
+        Self { services: Mutex::default(), queued, sending, pauses: Mutex::default() }
+    }
+
+    /// Trades the job's slot for a place in the queue of a service, and runs `send` when its turn has come.
+    pub(super) async fn run(
+        &self,
+        origin: String,
+        slot: &mut Slot,
+        send: impl Future<Output = Result<(), Retry>>,
+    ) -> Result<(), Retry> {
+        let _place = self.queued.try_acquire().map_err(|_| Retry::of("too many push messages are waiting"))?;
+        let since = Arc::new(Instant::now());
+        let service = self.enter(origin, &since, slot)?;
+        slot.release();
+        let _turn = service.acquire().await.map_err(Retry::of)?;
+        let _connection = self.sending.acquire().await.map_err(Retry::of)?;
+        send.await
+    }
+
+    fn enter(&self, origin: String, since: &Arc<Instant>, slot: &Slot) -> Result<Arc<Semaphore>, Retry> {
+        let mut services = lock(&self.services);
+        services.retain(|_, service| Arc::strong_count(&service.sending) > 1);
+        let new = || Service { sending: Arc::new(Semaphore::new(SERVICE_SENDING_MAX)), queued: Vec::new() };
+        let service = services.entry(origin).or_insert_with(new);
+        service.queued.retain(|since| since.strong_count() > 0);
+        if service.queued.len() >= SERVICE_QUEUED_MAX {
+            return Err(Retry::of("too many messages are waiting for this push service"));
+        }
+        if service.queued.iter().find_map(Weak::upgrade).is_some_and(|oldest| oldest.elapsed() >= SLOW) {
+            slot.mark_slow();
+        }
+        service.queued.push(Arc::downgrade(since));
+        Ok(Arc::clone(&service.sending))
+    }
+
+    /// Holds back the messages of a subscription.
+    pub(super) fn pause(&self, subscription: UserId, now: Wall, until: Wall) {
+        let mut pauses = lock(&self.pauses);
+        pauses.retain(|_, until| *until > now);
+        if pauses.len() < PAUSES_MAX {
+            pauses.insert(subscription, until);
+        }
+    }
+
+    /// Fails while a subscription is paused.
+    pub(super) fn check_pause(&self, subscription: UserId, now: Wall) -> Result<(), Retry> {
+        let until = lock(&self.pauses).get(&subscription).copied().filter(|until| *until > now);
+        until.map_or(Ok(()), |not_before| {
+            Err(Retry { not_before, ..Retry::of("the push service has asked for a pause") })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_service_that_hangs_holds_no_slot_and_fills_only_its_own_queue() {
+        let (queues, slots) = (&PushQueues::new(), Arc::new(Semaphore::new(1)));
+        let slot = || Slot::new(Some(Arc::clone(&slots).try_acquire_owned().unwrap()));
+        let mut hanging = Vec::new();
+        for _ in 0..SERVICE_QUEUED_MAX {
+            let mut slot = slot();
+            let mut job = Box::pin(async move { queues.run("slow".into(), &mut slot, pending()).await });
+            assert_eq!(job.as_mut().now_or_never(), None);
+            hanging.push(job);
+        }
+        let is_sent = |to: &str| queues.run(to.into(), &mut slot(), ready(Ok(()))).now_or_never().unwrap().is_ok();
+        assert_eq!([is_sent("slow"), is_sent("quick")], [false, true]);
+        drop(hanging);
+        assert!(is_sent("slow"));
+    }
+}
