@@ -71,6 +71,10 @@ fn text<'a>(entity: &'a Value, key: &str) -> &'a str {
     entity[key].as_str().unwrap_or_default()
 }
 
+fn list<'a>(entity: &'a Value, key: &str) -> &'a [Value] {
+    entity[key].as_array().map_or(&[], Vec::as_slice)
+}
+
 fn title(account: &Value) -> String {
     match (text(account, "display_name"), text(account, "acct")) {
         ("", name) => format!("@{name}"),
@@ -122,8 +126,11 @@ impl Shown {
 
     /// The attachments that may be shown without a click.
     fn media(&self) -> &[Value] {
-        let is_hidden = self.status["sensitive"] == true || self.warning().is_some();
-        self.status["media_attachments"].as_array().filter(|_| !is_hidden).map_or(&[], Vec::as_slice)
+        if self.is_sensitive() { &[] } else { list(&self.status, "media_attachments") }
+    }
+
+    fn is_sensitive(&self) -> bool {
+        self.status["sensitive"] == true || self.warning().is_some()
     }
 }
 
@@ -195,7 +202,7 @@ async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
     let items = Shown::all(&caller, posts).await?;
     let xml = html! {
         (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>"))
-        rss version="2.0" {
+        rss version="2.0" xmlns:media="http://search.yahoo.com/mrss/" {
             channel {
                 title { (title(&account)) }
                 link { (text(&account, "url")) }
@@ -215,10 +222,17 @@ fn item(shown: &Shown) -> Markup {
     let body = html! {
         @if let Some(warning) = shown.warning() { p { strong { (warning) } } hr; }
         (PreEscaped(text(&shown.status, "content")))
-        @for one in shown.media() {
-            @if let Some(preview) = one["preview_url"].as_str() {
-                p { a href=(text(one, "url")) { img src=(preview) alt=(text(one, "description")); } }
-            }
+        @if let Some(options) = shown.status["poll"]["options"].as_array() {
+            ul { @for option in options { li { (text(option, "title")) } } }
+        }
+        @for one in list(&shown.status, "media_attachments") {
+            p { a href=(text(one, "url")) {
+                @if let Some(preview) = one["preview_url"].as_str().filter(|_| !shown.is_sensitive()) {
+                    img src=(preview) alt=(text(one, "description"));
+                } @else {
+                    "Attachment (" (text(one, "type")) ")"
+                }
+            } }
         }
     };
     html! {
@@ -227,6 +241,28 @@ fn item(shown: &Shown) -> Markup {
             link { (text(&shown.status, "url")) }
             pubDate { (DateTimePrinter::new().timestamp_to_rfc9110_string(&created).unwrap_or_default()) }
             description { (body.into_string()) }
+            (files(shown))
+            @for tag in list(&shown.status, "tags") { category { (text(tag, "name")) } }
+        }
+    }
+}
+
+/// The attachments of a post in Media RSS. The first is also the item's one `enclosure`, unless it needs a rating.
+fn files(shown: &Shown) -> Markup {
+    let all = list(&shown.status, "media_attachments").iter().zip(shown.post.attachments());
+    let all = all.filter_map(|(entity, one)| Some((entity, one.kind(), one.files.original.as_ref()?)));
+    html! {
+        @for (index, (entity, kind, file)) in all.enumerate() {
+            @if index == 0 && !shown.is_sensitive() {
+                enclosure url=(text(entity, "url")) length=(file.bytes) type=(file.content_type) {}
+            }
+            media:content url=(text(entity, "url")) type=(file.content_type) fileSize=(file.bytes) medium=(kind) {
+                media:rating scheme="urn:simple" { @if shown.is_sensitive() { "adult" } @else { "nonadult" } }
+                @if let Some(alt) = entity["description"].as_str() { media:description type="plain" { (alt) } }
+                @if let Some(url) = entity["preview_url"].as_str().filter(|_| !shown.is_sensitive()) {
+                    media:thumbnail url=(url) {}
+                }
+            }
         }
     }
 }

@@ -9,6 +9,7 @@ mod jobs;
 mod oauth;
 mod paging;
 mod personal;
+mod reading;
 
 use std::net::Ipv4Addr;
 use std::thread;
