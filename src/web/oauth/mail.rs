@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
+use url::{Host, Url};
 
 use crate::client::v2::access::{EmailAddress, InviteTerms, Mail};
 use crate::client::v2::{Client, Collection, Operation, RecordKey, Value};
@@ -58,7 +60,7 @@ fn new_code() -> Result<String, Retry> {
 pub(crate) async fn send(gateway: &Gateway, id: UserId, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
-    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id });
+    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id, base });
     match mail {
         Mail::Invite(to, days, _) => {
             let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
@@ -108,6 +110,8 @@ enum Outcome {
 struct Sender<'a> {
     config: &'a Email,
     id: UserId,
+    /// The site's URL.
+    base: &'a str,
 }
 
 impl Sender<'_> {
@@ -133,6 +137,15 @@ impl Sender<'_> {
         }
     }
 
+    /// The name in `EHLO`: the site's, or the sender's domain if the site has none. Relays reject `localhost` and addresses.
+    fn hello_name(&self) -> ClientId {
+        let url = Url::parse(self.base).ok();
+        let site = url.as_ref().and_then(Url::domain).map(|name| name.trim_end_matches('.'));
+        let name = site.filter(|name| name.contains('.')).unwrap_or(self.config.from.email.domain());
+        // Parsing converts an international name to ASCII.
+        ClientId::Domain(Host::parse(name).map_or_else(|_| name.to_owned(), |host| host.to_string()))
+    }
+
     fn transport(&self) -> Result<AsyncSmtpTransport<Tokio1Executor>, Retry> {
         type Transport = AsyncSmtpTransport<Tokio1Executor>;
         let Email { host, port, security, login, .. } = self.config;
@@ -141,7 +154,8 @@ impl Sender<'_> {
             SmtpSecurity::StartTls => Transport::starttls_relay(host),
             SmtpSecurity::Plain => Ok(Transport::builder_dangerous(host)),
         };
-        let mut builder = builder.map_err(Retry::of)?.port(*port).timeout(Some(SMTP_TIMEOUT));
+        let mut builder =
+            builder.map_err(Retry::of)?.hello_name(self.hello_name()).port(*port).timeout(Some(SMTP_TIMEOUT));
         if let Some((name, file)) = login {
             let password = text::read_file(file, PASSWORD_FILE_BYTES_MAX)
                 .map_err(|error| Retry::of(format!("cannot read {}: {error}", file.display())))?;

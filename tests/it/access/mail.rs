@@ -25,7 +25,8 @@ class Handler:
             self.has_deferred = True
             return '451 try again later'
         message = email.message_from_bytes(envelope.content, policy=email.policy.default)
-        print(json.dumps({'to': envelope.rcpt_tos, 'from': envelope.mail_from, 'body': message.get_content()}), flush=True)
+        head = {'hello': session.host_name, 'to': envelope.rcpt_tos, 'from': envelope.mail_from}
+        print(json.dumps({**head, 'body': message.get_content()}), flush=True)
         return '250 OK'
 def check(server, session, envelope, mechanism, data):
     return AuthResult(success=(data.login, data.password) == (b'club', b'sesame'), handled=False)
@@ -60,6 +61,7 @@ impl Smtp {
         let line = timeout(PATIENCE, self.lines.next_line()).await.expect("an e-mail").unwrap().unwrap();
         let message: Value = serde_json::from_str(&line).unwrap();
         assert_eq!((&message["to"], &message["from"]), (&json!([to]), &json!("club@example.org")), "{message}");
+        assert_eq!(message["hello"], "example.org", "a site without a name greets with its sender's domain");
         text(&message["body"])
     }
 }
