@@ -43,8 +43,10 @@ mod server;
 mod token;
 mod ui;
 
+pub(crate) use acme::Issuance;
 pub(crate) use dns::delegation;
 pub(crate) use entities::attachment::original_url;
 pub(crate) use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
 pub use server::tls::Certificate;
+pub(crate) use server::tls::shown_time;

@@ -77,6 +77,8 @@ async fn status_says_why_an_order_failed_and_users_cannot_reach_the_account() {
     let status = site.wait("A1", "a failed order", |status| next_step(status).contains("the last order failed")).await;
     assert!(next_step(&status).contains("connection refused") && status["degraded"] == true, "{status}");
     assert_eq!(get((ip(1), pebble.http_port()).into(), NAME, "/readyz").unwrap().status, 503);
+    let renewal = site.gaggle("A1", &["cert", "renew"]).await;
+    assert!(renewal.status == Some(1) && renewal.err.contains("acme:error:connection"), "{renewal:?}");
 
     let (operator, ann) =
         (site.client(site.identity("A1")).await, Identity::load_or_make(&site.path("ann.key")).unwrap());
@@ -130,6 +132,12 @@ async fn accounts_from_both_sides_of_a_partition_become_one() {
     })
     .await;
     assert_eq!(pebble.logged(ISSUED), 2, "neither a restart nor the merge causes an order");
+
+    let renewal = site.gaggle("A1", &["cert", "renew", "--json"]).await;
+    assert!(renewal.status == Some(0) && renewal.out.contains(NAME), "{renewal:?}");
+    let expires = serde_json::from_str::<serde_json::Value>(&renewal.out).unwrap()["certificate_expires"].take();
+    site.wait("A1", "the new certificate", |status| status["gateways"][0]["certificate_expires"] == expires).await;
+    assert_eq!(pebble.logged(ISSUED), 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -8,6 +8,7 @@
 mod admin;
 mod backup;
 mod bench;
+mod cert;
 mod chat;
 mod commands;
 mod completion;
@@ -205,7 +206,10 @@ const GROUPS: &[Group] = &[
                     entry::<mirror::Mirror>("mirror"),
                 ],
             },
-            Row { summary: "Move media files to S3", entries: &[entry::<media::Media>("media")] },
+            Row {
+                summary: "Move media to S3, renew the certificate",
+                entries: &[entry::<media::Media>("media"), entry::<cert::Cert>("cert")],
+            },
         ],
     },
     Group {

@@ -6,6 +6,8 @@
 //! | module | job |
 //! |---|---|
 //! | [`renewal`] | follows the records, and orders when it is this gateway's turn |
+//! | [`issuance`] | one attempt, by a gateway or by `gaggle cert renew` |
+//! | [`renewal_info`] | asks the CA when to renew |
 //! | [`challenge`] | the plain HTTP port |
 //! | [`exposure`] | which keys a removed host knows |
 //! | [`order`] | talks to the ACME server |
@@ -15,8 +17,10 @@
 
 mod challenge;
 mod exposure;
+mod issuance;
 mod order;
 mod renewal;
+mod renewal_info;
 mod schedule;
 
 use std::net::{IpAddr, SocketAddr};
@@ -30,7 +34,9 @@ use crate::jobs::Turns;
 use crate::topology::{Acme, Web};
 use crate::web::server::state::Gateway;
 use crate::web::server::tls::{CurrentCertificate, unix_now};
+pub(crate) use issuance::Issuance;
 use renewal::Renewal;
+use renewal_info::RenewalInfo;
 use schedule::Schedule;
 
 /// What a gateway needs for automatic certificates.
@@ -56,14 +62,12 @@ impl AcmeService<'_> {
         let topology = &gateway.topology;
         // The topology's parser guarantees both.
         let Some((url, name)) = topology.web.url.clone().zip(topology.web.host()) else { return };
-        let routes = challenge::routes(gateway.client(), renewal::account_key(settings), url).merge(other_routes);
+        let routes = challenge::routes(gateway.client(), issuance::account_key(settings), url).merge(other_routes);
         gateway.tasks.spawn(challenge::serve(routes, SocketAddr::new(ip, settings.http), topology.clone(), me));
         let renewal = Renewal {
-            client: gateway.client(),
-            settings: settings.clone(),
-            base: base.to_owned(),
-            name: name.to_ascii_lowercase(),
-            schedule: Schedule { turns: Turns::new(topology, me), started: unix_now() },
+            issuance: Issuance::new(gateway.client(), settings.clone(), base.to_owned(), name),
+            info: RenewalInfo::default(),
+            schedule: Schedule { turns: Turns::new(topology, me), started: unix_now(), suggested: None },
             current,
         };
         gateway.tasks.spawn(renewal.run());

@@ -2,29 +2,29 @@
 
 use std::error::Error as StdError;
 use std::fmt::Display;
-use std::iter::successors;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::body::Bytes;
-use axum::http::{Request, Response, header};
+use axum::http::{HeaderMap, Request, Response, header};
 use http_body_util::{BodyExt, Full};
 use instant_acme::{
-    Account, AccountBuilder, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient,
-    Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
+    Account, AccountBuilder, AuthorizationStatus, BodyWrapper, BytesResponse, CertificateIdentifier, ChallengeType,
+    Error, HttpClient, Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
 };
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use tokio::sync::watch;
 use url::Url;
 
 use super::schedule::FailureKind;
 use crate::client::v2::acme;
 use crate::convert::text::read_pem;
+use crate::files::http_client::with_causes;
 use crate::topology::Acme;
 use crate::web::outbound::Outbound;
 use crate::web::server::tls::unix_now;
@@ -35,8 +35,8 @@ const REQUEST_MAX: Duration = Duration::from_secs(20);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// How the state of an order is polled.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_secs(60));
-/// The characters of an error that are kept.
-const ERROR_CHARS_MAX: usize = 300;
+/// The bytes of an error that are kept. It must fit into the record of an attempt.
+const ERROR_BYTES_MAX: usize = 3_500;
 
 /// Why an attempt produced no certificate.
 #[derive(Debug)]
@@ -49,7 +49,16 @@ pub(super) struct Failure {
 
 impl Failure {
     pub(super) fn new(kind: FailureKind, message: impl Display) -> Self {
-        Self { kind, message: message.to_string().chars().take(ERROR_CHARS_MAX).collect(), is_account_lost: false }
+        let mut message = message.to_string();
+        if message.len() > ERROR_BYTES_MAX {
+            // A link is usually at the end.
+            let half = ERROR_BYTES_MAX / 2;
+            message.replace_range(
+                message.floor_char_boundary(half)..message.ceil_char_boundary(message.len() - half),
+                "…",
+            );
+        }
+        Self { kind, message, is_account_lost: false }
     }
 }
 
@@ -61,12 +70,19 @@ pub(super) struct Issued {
     pub(super) key: Vec<u8>,
 }
 
-/// An HTTPS client that remembers when the server has asked it to retry.
+/// What an error response says beyond the fields that the ACME library keeps.
+#[derive(Clone, Default)]
+struct ErrorHints {
+    /// The time in its `Retry-After` header.
+    retry_at: Option<u64>,
+    link: Option<String>,
+}
+
+/// An HTTPS client that remembers the hints of its last response.
 #[derive(Clone)]
 struct Https {
     client: Arc<Outbound>,
-    /// The time in the `Retry-After` header of the last error, or 0.
-    retry_at: Arc<AtomicU64>,
+    last_error: watch::Sender<ErrorHints>,
 }
 
 impl Https {
@@ -84,9 +100,11 @@ impl Https {
         if fetched.is_truncated {
             return Err(format!("the response has more than {RESPONSE_BYTES_MAX} bytes").into());
         }
-        let header = fetched.headers.get(header::RETRY_AFTER).filter(|_| !fetched.status.is_success());
-        let time = header.and_then(|value| retry_time(value.to_str().ok()?, unix_now()));
-        self.retry_at.store(time.unwrap_or(0), Ordering::Relaxed);
+        let (now, error) = (unix_now(), Some(&fetched).filter(|fetched| !fetched.status.is_success()));
+        self.last_error.send_replace(ErrorHints {
+            retry_at: error.and_then(|error| error.retry_after(now)).map(|delay| now.saturating_add(delay)),
+            link: error.and_then(|error| help_link(&error.headers, &error.body)),
+        });
         let mut response = Response::new(Full::new(Bytes::from(fetched.body)));
         (*response.status_mut(), *response.headers_mut()) = (fetched.status, fetched.headers);
         Ok(response.into())
@@ -103,10 +121,14 @@ impl HttpClient for Https {
     }
 }
 
-/// The time that a `Retry-After` header names, as a delay or as a date.
-fn retry_time(value: &str, now: u64) -> Option<u64> {
-    let date = || u64::try_from(jiff::fmt::rfc2822::parse(value).ok()?.timestamp().as_second()).ok();
-    value.parse().ok().map(|delay| now.saturating_add(delay)).or_else(date)
+/// The page about an error: the problem document's `instance`, or a `Link` to help or to new terms of service.
+fn help_link(headers: &HeaderMap, body: &[u8]) -> Option<String> {
+    let instance =
+        serde_json::from_slice::<serde_json::Value>(body).unwrap_or_default()["instance"].as_str().map(str::to_owned);
+    let links = headers.get_all(header::LINK).iter().filter_map(|value| value.to_str().ok());
+    let mut links = links.flat_map(|value| value.split('<')).filter_map(|link| link.split_once('>'));
+    instance
+        .or_else(|| Some(links.find(|(_, rel)| rel.contains("help") || rel.contains("terms-of-service"))?.0.to_owned()))
 }
 
 /// An ACME server.
@@ -125,7 +147,12 @@ impl<'a> Authority<'a> {
         };
         let roots = settings.ca.as_ref().map(|ca| load(base.join(ca))).transpose()?;
         let client = Arc::new(Outbound::for_configured_server(roots, REQUEST_MAX));
-        Ok(Self { settings, https: Https { client, retry_at: Arc::default() } })
+        Ok(Self { settings, https: Https { client, last_error: watch::Sender::default() } })
+    }
+
+    /// The client for requests that need no account.
+    pub(super) fn http(&self) -> &Outbound {
+        &self.https.client
     }
 
     fn builder(&self) -> AccountBuilder {
@@ -151,8 +178,13 @@ impl<'a> Authority<'a> {
     }
 
     /// Orders a certificate for a name. The server may send its challenge to any gateway.
-    pub(super) async fn order(&self, account: &acme::Account, name: &str) -> Result<Issued, Failure> {
-        let mut order = self.place(account, name).await.map_err(|error| Failure {
+    pub(super) async fn order(
+        &self,
+        account: &acme::Account,
+        name: &str,
+        replaces: Option<CertificateIdentifier<'static>>,
+    ) -> Result<Issued, Failure> {
+        let mut order = self.place(account, name, replaces).await.map_err(|error| Failure {
             is_account_lost: is_account_lost(&error),
             ..self.failure(&error, FailureKind::NoOrder)
         })?;
@@ -172,7 +204,12 @@ impl<'a> Authority<'a> {
         self.builder().from_parts(url, account.key.as_slice().into(), directory).await
     }
 
-    async fn place(&self, account: &acme::Account, name: &str) -> Result<Order, Error> {
+    async fn place(
+        &self,
+        account: &acme::Account,
+        name: &str,
+        replaces: Option<CertificateIdentifier<'static>>,
+    ) -> Result<Order, Error> {
         let account = self.open(account).await?;
         // The address may have changed since the account was created.
         if let Some(contact) = self.contact()
@@ -180,20 +217,31 @@ impl<'a> Authority<'a> {
         {
             tracing::warn!(%error, "cannot update the contact of the ACME account");
         }
-        account.new_order(&NewOrder::new(&[Identifier::Dns(name.to_owned())])).await
+        let names = [Identifier::Dns(name.to_owned())];
+        // Naming the old certificate exempts the order from rate limits. A server may lack ARI, or know of a replacement.
+        if let Some(old) = replaces {
+            match account.new_order(&NewOrder::new(&names).replaces(old)).await {
+                Err(error) if self.https.last_error.borrow().retry_at.is_none() => {
+                    tracing::debug!(%error, "cannot order a replacement")
+                }
+                result => return result,
+            }
+        }
+        account.new_order(&NewOrder::new(&names)).await
     }
 
     /// Classifies an error. `otherwise` is the kind if the server has not rejected anything.
     fn failure(&self, error: &Error, otherwise: FailureKind) -> Failure {
-        let retry_at = Some(self.https.retry_at.load(Ordering::Relaxed)).filter(|at| *at > 0);
+        let ErrorHints { retry_at, link } = self.https.last_error.borrow().clone();
         let Error::Api(problem) = error else {
-            let causes = successors(Some(error as &dyn StdError), |error| (*error).source());
             let kind = if retry_at.is_some() { FailureKind::RateLimited(retry_at) } else { otherwise };
-            return Failure::new(kind, causes.map(ToString::to_string).collect::<Vec<_>>().join(": "));
+            return Failure::new(kind, with_causes(error));
         };
         let is_limited = retry_at.is_some() || is_problem(error, "rateLimited");
         let kind = if is_limited { FailureKind::RateLimited(retry_at) } else { FailureKind::Rejected };
-        Failure::new(kind, problem.detail.clone().unwrap_or_else(|| problem.to_string()))
+        let text = problem.to_string();
+        let link = link.filter(|link| !text.contains(link)).map(|link| format!("; see {link}")).unwrap_or_default();
+        Failure::new(kind, format_args!("{}{link}", text.trim_start_matches("API error: ")))
     }
 }
 
@@ -258,9 +306,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn retry_after_is_a_delay_or_a_date() {
-        let times = ["120", "Fri, 02 Jan 1970 00:00:01 GMT", "soon"].map(|value| retry_time(value, 1_000));
-        assert_eq!(times, [Some(1_120), Some(86_401), None]);
+    fn an_errors_link_is_in_its_body_or_in_a_header() {
+        let links = "<https://ca.test/dir>;rel=\"index\", <https://ca.test/limits>;rel=\"help\"";
+        let headers = HeaderMap::from_iter([(header::LINK, links.parse().unwrap())]);
+        assert_eq!(help_link(&headers, b"{}").unwrap(), "https://ca.test/limits");
+        assert_eq!(help_link(&headers, br#"{"instance": "https://ca.test/agree"}"#).unwrap(), "https://ca.test/agree");
     }
 
     #[tokio::test]
@@ -271,15 +321,19 @@ mod tests {
         let directory = "https://127.0.0.1:1/dir".to_owned();
         let settings = Acme { directory, ca: Some("ca.pem".into()), contact: None, http: 80 };
         let authority = Authority::new(&settings, folder.path()).unwrap();
+        let detail = "why ".repeat(200);
         let problem = |name: &str| {
-            let json = serde_json::json!({"type": format!("urn:ietf:params:acme:error:{name}"), "detail": "why"});
+            let json = serde_json::json!({"type": format!("urn:ietf:params:acme:error:{name}"), "detail": detail});
             Error::Api(serde_json::from_value(json).unwrap())
         };
         let kind = |error| authority.failure(&error, FailureKind::NoOrder).kind;
         assert_eq!(kind(Error::Other("no route".into())), FailureKind::NoOrder);
         assert_eq!(kind(problem("rejectedIdentifier")), FailureKind::Rejected);
         assert_eq!(kind(problem("rateLimited")), FailureKind::RateLimited(None));
-        authority.https.retry_at.store(500, Ordering::Relaxed);
+        let link = Some("https://ca.test/limits".to_owned());
+        authority.https.last_error.send_replace(ErrorHints { retry_at: Some(500), link });
+        let message = authority.failure(&problem("rateLimited"), FailureKind::NoOrder).message;
+        assert!(message.starts_with(&detail) && message.ends_with("; see https://ca.test/limits"), "{message}");
         assert_eq!(kind(problem("rateLimited")), FailureKind::RateLimited(Some(500)));
     }
 }

@@ -1,52 +1,38 @@
 //! Keeps one gateway's certificate current: it follows the replicated records, and orders when its turn has come.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use super::challenge::THUMBPRINT_TTL;
 use super::exposure;
-use super::order::{Authority, Failure, Issued};
-use super::schedule::{self, ATTEMPT_MAX, FailureKind, Schedule};
+use super::issuance::{Issuance, account_key};
+use super::order::Authority;
+use super::renewal_info::RenewalInfo;
+use super::schedule::{self, Schedule};
 use crate::client::v2::acme::{Attempt, Certificate, Issuer};
-use crate::client::v2::{Client, key_of};
 use crate::client::{Alarm, ClientError, LocalStatus};
 use crate::id::UserId;
-use crate::topology::Acme;
 use crate::web::server::tls::{CurrentCertificate, KeyedChain, Validity, shown_time, unix_now};
 
 /// The seconds between reads of the records: while a certificate is due, and at most.
 const PAUSE: u64 = 1;
-const PAUSE_MAX: u64 = 20;
-/// How often storing a new certificate is tried, and the pause in between. Another order would use up the CA's quota.
-const STORE_TRIES: u32 = 60;
-const STORE_PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_MAX: u64 = 5;
 
 /// The advice while no attempt has failed.
 pub(super) const WAIT: &str = "wait until the cluster has obtained one by ACME";
 
 /// The task that renews the certificate for one name.
 pub(super) struct Renewal {
-    pub(super) client: Client,
-    pub(super) settings: Acme,
-    /// The folder that `settings.ca` is relative to.
-    pub(super) base: PathBuf,
-    pub(super) name: String,
+    pub(super) issuance: Issuance,
+    pub(super) info: RenewalInfo,
     pub(super) schedule: Schedule,
     pub(super) current: Arc<CurrentCertificate>,
 }
 
-/// The record key of the account at an ACME server. Accounts that both sides of a partition create have the same key, so
-/// the later one replaces the other everywhere.
-pub(super) fn account_key(settings: &Acme) -> UserId {
-    key_of(&settings.directory)
-}
-
 impl Renewal {
-    pub(super) async fn run(self) {
+    pub(super) async fn run(mut self) {
         loop {
             let pause = self.step().await.unwrap_or_else(|error| {
                 tracing::debug!(%error, "cannot use the certificate's records");
@@ -57,49 +43,67 @@ impl Renewal {
         }
     }
 
-    /// The record key of the certificate and of the attempt.
-    fn key(&self) -> UserId {
-        key_of(format!("{} {}", self.settings.directory, self.name))
-    }
-
     /// Applies the records, and orders if it is this gateway's turn. Returns the seconds until the next step.
-    async fn step(&self) -> Result<u64, ClientError> {
+    async fn step(&mut self) -> Result<u64, ClientError> {
+        let suggested_for = self.read_suggestion().await?;
         // In this order, because a success writes the certificate first.
-        let last = self.client.record::<Attempt>(self.key()).await?;
+        let last = self.issuance.client.record::<Attempt>(self.issuance.key()).await?;
         let validity = self.install().await?;
-        let exposed = exposure::since(&self.client, account_key(&self.settings), self.key()).await?;
+        // Another gateway may have replaced the certificate meanwhile.
+        let is_same = self.current.get().is_some_and(|current| current.starts_with(&suggested_for));
+        self.schedule.suggested = self.info.renew_at.filter(|_| is_same);
+        let exposed =
+            exposure::since(&self.issuance.client, account_key(&self.issuance.settings), self.issuance.key()).await?;
         let now = unix_now();
         if now < self.schedule.turn(now, validity, exposed, last.as_ref()) {
-            let until_due =
-                validity.filter(|_| exposed.is_none()).map_or(0, schedule::renewal_time).saturating_sub(now);
+            let until_due = validity
+                .filter(|_| exposed.is_none())
+                .map_or(0, |validity| self.schedule.renewal_time(validity))
+                .saturating_sub(now);
             // After a partition, a failure on one side may be newer than the other side's success.
             self.report(last.as_ref().filter(|_| until_due == 0), validity.filter(|validity| now <= validity.until));
             return Ok(until_due.clamp(PAUSE, PAUSE_MAX));
         }
-        let begun = self.schedule.begin(now, last.as_ref());
-        self.client.put_record(self.key(), &begun).await?;
+        let begun = schedule::begin(now, self.schedule.turns.me, last.as_ref());
+        self.issuance.client.put_record(self.issuance.key(), &begun).await?;
         // Of two gateways that begin at once, the one with the later timestamp continues.
-        if self.client.record::<Attempt>(self.key()).await?.as_ref() == Some(&begun) {
-            let ended = match self.obtain().await {
-                Ok(validity) => schedule::succeeded(unix_now(), &begun, validity),
-                Err(Failure { kind, message, .. }) => {
-                    tracing::warn!(name = self.name, error = message, "cannot obtain a certificate");
-                    schedule::failed(unix_now(), &begun, kind, message)
-                }
-            };
-            self.client.put_record(self.key(), &ended).await?;
+        if self.issuance.client.record::<Attempt>(self.issuance.key()).await?.as_ref() == Some(&begun) {
+            if let Err(error) = self.issuance.attempt(&begun).await? {
+                tracing::warn!(name = self.issuance.name, error, "cannot obtain a certificate");
+            }
             self.install().await?;
         }
         Ok(PAUSE)
     }
 
+    /// Asks the CA when to renew the stored certificate, if that is due. Returns that certificate, as DER.
+    async fn read_suggestion(&mut self) -> Result<Vec<u8>, ClientError> {
+        let der = self
+            .issuance
+            .client
+            .record::<Certificate>(self.issuance.key())
+            .await?
+            .map(|stored| stored.der)
+            .unwrap_or_default();
+        // A gateway presents a certificate first, so that a slow CA does not delay its start.
+        if self.info.follow(&der, unix_now())
+            && self.current.get().is_some_and(|current| current.starts_with(&der))
+            && let Ok(authority) = Authority::new(&self.issuance.settings, &self.issuance.base)
+        {
+            self.info.refresh(authority.http(), &self.issuance.settings.directory, unix_now()).await;
+        }
+        Ok(der)
+    }
+
     /// Presents the stored certificate, and returns its validity.
     async fn install(&self) -> Result<Option<Validity>, ClientError> {
-        let Some(stored) = self.client.record::<Certificate>(self.key()).await? else { return Ok(None) };
+        let Some(stored) = self.issuance.client.record::<Certificate>(self.issuance.key()).await? else {
+            return Ok(None);
+        };
         if let Some(current) = self.current.get().filter(|current| current.starts_with(&stored.der)) {
             return Ok(current.validity);
         }
-        let issuers = self.client.records::<Issuer>().await?;
+        let issuers = self.issuance.client.records::<Issuer>().await?;
         let issuer =
             |key: &UserId| issuers.iter().find(|issuer| issuer.key == *key).map(|issuer| issuer.value.der.clone());
         let chain = [stored.der].into_iter().chain(stored.issuers.iter().filter_map(issuer)).map(CertificateDer::from);
@@ -108,7 +112,7 @@ impl Renewal {
             return Ok(None);
         };
         tracing::info!(
-            name = self.name,
+            name = self.issuance.name,
             until = chain.validity.map(|validity| shown_time(validity.until)),
             "new certificate"
         );
@@ -118,7 +122,7 @@ impl Renewal {
 
     /// Shows the last failure: as the gateway's own problem, or as an alarm while the old certificate is still valid.
     fn report(&self, last: Option<&Attempt>, valid: Option<Validity>) {
-        let (name, port) = (&self.name, self.settings.http);
+        let (name, port) = (&self.issuance.name, self.issuance.settings.http);
         let advice = last.and_then(|last| {
             Some(format!(
                 "the last order failed ({}); check that the gateways reach the CA, and that it reaches port {port} of {name}; \
@@ -134,60 +138,5 @@ impl Renewal {
         });
         LocalStatus::get().set_alarms("acme", Vec::from_iter(alarm));
         self.current.set_next_step(advice.unwrap_or_else(|| WAIT.to_owned()));
-    }
-
-    /// Orders a certificate, checks it and stores it.
-    async fn obtain(&self) -> Result<Validity, Failure> {
-        let rejected = |message: String| Failure::new(FailureKind::Rejected, message);
-        let ordered = timeout(Duration::from_secs(ATTEMPT_MAX), self.order()).await;
-        let issued = ordered.map_err(|_| rejected(format!("the order took more than {ATTEMPT_MAX} seconds")))??;
-        let chain = KeyedChain::new(issued.chain.clone(), PrivateKeyDer::Pkcs8(issued.key.clone().into())).ok();
-        let validity = chain.and_then(|chain| chain.validity);
-        let validity = validity.ok_or_else(|| rejected("the CA returned an unusable certificate".to_owned()))?;
-        let mut tries = 1;
-        while let Err(error) = self.store(&issued).await {
-            if tries == STORE_TRIES {
-                return Err(rejected(format!("cannot store the certificate: {error}")));
-            }
-            tries += 1;
-            sleep(STORE_PAUSE).await;
-        }
-        Ok(validity)
-    }
-
-    async fn order(&self) -> Result<Issued, Failure> {
-        let unstored =
-            |error| Failure::new(FailureKind::NoOrder, format_args!("cannot store the ACME account: {error}"));
-        let (authority, key) = (Authority::new(&self.settings, &self.base)?, account_key(&self.settings));
-        match exposure::account(&self.client, key).await.map_err(unstored)? {
-            Some((account, true)) => authority.deactivate(&account).await?,
-            Some((account, false)) => match authority.order(&account, &self.name).await {
-                Err(failure) if failure.is_account_lost => {
-                    tracing::warn!("the CA rejects the ACME account: creating another");
-                }
-                result => return result,
-            },
-            None => {}
-        }
-        let account = authority.register().await?;
-        self.client.put_record(key, &account).await.map_err(unstored)?;
-        // Until then, a gateway may answer with what it has cached.
-        sleep(THUMBPRINT_TTL).await;
-        authority.order(&account, &self.name).await
-    }
-
-    /// Writes the issuers first, so that whoever sees the certificate sees its whole chain.
-    async fn store(&self, issued: &Issued) -> Result<(), ClientError> {
-        let mut chain = issued.chain.iter().map(|der| der.to_vec());
-        let mut certificate =
-            Certificate { der: chain.next().unwrap_or_default(), key: issued.key.clone(), issuers: Vec::new() };
-        for der in chain {
-            let key = key_of(&der);
-            if self.client.record::<Issuer>(key).await?.is_none() {
-                self.client.put_record(key, &Issuer { der }).await?;
-            }
-            certificate.issuers.push(key);
-        }
-        self.client.put_record(self.key(), &certificate).await.map(drop)
     }
 }
