@@ -123,7 +123,7 @@ fn a_peer_is_sent_only_what_it_understands() {
         let is_report = |output: &Output| matches!(output, Output::Send { message: PeerMessage::Report(_), .. });
         out.iter().filter(|output| is_report(output)).count()
     };
-    assert_eq!((reports(Versions::upto(0)), reports(Versions::OURS)), (0, 1));
+    assert_eq!((reports(Versions::upto(0)), reports(Versions::OURS)), (0, 2), "at once, and at the interval");
 }
 
 #[test]
