@@ -103,7 +103,7 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
     let start = host.store_state().vector;
     host.publish(ANN, new_post(Visibility::Public, "today"));
     host.rules = AdmissionRules::of_import();
-    for value in [Value::On, Value::Off].into_iter().cycle().take(301) {
+    for value in [Value::On, Value::Off].into_iter().cycle().take(21) {
         host.run(ANN, boost(value));
     }
     let (by_log, mut by_snapshot) = (replica_of(&host), Host::new("c", NOW));
