@@ -238,12 +238,12 @@ fn main() -> ExitCode {
 
 /// Prints what the checker for P12 has judged.
 fn show_privacy(tally: Tally, runs: u64) {
-    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged } = tally;
+    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands } = tally;
     if runs > 0 {
         println!(
             "P12: {restricted} restricted posts in {runs} seeds; permitted {permitted} times in responses ({required} \
              required) and {streamed} in streams; withheld {withheld} times, and {withheld_from_v1} from version 1; \
-             {unjudged} follows not judged"
+             {unjudged} follows not judged; {commands} commands"
         );
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! A number is never reused. The names appear in the output of `--json`, so they do not change.
 
+mod reason;
+
+pub(crate) use reason::Reason;
 use serde::{Deserialize, Serialize};
 
 /// Why a post is not found.
@@ -116,6 +119,11 @@ impl ErrorCode {
     /// Whether the cluster may be too old for the request. A server that cannot decode one reports it as invalid.
     pub(crate) const fn may_need_upgrade(self) -> bool {
         matches!(self, Self::NeedsUpgrade | Self::BadRequest)
+    }
+
+    /// Whether the write would have changed nothing.
+    pub(crate) const fn is_no_change(self) -> bool {
+        matches!(self, Self::AlreadyJoined | Self::NotJoined)
     }
 
     /// Whether it says that somebody or something is not known: a host that holds more may know it.

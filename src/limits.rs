@@ -4,11 +4,13 @@
 //! this process can exceed it, an assertion fails. The compiler checks how limits depend on each other, at the end.
 
 mod archives;
+mod commands;
 mod evidence;
 
 use std::time::Duration;
 
 pub(crate) use archives::*;
+pub(crate) use commands::*;
 pub(crate) use evidence::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].

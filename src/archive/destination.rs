@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::report::Report;
 use crate::client::v2::Attachment;
+use crate::error::Reason;
 
 /// Stores media files, and shows progress.
 pub(crate) trait Destination: Sync {
@@ -48,7 +49,7 @@ pub(crate) enum UploadError {
 impl UploadError {
     /// The error for a gateway's response with the status 413 or 422, which a full quota and an old cluster also have.
     pub(crate) fn unprocessable(message: String) -> Self {
-        let is_about_account = ["storage quota", "current release"].iter().any(|words| message.contains(words));
+        let is_about_account = matches!(Reason::decode(&message), Some(Reason::StorageQuota | Reason::OldCluster));
         if is_about_account { Self::Fatal(message) } else { Self::Rejected(message) }
     }
 }

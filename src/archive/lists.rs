@@ -12,7 +12,7 @@ use super::options::ListKind;
 use super::posts::exists;
 use super::report::{Error, Outcome, Report};
 use crate::client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
-use crate::client::v2::{Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
+use crate::client::v2::{Action, Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
 use crate::client::{ClientError, ErrorCode};
 use crate::id::UserId;
 
@@ -103,11 +103,7 @@ impl Writer<'_> {
                 self.client.write_unless(ErrorCode::AlreadyJoined, Operation::follow(name.clone())).await?;
                 return or_rejected(self.set_options(name, row).await, only_followed);
             }
-            ListKind::Blocks if !other.blocked => {
-                let [block, unfollow] = Operation::block(name);
-                self.client.write(block).await?;
-                self.client.write_unless(ErrorCode::NotJoined, unfollow).await?;
-            }
+            ListKind::Blocks if !other.blocked => drop(self.client.perform(Action::Block(name)).await?),
             ListKind::Mutes if !other.muted => {
                 let options = MuteOptions { keeps_notifications: row.hide_notifications == Some(false), expires: None };
                 self.client.mute(&name, options).await?;

@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::cli::escape::escape;
 use crate::cli::short_id::with_short_ids;
 use crate::client::{ClientError, IdentityError, NoRandomness};
+use crate::error::Reason;
 use crate::error::{ErrorCode, Refusal};
 use crate::id::RequestId;
 
@@ -68,6 +69,8 @@ impl Kind {
 /// Why a command failed, and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Failure {
+    /// The typed reason of a server's error.
+    pub(crate) reason: Option<Reason>,
     /// Decides the exit status.
     pub(crate) kind: Kind,
     /// What happened, to what.
@@ -82,7 +85,7 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(crate) fn new(kind: Kind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), hint: None, id: None, line: None }
+        Self { reason: None, kind, message: message.into(), hint: None, id: None, line: None }
     }
 
     pub(crate) fn usage(message: impl Into<String>) -> Self {
@@ -194,7 +197,11 @@ impl From<IdentityError> for Failure {
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         let hint = hint_for(refusal.code);
-        Self { hint: Some(hint.into()), ..Self::new(Kind::Refused(refusal.code), refusal.message) }
+        Self {
+            hint: Some(hint.into()),
+            reason: refusal.reason(),
+            ..Self::new(Kind::Refused(refusal.code), refusal.message)
+        }
     }
 }
 

@@ -8,7 +8,6 @@
 
 mod arguments;
 mod attachments;
-mod audit;
 mod chat;
 mod cluster;
 mod complete;

@@ -1,6 +1,7 @@
 //! What commands need beside the client library: failures with exit statuses, and a token that is on disk before the answer to a
 //! write is printed, so that the next command sees no less. `bench`, whose people share connections, and `doctor` do without.
 
+mod commands;
 mod find;
 mod mentions;
 
@@ -23,7 +24,7 @@ use crate::cli::short_id::short_id;
 use crate::cli::tasks::spawn;
 use crate::cli::when::Reading;
 use crate::client::v2::{
-    Client, Collection, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline, TimelinePage,
+    Action, Client, Collection, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline, TimelinePage,
 };
 use crate::client::{self, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
 use crate::convert::{self, to_usize};
@@ -338,12 +339,8 @@ impl Session {
     ) -> Result<Acknowledged, Failure> {
         mentions::shorten(&mut op, self.gateways());
         // Nobody asked for the marker of what was read.
-        let is_marker = matches!(&op, Operation::Record(record) if [Collection::NotificationsRead, Collection::ConversationRead].contains(&record.collection));
-        if let Some(profile) = &self.0.profile
-            && !is_marker
-            && self.0.tells_source.swap(false, Ordering::Relaxed)
-        {
-            self.0.output.aside(&format!("{} at {}", profile.file.name, self.0.cluster));
+        if !matches!(&op, Operation::Record(record) if record.collection == Collection::ConversationRead) {
+            self.name_account();
         }
         let is_post = matches!(op, Operation::Post(_));
         let deleted = if let Operation::Revision(Revision { post, change }) = &op
@@ -353,16 +350,17 @@ impl Session {
         } else {
             None
         };
-        self.pending(|pending| pending.insert(id.clone(), retry));
-        let result = self.0.client.write(op).id(id.clone()).ack(ack).await;
-        self.pending(|pending| pending.remove(&id));
+        // A command also ends the post's uploads.
+        let result = if deleted.is_some() || matches!(&op, Operation::Post(post) if post.attachments.is_some()) {
+            self.change(retry, id.clone(), Action::Write(vec![op]), ack).await
+        } else {
+            let call = self.0.client.write(op).id(id.clone()).ack(ack).into_future();
+            self.track(retry, &id, call).await.map(|written| self.acknowledged(written))
+        };
         if is_post {
             self.0.has_post_failed.store(result.is_err(), Ordering::Relaxed);
         }
-        let written = result.map_err(Failure::from).map_err(|failure| {
-            if failure.kind == Kind::OutcomeUnknown { failure.hint(retry.hint(&id)) } else { failure }
-        })?;
-        if let Some(profile) = &self.0.profile {
+        if let (Some(profile), Ok(Acknowledged { written, .. })) = (&self.0.profile, &result) {
             let (path, post) = (profile.newest_path(), PostId { author: written.accepted.user, request: id });
             if is_post {
                 posts::note_newest(&path, written.accepted.hlc, &post);
@@ -371,9 +369,7 @@ impl Session {
                 let _ = std::fs::remove_file(&path);
             }
         }
-        let token = self.0.client.token();
-        self.0.warn_if_unsaved(self.0.save_token());
-        Ok(Acknowledged { written, token, hosts: self.0.hosts })
+        result
     }
 
     /// Writes without waiting. On one thread, writes go out in the order of these calls.

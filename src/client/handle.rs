@@ -72,6 +72,11 @@ impl Client {
         Self { session: Arc::clone(&self.session), key: Some(key) }
     }
 
+    /// The same session with its own key.
+    pub(super) fn as_itself(&self) -> Self {
+        Self { session: Arc::clone(&self.session), key: None }
+    }
+
     /// Uses these servers from now on, and no others: the topology or a key has changed. Calls and feeds go on.
     pub async fn set_servers(&self, servers: impl IntoIterator<Item = ServerAddr>) {
         let servers = servers.into_iter().collect();
@@ -142,6 +147,7 @@ impl Client {
         let permit = permit.map_err(busy)?.map_err(|_| ClientError::Closed)?;
         let (reply, answer) = oneshot::channel();
         let write = body.write_id().cloned();
+        tracing::trace!(for_user = self.key.is_some(), "call");
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };

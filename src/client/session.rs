@@ -449,10 +449,8 @@ impl Session {
                 self.calls.recall(id);
             }
             Ok(response) if is_answer(body, &response) => {
-                if let (Some(id), Response::Written(written)) =
-                    (body.write_id().filter(|_| !body.is_import()), &response)
-                {
-                    self.seen.note_written((*asker, id, body), written, &token.vector);
+                if let Some(id) = body.write_id().filter(|_| !body.is_import()) {
+                    self.seen.note_written((*asker, id, body), &response, &token.vector);
                 }
                 self.seen.merge(&token);
                 self.seen.on_satisfied();

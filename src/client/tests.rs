@@ -76,6 +76,7 @@ impl World {
         match body {
             RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
+            | RequestBody::Perform { .. }
             | RequestBody::Query(_)
             | RequestBody::Unsupported => {
                 panic!("the version 1 client sent {body:?}")

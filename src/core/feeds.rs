@@ -17,8 +17,6 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVector};
 use crate::limits;
 use crate::service::feed::{StreamStep, StreamSubscription};
-use crate::social::model::query::Scope;
-use crate::social::model::response::StreamEvent;
 use crate::time::Instant;
 use crate::topology::Readers;
 use crate::wire::client::{FeedFrame, StreamRequest};
@@ -147,18 +145,17 @@ impl Feeds {
         out: &mut Outputs,
     ) {
         let shown = Some(high_watermark.iter().fold(0, |sum: u64, (_, seq)| sum.wrapping_add(seq.0)));
-        let mut groups: BTreeMap<(&VersionVector, Scope), Vec<StreamSubscription>> = BTreeMap::new();
+        let mut groups: BTreeMap<&VersionVector, Vec<StreamSubscription>> = BTreeMap::new();
         for (_, feed) in self.feeds.range_mut(which) {
             feed.awaits.take_if(|seen| high_watermark.covers(seen));
             let is_due = feed.state == State::Idle && (feed.read_at != shown || !feed.cursor.covers(high_watermark));
             if is_due && feed.awaits.is_none() {
                 feed.read_at = shown;
-                groups.entry((&feed.cursor, feed.subscription.scope)).or_default().push(feed.subscription.clone());
+                groups.entry(&feed.cursor).or_default().push(feed.subscription.clone());
             }
         }
-        let groups: Vec<_> =
-            groups.into_iter().map(|((cursor, scope), feeds)| (cursor.clone(), scope, feeds)).collect();
-        for (from, scope, feeds) in groups {
+        let groups: Vec<_> = groups.into_iter().map(|(cursor, feeds)| (cursor.clone(), feeds)).collect();
+        for (from, feeds) in groups {
             self.last_read += 1;
             let read = ReadId(self.last_read);
             for of in &feeds {
@@ -167,13 +164,7 @@ impl Feeds {
                 }
             }
             let high_watermark = high_watermark.clone();
-            out.push(match scope {
-                Scope::All => Output::ReadStreams { read, from, high_watermark, streams: feeds },
-                Scope::Unrestricted => {
-                    let feeds = feeds.into_iter().filter_map(StreamSubscription::into_v1).collect();
-                    Output::ReadFeeds { read, from, high_watermark, feeds }
-                }
-            });
+            out.push(Output::ReadStreams { read, from, high_watermark, streams: feeds });
         }
     }
 
@@ -215,15 +206,7 @@ impl Feeds {
             feed.state = State::Writing;
             // The client has seen what this feed has shown, not what else is shown by now, nor what only its cursor names.
             let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
-            let cursor = cursor.clone();
-            let frame = match feed.subscription.scope {
-                Scope::All => FeedFrame::Events { events, cursor, token },
-                Scope::Unrestricted => FeedFrame::Items {
-                    items: events.into_iter().filter_map(StreamEvent::into_v1).collect(),
-                    cursor,
-                    token,
-                },
-            };
+            let frame = FeedFrame::in_scope(feed.subscription.scope, events, cursor.clone(), token);
             out.push(Output::Feed { feed: *id, frame });
         }
         self.feeds.retain(|id, _| !ended.contains(id));

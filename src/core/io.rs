@@ -396,7 +396,7 @@ pub enum Output {
         /// With which others it waits.
         length: Length,
     },
-    /// Walk the log for feeds; answered by `FeedsRead`.
+    /// Advance version 1 streams; followed by `FeedsRead`. A node emits `ReadStreams` instead.
     ReadFeeds {
         /// Which.
         read: ReadId,
@@ -428,7 +428,7 @@ pub enum Output {
         /// The queue that it waits in.
         length: Length,
     },
-    /// Advance version 2 streams; followed by `StreamsRead`.
+    /// Advance streams of either protocol; followed by `StreamsRead`.
     ReadStreams {
         /// The read.
         read: ReadId,

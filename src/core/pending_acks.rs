@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::core::replica_progress::ReplicaProgress;
-use crate::id::{ClientId, EntryId, Seq, VersionVector};
+use crate::core::share::Share;
+use crate::id::{ClientId, EntryId, Seq, UserId, VersionVector};
 use crate::service::admission::Accepted;
 use crate::topology::AckLevel;
+use crate::wire::client::Outcome;
 
 /// One write whose client has no answer yet.
 #[derive(Debug)]
@@ -15,6 +17,17 @@ pub(crate) struct PendingAck {
     pub(crate) number: u64,
     pub(crate) accepted: Accepted,
     pub(crate) level: AckLevel,
+    /// The rest of the response, if the write is a command.
+    pub(crate) result: Option<PendingResult>,
+}
+
+/// The outcome of a command, and for whom its query is evaluated.
+#[derive(Debug)]
+pub(crate) struct PendingResult {
+    /// The hash of the caller's key.
+    pub(crate) reader: UserId,
+    pub(crate) share: Share,
+    pub(crate) outcome: Box<Outcome>,
 }
 
 /// All of them, by their entries.

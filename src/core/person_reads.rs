@@ -38,6 +38,10 @@ impl PersonReads {
         Ok(if reader.1 || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
     }
 
+    pub(crate) fn has(&self, request: (ClientId, u64)) -> bool {
+        self.requests.contains_key(&request)
+    }
+
     /// It was answered.
     pub(crate) fn remove(&mut self, request: (ClientId, u64)) {
         if let Some(reader) = self.requests.remove(&request) {

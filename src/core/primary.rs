@@ -9,6 +9,7 @@
 
 mod feeds;
 mod requests;
+mod results;
 mod settings;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +18,7 @@ use std::time::Duration;
 use crate::budget::Counts;
 use crate::core::feeds::Feeds;
 use crate::core::io::{Output, Outputs, WriteSequencer};
-use crate::core::pending_acks::{PendingAck, PendingAcks};
+use crate::core::pending_acks::PendingAcks;
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
 use crate::core::replica_progress::{Availability, ReplicaProgress};
@@ -28,11 +29,10 @@ use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use crate::limits;
-use crate::service::admission::AdmissionResult;
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
 use crate::time::{Instant, Now};
 use crate::topology::AckLevel;
-use crate::wire::client::{Response, ServerFrame, Written};
+use crate::wire::client::{Outcome, Response, ServerFrame, Written};
 use crate::wire::peer::SenderMessage;
 
 pub(crate) use settings::PrimarySettings;
@@ -45,7 +45,7 @@ struct AtStore {
     level: AckLevel,
     key: PublicKey,
     share: Share,
-    /// What it takes of its person's budget, if it counts.
+    /// Its size, if it counts against its account's quota.
     bytes: Option<u64>,
 }
 
@@ -80,6 +80,8 @@ pub(crate) struct Primary {
     /// What the host held when this epoch began, until readers are shown all of it.
     unshown: VersionVector,
     reads: PersonReads,
+    /// The commands whose results are being read.
+    rendering: BTreeMap<(ClientId, u64), (Option<Written>, Box<Outcome>)>,
     room: Room,
     /// The incarnation that the store has not begun yet. No request is taken before: the old one's seqs may be taken.
     beginning: Option<Origin>,
@@ -109,6 +111,7 @@ impl Primary {
             waiting: WaitingRequests::default(),
             unshown: store_state.vector.clone(),
             reads: PersonReads::default(),
+            rendering: BTreeMap::new(),
             room: Room::Enough,
             beginning: None,
             cut: VersionVector::new(),
@@ -189,14 +192,8 @@ impl Primary {
         self.progress.on_proved(&proved);
         self.progress.on_committed(&self.store_state.vector);
         for (id, outcome) in &outcomes {
-            if let (Some(request), WriteOutcome::Request(result)) = (self.back_from_store(*id), outcome) {
-                // A repeated write was paid for.
-                if let Some(accepted) = result.as_ref().ok().filter(|accepted| !before.holds(accepted.entry))
-                    && let Some(bytes) = request.bytes
-                {
-                    self.budget.charge(now.mono, (accepted.user, request.key), bytes);
-                }
-                self.on_admission(request, result.clone(), out);
+            if let Some(request) = self.back_from_store(*id) {
+                self.on_admission(now.mono, request, outcome, &before, out);
             }
         }
         self.expect_copies(now);
@@ -277,28 +274,6 @@ impl Primary {
         if waits && self.copies_due.back().is_none_or(|(_, vector)| vector != held) {
             self.copies_due.push_back((now.mono + limits::ACK_WAIT, held.clone()));
         }
-    }
-
-    fn on_admission(&mut self, request: AtStore, result: AdmissionResult, out: &mut Outputs) {
-        let AtStore { client, number, level, .. } = request;
-        match result {
-            Err(refusal) => self.refuse(client, number, refusal, out),
-            Ok(accepted) => {
-                let is_acknowledged = self.progress.is_acknowledged(accepted.entry, level);
-                let ack = PendingAck { client, number, accepted, level };
-                if is_acknowledged { self.acknowledge(ack, out) } else { self.pending.insert(ack) }
-            }
-        }
-    }
-
-    fn acknowledge(&self, ack: PendingAck, out: &mut Outputs) {
-        let PendingAck { client, number, accepted, level } = ack;
-        let mut token = self.token();
-        token.vector.raise(accepted.entry.origin, accepted.entry.seq);
-        let copies = self.progress.count(accepted.entry);
-        let written = Written { accepted, copies, ack: level, host: self.settings.host };
-        let result = Ok(Response::Written(written));
-        out.push(Output::Reply { client, frame: ServerFrame::Response { number, token, result } });
     }
 
     /// What the reader of an answer of now has seen.

@@ -41,6 +41,12 @@ pub(crate) struct Commit<'a, P> {
     payload: PhantomData<P>,
 }
 
+/// A point in a commit, after which the entries that this host creates can be withdrawn.
+pub(crate) struct Savepoint {
+    meta: Meta,
+    sums: RunningSums,
+}
+
 /// The result of a commit.
 pub(crate) struct Finished {
     pub(crate) state: StoreState,
@@ -75,6 +81,22 @@ impl<'a, P: Payload> Commit<'a, P> {
         }
         meta.save(&before, &mut rows);
         Finished { state: meta.store_state::<P>(&rows), proved, made }
+    }
+
+    /// Sets a savepoint. It ends with [`Self::roll_back`] or [`Digested::keep_changes`].
+    pub(crate) fn savepoint(&mut self) -> Savepoint {
+        self.rows.record_changes();
+        Savepoint { meta: self.meta.clone(), sums: self.sums.clone() }
+    }
+
+    /// Withdraws the entries that were created after a savepoint. Returns the number of rows that it restored.
+    pub(crate) fn roll_back(&mut self, Savepoint { meta, sums }: Savepoint) -> usize {
+        (self.meta, self.sums) = (meta, sums);
+        if let Some(made) = &mut self.made {
+            made.entries.truncate(to_usize(self.meta.vector.get(made.origin).next().0 - made.from.0));
+        }
+        self.made.take_if(|made| made.entries.is_empty());
+        self.rows.undo_changes()
     }
 
     /// The metadata as of the writes so far.

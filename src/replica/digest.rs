@@ -5,6 +5,7 @@
 
 use crate::id::Digest;
 use crate::replica::keys;
+use crate::replica::memory_tables::Changes;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::time::Hlc;
 
@@ -58,11 +59,44 @@ pub(crate) struct Digested<'a> {
     watched: Table,
     /// The timestamps of its rows that were written or removed.
     touched: Vec<Hlc>,
+    undo: Option<UndoLog>,
+}
+
+/// The state of a [`Digested`] at a savepoint.
+struct UndoLog {
+    delta: u128,
+    touched: usize,
+    /// The former value of each row that has changed since.
+    rows: Changes,
 }
 
 impl<'a> Digested<'a> {
     pub(crate) fn new(rows: &'a mut dyn RowsMut, watched: Table) -> Self {
-        Self { rows, delta: 0, watched, touched: Vec::new() }
+        Self { rows, delta: 0, watched, touched: Vec::new(), undo: None }
+    }
+
+    /// Records changes from now on, until they are kept or undone.
+    pub(super) fn record_changes(&mut self) {
+        self.undo = Some(UndoLog { delta: self.delta, touched: self.touched.len(), rows: Changes::new() });
+    }
+
+    /// Stops recording changes.
+    pub(crate) fn keep_changes(&mut self) {
+        self.undo = None;
+    }
+
+    /// Undoes the recorded changes, and returns their number.
+    pub(super) fn undo_changes(&mut self) -> usize {
+        let Some(UndoLog { delta, touched, rows }) = self.undo.take() else { return 0 };
+        for (table, key, value) in rows.iter().rev() {
+            match value {
+                Some(value) => self.rows.put(*table, key, value),
+                None => self.rows.delete(*table, key),
+            }
+        }
+        self.delta = delta;
+        self.touched.truncate(touched);
+        rows.len()
     }
 
     /// The digest after the changes made through this view.
@@ -75,7 +109,11 @@ impl<'a> Digested<'a> {
         std::mem::take(&mut self.touched)
     }
 
+    /// A row is about to change.
     fn note(&mut self, table: Table, key: &[u8]) {
+        if let Some(undo) = &mut self.undo {
+            undo.rows.push((table, key.to_vec(), self.rows.get(table, key)));
+        }
         self.touched.extend(keys::clock(key).filter(|_| table == self.watched));
     }
 

@@ -48,7 +48,7 @@ struct RunningSum {
 }
 
 /// The running sums of the origins that a transaction appends to; none where the beginning of the block is missing.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct RunningSums {
     block: u64,
     by_origin: BTreeMap<Origin, Option<RunningSum>>,

@@ -19,9 +19,8 @@ use crate::error::{ErrorCode, Refusal};
 use crate::id::{ClientId, FeedId};
 use crate::limits;
 use crate::net::{CloseCode, FrameReader, FrameWriter, Link, MeteredStream, ReadError};
-use crate::social::model::query::Scope;
 use crate::wire::TAGGED_SINCE;
-use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, StreamRequest};
+use crate::wire::client::{ClientFrame, FeedFrame, RequestBody};
 use crate::wire::frame::{self, FrameError};
 
 /// Frames that may wait for a feed: one item, and the news that the feed has ended.
@@ -113,7 +112,7 @@ async fn read_requests(
     loop {
         match reader.read_with(ClientFrame::decode, || ()).await {
             Ok(Some(ClientFrame::Request(mut request))) => {
-                if request.body.is_tagged() && version < TAGGED_SINCE {
+                if version < request.body.since() {
                     request.body = RequestBody::Unsupported;
                 }
                 let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
@@ -170,10 +169,11 @@ async fn serve_feed(
     };
     let first =
         FrameReader::with_max(&mut recv, limits::CLIENT_FRAME_BYTES_MAX).read_within(limits::CONNECT_TIMEOUT).await;
-    let (list, token, since) = match first {
-        Ok(ClientFrame::Follow { list, token, since }) => (list.into(), token, since),
+    let feed = shared.next_feed();
+    let opened = match first {
+        Ok(ClientFrame::Follow { list, token, since }) => Input::FeedOpened { client, feed, list, token, since },
         Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
-            (StreamRequest { key, kind, scope: Scope::All }, token, since)
+            Input::StreamOpened { client, feed, key, kind, token, since }
         }
         Ok(_) | Err(ReadError::Frame(FrameError::Malformed(_))) => {
             drop(recv);
@@ -187,8 +187,7 @@ async fn serve_feed(
         Err(_) => return,
     };
     let (frames, mut waiting) = mpsc::channel(FEED_FRAMES_WAITING_MAX);
-    let feed = shared.next_feed();
-    if shared.client_events.send(Event::FeedOpened { client, feed, list, token, since, frames }).await.is_err() {
+    if shared.client_events.send(Event::FeedOpened { client, feed, opened, frames }).await.is_err() {
         return;
     }
     let stopped = send.stopped();

@@ -33,7 +33,7 @@ use crate::service::{commit, device, feed, log, log_digest, snapshot};
 use crate::social::model::query::{Query, Scope};
 use crate::store::Store;
 use crate::time::{Instant, Now, micros};
-use crate::wire::client::{FeedFrame, Followed, RequestBody, ServerFrame, StreamRequest};
+use crate::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use crate::wire::heartbeat::Life;
 
 /// Events taken from the queue at once. Timeouts are checked in between.
@@ -273,26 +273,17 @@ impl Driver {
                         | RequestBody::Write { .. }
                         | RequestBody::Query(_)
                         | RequestBody::Execute { .. }
+                        | RequestBody::Perform { .. }
                 ) {
                     self.identify(client);
                 }
                 self.on_input(Input::Client { client, request });
             }
-            Event::FeedOpened { client, feed, list, token, since, frames } => {
+            Event::FeedOpened { client, feed, opened, frames } => {
                 if self.clients.contains_key(&client) {
                     self.identify(client);
                     self.feeds.insert(feed, (client, frames));
-                    let StreamRequest { key, kind, scope } = list;
-                    self.next.extend(match scope {
-                        Scope::All => Some(Input::StreamOpened { client, feed, key, kind, token, since }),
-                        Scope::Unrestricted => kind.into_v1().map(|list| Input::FeedOpened {
-                            client,
-                            feed,
-                            list: Followed { key, list },
-                            token,
-                            since,
-                        }),
-                    });
+                    self.next.push_back(opened);
                 }
             }
             // Who does not wait any more needs no answer.

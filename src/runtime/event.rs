@@ -7,9 +7,9 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::lanes::Lanes;
 use crate::core::io::{Input, Rank};
-use crate::id::{ClientId, FeedId, ProcessId, PublicKey, SessionToken, VersionVector};
+use crate::id::{ClientId, FeedId, ProcessId, PublicKey};
 use crate::net::{FrameSender, Usage};
-use crate::wire::client::{ClusterStatus, FeedFrame, Request, StreamRequest};
+use crate::wire::client::{ClusterStatus, FeedFrame, Request};
 use crate::wire::health::ClusterHealth;
 use crate::wire::peer::PeerHello;
 
@@ -73,12 +73,8 @@ pub(super) enum Event {
         client: ClientId,
         /// The feed.
         feed: FeedId,
-        /// What it tells.
-        list: StreamRequest,
-        /// What the client has seen.
-        token: SessionToken,
-        /// Where it begins.
-        since: VersionVector,
+        /// The input that opens it.
+        opened: Input,
         /// Where its frames go. Dropping this ends the stream.
         frames: mpsc::Sender<FeedFrame>,
     },

@@ -8,6 +8,7 @@ pub(crate) use crate::social::search::index as search_index;
 pub mod admission {
     pub use crate::service::write::{Admission, AdmissionResult, WriteRequest, accepted, admit};
     pub use crate::social::admission::{Accepted, AdmissionContext, OperationRequest};
+    pub use crate::social::commands::stored::{CommandRequest, Performed};
     pub use crate::social::context::{AdmissionRules, Source};
     pub use crate::wire::v1::write::WriteOp;
 }

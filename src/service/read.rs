@@ -76,18 +76,6 @@ impl From<Subscription> for StreamSubscription {
     }
 }
 
-impl StreamSubscription {
-    pub(crate) fn into_v1(self) -> Option<Subscription> {
-        Some(Subscription {
-            feed: self.feed,
-            user: self.user,
-            person: self.account,
-            list: self.kind.into_v1()?,
-            readers: self.readers,
-        })
-    }
-}
-
 /// What is new in one version 1 stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeedStep {

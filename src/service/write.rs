@@ -1,5 +1,7 @@
 //! Writes: what a store commits. A store opens the transaction, calls [`commit`], and decides nothing.
 
+mod command;
+
 use std::collections::BTreeMap;
 
 use crate::error::{ErrorCode, Refusal};
@@ -13,6 +15,7 @@ use crate::replica::snapshot::Part;
 use crate::replica::trim::RetentionLimits;
 use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::social::auth::devices;
+use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
@@ -49,6 +52,8 @@ pub enum Write {
     Index,
     /// A request of a client.
     Operation(OperationRequest),
+    /// A compound request of a client.
+    Command(CommandRequest),
 }
 
 impl Write {
@@ -57,9 +62,8 @@ impl Write {
     pub fn is_retried(&self) -> bool {
         match self {
             Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index => true,
-            Self::Request(_) | Self::Operation(_) | Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => {
-                false
-            }
+            Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
+            Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
         }
     }
 }
@@ -81,6 +85,8 @@ pub enum WriteOutcome {
     },
     /// Nothing was applied: the bytes are invalid, or a row that they need is damaged.
     Refused(String),
+    /// The result of a compound request.
+    Command(Result<Performed, Refusal>),
 }
 
 /// The result of a commit.
@@ -125,7 +131,8 @@ pub fn commit_in_blocks(
     writes: &[(WriteId, Write)],
     block: u64,
 ) -> Result<Committed, Fenced> {
-    let mut writer = Writer { commit: Commit::begin(rows, epoch, wall, block)?, block, wasted: BTreeMap::new() };
+    let mut writer =
+        Writer { commit: Commit::begin(rows, epoch, wall, block)?, block, wasted: BTreeMap::new(), lookups: 0 };
     let outcomes = writes.iter().map(|(id, write)| (*id, writer.write(write))).collect();
     let changed = writer.commit.rows.take_touched();
     if !changed.is_empty() {
@@ -141,6 +148,8 @@ struct Writer<'a> {
     block: u64,
     /// The lookups of rejected requests, by account. Keys without an account count as one.
     wasted: BTreeMap<Option<UserId>, usize>,
+    /// The lookups of all requests so far.
+    lookups: usize,
 }
 
 impl Writer<'_> {
@@ -149,6 +158,7 @@ impl Writer<'_> {
         let result = match write {
             Write::Request(request) => return WriteOutcome::Request(self.request(&request.clone().into())),
             Write::Operation(request) => return WriteOutcome::Request(self.request(request)),
+            Write::Command(request) => return WriteOutcome::Command(self.command(request)),
             Write::Batch(batch) => match commit.apply_batch(batch) {
                 Ok(Some(missing)) => return WriteOutcome::Waits { on: missing },
                 result => result.map(drop),
@@ -205,6 +215,7 @@ impl Writer<'_> {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
         }
         let used = lookups - rows.left();
+        self.lookups += used;
         if admitted.is_err() && used > limits::QUICK_ADMISSION_ROWS && request.rules.source != Source::Import {
             *self.wasted.entry(account()).or_default() += used;
         }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-use crate::error::{ErrorCode, Refusal};
+use crate::error::{ErrorCode, Reason, Refusal};
 use crate::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use crate::limits;
 use crate::replica::payload::Payload as _;
@@ -154,8 +154,7 @@ pub(crate) fn admit(
 
 /// The error for a write that some process of the cluster could not read.
 pub(crate) fn needs_upgrade() -> Refusal {
-    let message = "this needs every process of the cluster to run the current release: try again when all are running and upgraded";
-    Refusal::new(ErrorCode::NeedsUpgrade, message)
+    Reason::OldCluster.into()
 }
 
 /// The account that a request acts for. A key that presents a code acts for the account that it is being added to, and a

@@ -6,7 +6,7 @@
 //! | storage | [`tables`] | rows and indexes; implements the engine's payload trait |
 //! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
 //! | features | one folder each | admission of its writes, and its queries |
-//! | dispatch | [`admission`], [`query`] | routes a request to its feature |
+//! | dispatch | [`admission`], [`commands`], [`query`] | routes a request to its feature |
 //!
 //! The tests are in `service/tests`.
 
@@ -15,6 +15,7 @@ mod admin;
 pub(crate) mod admission;
 pub(crate) mod auth;
 pub(crate) mod cache;
+pub(crate) mod commands;
 pub(crate) mod context;
 mod conversations;
 mod dated;

@@ -116,7 +116,8 @@ impl QueryRequest {
     }
 }
 
-fn read_record(
+/// The value of one of an account's records.
+pub(super) fn read_record(
     view: View<'_>,
     user: UserId,
     collection: Collection,

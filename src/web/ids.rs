@@ -5,7 +5,7 @@
 
 use data_encoding::HEXLOWER;
 
-use crate::client::PostId;
+use crate::client::v2::{PostId, PostRef};
 use crate::id::UserId;
 use crate::time::{Hlc, Wall};
 
@@ -55,18 +55,9 @@ pub(crate) fn timestamp_of(id: u64) -> Hlc {
     }
 }
 
-/// A reference to a status in a request.
-pub(crate) enum StatusId {
-    /// The timestamp of a post or a boost.
-    Timestamp(Hlc),
-    /// The permanent id of a post.
-    Permanent(PostId),
-}
-
-impl StatusId {
-    pub(crate) fn parse(id: &str) -> Option<Self> {
-        timestamp(id).map(Self::Timestamp).or_else(|| PostId::from_slug(id).map(Self::Permanent))
-    }
+/// The post or boost that a status id names.
+pub(crate) fn post(id: &str) -> Option<PostRef> {
+    timestamp(id).map(PostRef::Timestamp).or_else(|| PostId::from_slug(id).map(PostRef::Permanent))
 }
 
 #[cfg(test)]

@@ -17,18 +17,20 @@ use crate::error::Refusal;
 use crate::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 use crate::limits;
 use crate::social::admission::Accepted;
+use crate::social::model::command::Action;
+pub use crate::social::model::command::{Command, Outcome};
 use crate::social::model::operation::Operation;
 use crate::social::model::query::{Query, Scope, StreamKind};
 use crate::social::model::response::{QueryResponse, StreamEvent};
 use crate::social::model::tagged;
 use crate::topology::{AckLevel, Role};
-use crate::wire::Versions;
 use crate::wire::frame::{self, FrameError};
 use crate::wire::health::ClusterHealth;
 use crate::wire::heartbeat::{Duty, Life};
 use crate::wire::report::{HostHealth, HostReport};
 use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
 use crate::wire::v1::write::WriteOp;
+use crate::wire::{TAGGED_SINCE, Versions};
 
 /// What a feed tells, and to whom.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,17 +183,37 @@ pub enum RequestBody {
     /// [`Self::Status`] with what the processes report. Since version 5.
     Health,
     /// Stands for a request that the process cannot read, or that is newer than the connection's version. It is never sent.
-    #[serde(skip)]
+    #[serde(skip_serializing)]
     Unsupported,
+    /// A compound write. Since version 9.
+    Perform {
+        /// The idempotency key.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        command: Command,
+        /// How many replicas to wait for; the cluster's level if none.
+        ack: Option<AckLevel>,
+    },
 }
 
 impl RequestBody {
     /// What clients ask to hear from a server at all: the shortest question.
     pub const PROBE: Self = Self::Ask(Question::WhoAmI);
 
-    /// Whether it belongs to the version 2 protocol.
-    pub(crate) fn is_tagged(&self) -> bool {
-        matches!(self, Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health)
+    /// The wire version that a connection needs for it.
+    pub(crate) fn since(&self) -> u16 {
+        match self {
+            Self::Perform { .. } => limits::VERSION_9,
+            Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
+            Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
+            Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,
+        }
+    }
+
+    /// What it requests, if it is a command.
+    pub(crate) fn action(&self) -> Option<&Action> {
+        if let Self::Perform { command, .. } = self { Some(&command.0) } else { None }
     }
 
     /// Whether it is an imported write.
@@ -202,9 +224,11 @@ impl RequestBody {
     /// The idempotency key, if it is a write.
     pub(crate) fn write_id(&self) -> Option<&RequestId> {
         match self {
-            Self::Write { id, .. } | Self::Import { id, .. } | Self::Execute { id, .. } | Self::Replay { id, .. } => {
-                Some(id)
-            }
+            Self::Write { id, .. }
+            | Self::Import { id, .. }
+            | Self::Execute { id, .. }
+            | Self::Replay { id, .. }
+            | Self::Perform { id, .. } => Some(id),
             Self::Assign
             | Self::Status
             | Self::Health
@@ -221,6 +245,7 @@ impl RequestBody {
             Self::Write { op, .. } | Self::Import { op, .. } => Some(Cow::Owned(op.clone().into())),
             Self::Execute { op, .. } | Self::Replay { op, .. } => Some(Cow::Borrowed(op)),
             Self::Assign
+            | Self::Perform { .. }
             | Self::Status
             | Self::Health
             | Self::Drain { .. }
@@ -245,7 +270,7 @@ impl RequestBody {
             Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
             Self::Query(query) => Self::Ask(query.into_v1()?),
             Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },
-            Self::Health | Self::Unsupported => return None,
+            Self::Health | Self::Unsupported | Self::Perform { .. } => return None,
             Self::Assign
             | Self::Status
             | Self::Drain { .. }
@@ -311,6 +336,15 @@ pub enum Response {
     Queried(#[serde(with = "tagged::lenient")] QueryResponse),
     /// To `Health`.
     Health(Box<ClusterStatus>, #[serde(with = "tagged::lenient")] ClusterHealth),
+    /// To `Perform`. It has no acknowledgement if the command changed nothing.
+    Performed(Option<Written>, #[serde(with = "tagged::lenient")] Box<Outcome>),
+}
+
+impl Response {
+    /// The acknowledgement, if it has one.
+    pub(crate) fn written(&self) -> Option<&Written> {
+        if let Self::Written(written) | Self::Performed(Some(written), _) = self { Some(written) } else { None }
+    }
 }
 
 /// A write that was acknowledged.
@@ -390,6 +424,18 @@ pub enum FeedFrame {
         /// What has been seen with it.
         token: SessionToken,
     },
+}
+
+impl FeedFrame {
+    /// The frame with these events, in the protocol of a stream with this scope.
+    pub(crate) fn in_scope(scope: Scope, events: Vec<StreamEvent>, cursor: VersionVector, token: SessionToken) -> Self {
+        match scope {
+            Scope::All => Self::Events { events, cursor, token },
+            Scope::Unrestricted => {
+                Self::Items { items: events.into_iter().filter_map(StreamEvent::into_v1).collect(), cursor, token }
+            }
+        }
+    }
 }
 
 /// The whole cluster as one process knows it.

@@ -31,8 +31,8 @@ fn assert_promises_hold(seeds: std::ops::Range<u64>) {
         });
         assert!(failure.is_none(), "{}", failure.unwrap_or_default());
     }
-    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged } = tally;
-    let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required];
+    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands } = tally;
+    let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required, commands];
     assert!(cases.iter().all(|count| *count >= 20) && unjudged <= permitted / 100, "{tally:?}");
 }
 

@@ -57,7 +57,7 @@ async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), 
     // An unreachable host may hold a grant that this one lacks, so a revocation is always sent.
     if role.is_none() || profile.role != role {
         let (event, op) = Role::change(profile.user, role);
-        session.client().write_logged(&event, op).await?;
+        session.client().moderate(vec![event], vec![op]).await?;
     }
     let text = match role {
         Some(role) => format!("{} has the {} role", profile.name, role.name()),

@@ -32,7 +32,6 @@ impl PersonVerb for Delete {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
         let output = session.output();
-        end_uploads(session, &post).await;
         if output.is_json() {
             return session.write(id, Operation::delete(post), None).await?.print_post(output, "deleted");
         }
@@ -46,15 +45,6 @@ impl PersonVerb for Delete {
             let _ = tell_last(session).await;
         }
         Ok(())
-    }
-}
-
-/// Ends the uploads of a post's attachments, in case that failed when it was written. They would be served again.
-async fn end_uploads(session: &Session, post: &PostId) {
-    let Ok(page) = session.timeline(Timeline::Versions(post.clone()), 1, None).await else { return };
-    for attachment in page.posts.iter().flat_map(PostView::attachments) {
-        // Usually it has ended already, and otherwise it expires within a day.
-        let _ = session.client().end_upload(attachment.files.id).await;
     }
 }
 

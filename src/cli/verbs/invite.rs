@@ -5,17 +5,16 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::audit;
 use crate::cli::context::Context;
 use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::output::rfc3339;
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::verbs::device::{login_link, new_code};
+use crate::client::read_code;
 use crate::client::v2::Operation;
 use crate::client::v2::access::InviteTerms;
 use crate::client::v2::admin_model::Event;
-use crate::client::{AckLevel, read_code};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId};
 use crate::time::Wall;
@@ -66,7 +65,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         None => (None, None),
     };
     let (id, op) = (used.unwrap_or_else(|| session.new_id()), Operation::end_invite(person, code.as_str()));
-    let ended = session.write_with(Retry::Anew, id, op, Some(AckLevel::All)).await;
+    let ended = session.moderate(Retry::Anew, id, Event::new("revoke_invite"), vec![op]).await;
     let ended = ended.map_err(|failure| {
         if failure.kind != Kind::Refused(ErrorCode::NotJoined) {
             return failure;
@@ -74,7 +73,6 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         let hint = "check it against the output of `gaggle invite`; a recovery code also needs --back NAME";
         Failure::new(failure.kind, format!("nothing was revoked: {text} is not an open invite; {hint}")).hint(hint)
     })?;
-    audit::log(session, Event::new("revoke_invite")).await;
     let except = if ended.lacks_copies() { ", except on hosts that are currently unreachable" } else { "" };
     ended.print(session.output(), json!({"ended": text}), &format!("revoked {text}{except}"))
 }
@@ -95,13 +93,13 @@ async fn invite_back(
     let (person, code) = (find(session, name).await?, new_code(4)?);
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);
-    let write =
-        async |op: Result<Operation, InvalidName>| session.write_anew(op.map_err(invalid)?, Some(AckLevel::All)).await;
     // Somebody else may be logged in, and know the password.
-    let shut_out = write(Operation::lockout(person)).await?;
-    let mut invited = write(Operation::invite_back(person, &code, until)).await?;
-    audit::log(session, Event::new("create_reset_link").account(person)).await;
-    invited.written.copies = invited.written.copies.min(shut_out.written.copies);
+    let ops = vec![
+        Operation::lockout(person).map_err(invalid)?,
+        Operation::invite_back(person, &code, until).map_err(invalid)?,
+    ];
+    let event = Event::new("create_reset_link").account(person);
+    let invited = session.moderate(Retry::Anew, session.new_id(), event, ops).await?;
     let before = if invited.lacks_copies() {
         format!(
             "An unreachable host still accepts the old credentials of {name}, and devices added there stay valid. Run \
@@ -130,14 +128,8 @@ async fn invite(context: &Context, session: &Session, uses: u32, (until, span): 
     let text = new_code(4)?;
     let op = Operation::invite(&text, until).map_err(invalid)?;
     let terms = Operation::invite_terms(&text, &InviteTerms { max_uses: uses, note: String::new() });
-    match session.write_anew(terms, None).await.map(drop) {
-        // A cluster before version 7 has only single-use invites, and does not list them.
-        Err(Failure { kind: Kind::Refused(code), .. }) if code.may_need_upgrade() && uses == 1 => {}
-        written => written?,
-    }
-    // Whoever is invited may ask any host.
-    session.write_anew(op, Some(AckLevel::All)).await?.warn_of_copies(context.output);
-    audit::log(session, Event::new("create_invite").detail(format!("uses: {uses}"))).await;
+    let event = Event::new("create_invite").detail(format!("uses: {uses}"));
+    session.moderate(Retry::Anew, session.new_id(), event, vec![terms, op]).await?.warn_of_copies(context.output);
     let url = context.topology()?.page_url(|_| true).map(|page| format!("{page}/signup?invite={text}"));
     let link = url.as_ref().map(|url| format!("  {url}\n")).unwrap_or_default();
     let users = if uses == 1 { "one user".to_owned() } else { format!("{uses} users") };

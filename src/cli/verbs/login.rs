@@ -11,7 +11,7 @@ use crate::cli::profile::{Profile, ProfileFile};
 use crate::cli::runner::{Verb, interruptible, on_one_thread};
 use crate::cli::session::{Account, Credentials, Session};
 use crate::cli::verbs::password::{Password, read};
-use crate::client::v2::{Operation, needs_second_factor};
+use crate::client::v2::Operation;
 use crate::client::{Identity, read_code, stretch_password};
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, UserId, UserName};
@@ -99,7 +99,7 @@ fn with_second_factor(login: Operation, typed: Option<&str>) -> Result<Operation
 }
 
 fn lacks_second_factor(logged_in: &Result<Account, Failure>) -> bool {
-    matches!(logged_in, Err(Failure { kind: Kind::Refused(code), message, .. }) if needs_second_factor(*code, message))
+    matches!(logged_in, Err(Failure { reason: Some(reason), .. }) if reason.is_second_factor())
 }
 
 async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {

@@ -6,13 +6,13 @@ use clap::Args;
 use serde_json::json;
 use tokio::sync::watch;
 
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, Retry};
 use crate::cli::output::{Output, prefix, rfc3339, with_audience_and_warning};
 use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::tasks::print_aside;
 use crate::cli::when::Reading;
-use crate::client::v2::{Collection, Notification, Operation, StreamEvent, StreamKind, Value};
+use crate::client::v2::{Action, Notification, StreamEvent, StreamKind};
 use crate::client::{ReadOnes, Timestamp, VersionVector};
 use crate::convert::to_usize;
 use crate::limits;
@@ -122,21 +122,10 @@ pub(super) async fn mark_shown(session: &Session, shown: &[Timestamp]) -> Result
     }
 }
 
-/// Moves the marker that is the same on all of a person's devices. Never back: a notification of another host may come late.
+/// Moves the marker that all of a user's devices share.
 async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> {
-    if session
-        .client()
-        .own_text(Collection::NotificationsRead)
-        .await?
-        .parse()
-        .is_ok_and(|read: u64| read >= newest.hlc.0)
-    {
-        return Ok(());
-    }
-    let marker = newest.hlc.0.to_string().parse();
-    let marker = marker.map_err(|error| Failure::failed(format!("invalid notification timestamp: {error}")))?;
-    let op = Operation::set_own(Collection::NotificationsRead, Value::Text(marker));
-    session.write_anew(op, None).await.map(drop)
+    let action = Action::MarkRead { home: None, notifications: Some(newest.hlc) };
+    session.perform(Retry::Anew, session.new_id(), action, None).await.map(drop)
 }
 
 fn print(output: Output, notification: &Notification, reading: Reading) -> Result<(), Failure> {

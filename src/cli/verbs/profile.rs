@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::{Failure, Kind};
+use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::input::post_text;
 use crate::cli::options::visibility;
 use crate::cli::output::{Output, Paint, count_text, rfc3339, seconds_text};
@@ -15,8 +15,7 @@ use crate::cli::runner::PersonVerb;
 use crate::cli::session::Session;
 use crate::cli::upload::Uploader;
 use crate::cli::when::Reading;
-use crate::client::v2::{Collection, Operation, Profile, Timeline, Value, Visibility};
-use crate::error::ErrorCode;
+use crate::client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
 use crate::limits;
 
 /// Show or edit a profile, or delete your account
@@ -75,18 +74,7 @@ impl PersonVerb for ShowProfile {
         set_pictures(session, [("avatar", self.avatar), ("header", self.header)]).await?;
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
-            let mut last = None;
-            for op in ops {
-                match session.write_anew(op, None).await {
-                    Err(failure)
-                        if !matches!(failure.kind, Kind::Refused(ErrorCode::NotJoined | ErrorCode::AlreadyJoined)) =>
-                    {
-                        return Err(failure);
-                    }
-                    answer => last = answer.ok().or(last),
-                }
-            }
-            if let Some(answer) = last {
+            if let (Some(answer), _) = session.perform(Retry::Anew, session.new_id(), Action::Write(ops), None).await? {
                 answer.warn_of_copies(session.output());
             }
             profile = session.client().profile(None).await?;

@@ -6,16 +6,15 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::io::AsyncReadExt;
 
-use crate::cli::audit;
 use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
+use crate::cli::failure::{Failure, Kind, Retry};
 use crate::cli::runner::{Verb, as_operator};
 use crate::cli::session::{Acknowledged, Session};
+use crate::client::random_bytes;
 use crate::client::v2::admin_model::Event;
 use crate::client::v2::{
     Attachment, Collection, MediaFiles, MediaId, Operation, RecordKey, Value, operator_id, shortcode,
 };
-use crate::client::{AckLevel, random_bytes};
 use crate::error::ErrorCode;
 use crate::id::Hashtag;
 use crate::media::{Job, Limits, MediaError, Purpose};
@@ -129,9 +128,7 @@ async fn set(
         (_, false) => Event::new("change_icon"),
         (_, true) => Event::new("remove_icon"),
     };
-    let written = session.write_anew(Operation::set(collection, key, value), Some(AckLevel::All)).await?;
-    audit::log(session, event).await;
-    Ok(written)
+    session.moderate(Retry::Anew, session.new_id(), event, vec![Operation::set(collection, key, value)]).await
 }
 
 /// Rewords the error for removing something that does not exist.

@@ -4,19 +4,16 @@
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::json;
 
-use crate::cli::audit;
 use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
+use crate::cli::failure::{Failure, Retry};
 use crate::cli::options::RequestOptions;
 use crate::cli::runner::{PersonVerb, Verb, as_operator};
 use crate::cli::session::Session;
 use crate::cli::when::Reading;
 use crate::client::v2::admin_model::Event;
 use crate::client::v2::{
-    Collection, Operation, PageOf, PostId, PostView, Query, QueryResponse, Related, Timeline, Value,
+    Action, Collection, Operation, PostId, PostView, Query, QueryResponse, Related, Timeline, Value,
 };
-use crate::client::{AckLevel, ClientError};
-use crate::error::ErrorCode;
 use crate::limits;
 
 /// Whether it is switched on or off.
@@ -114,9 +111,6 @@ impl OfPerson {
         session.write(self.request.id(session.client()), op, None).await?.print_person(session.output(), &words)
     }
 }
-
-/// Operators have no profile that remembers what they have seen. So every host is to know what they did before they go on.
-const OPERATOR_ACK: Option<AckLevel> = Some(AckLevel::All);
 
 /// Like a post; the author is notified
 #[derive(Debug, Args)]
@@ -226,29 +220,9 @@ impl PersonVerb for Block {
             return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let [block, leave] = Operation::block(&self.arguments.name);
-        let blocked = session.write(id.clone(), block, None).await;
-        // An earlier attempt may have ended before it left.
-        if blocked.as_ref().err().is_none_or(|failure| failure.kind == Kind::Refused(ErrorCode::AlreadyJoined)) {
-            match leave_if_blocked(session, self.arguments.name, leave).await {
-                Err(ClientError::Refused(refusal)) if refusal.code == ErrorCode::NotJoined => {}
-                // The id names the block. Whoever asks again with it comes here again, so nobody needs the id of the leave.
-                Err(ClientError::OutcomeUnknown { why, .. } | ClientError::Unreachable { why }) => {
-                    return Err(ClientError::OutcomeUnknown { id, why }.into());
-                }
-                left => left?,
-            }
-        }
+        let blocked = session.change(Retry::ById, id, Action::Block(self.arguments.name), None).await;
         blocked?.print_person(session.output(), "blocked")
     }
-}
-
-/// The block may have been a repeat of one that was taken back since.
-async fn leave_if_blocked(session: &Session, name: String, leave: Operation) -> Result<(), ClientError> {
-    if session.client().relationships(vec![name]).await?.iter().any(|relation| relation.blocked) {
-        session.client().write(leave).await?;
-    }
-    Ok(())
 }
 
 /// Suspend an account and hide its posts (operators only)
@@ -276,11 +250,10 @@ impl Verb for Suspend {
 async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
     let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Suspend, "suspended"));
     let op = Operation::set_account(Collection::Suspend, name.clone(), value);
-    let written = session.write(id.clone(), op, OPERATOR_ACK).await?;
     // Unlike profiles, relationships include suspended accounts.
     let account = session.client().relationships(vec![name]).await.ok().and_then(|found| Some(found.first()?.user));
     let event = Event::new(if undo.undo { "unsuspend_account" } else { "suspend_account" });
-    audit::log_request(session, &id, Event { account, ..event }).await;
+    let written = session.moderate(Retry::ById, id, Event { account, ..event }, vec![op]).await?;
     written.print_person(session.output(), &words)
 }
 
@@ -324,14 +297,18 @@ async fn remove(session: &Session, OfPost { post, undo, request }: OfPost) -> Re
     let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Remove, "removed"));
     let post = session.post_for(&id, &post).await?;
     let op = Operation::set_post(Collection::Remove, post.clone(), value.clone());
-    // A post can be read only before its removal, or after it is restored.
-    let before = read(session, &post).await;
-    let written = session.write(id.clone(), op, OPERATOR_ACK).await?;
-    let shown = if undo.undo { read(session, &post).await } else { before };
-    audit::log_request(session, &id, Event::of_removal(&value, shown.as_ref())).await;
+    let event = Event::of_removal(&value, read(session, &post).await.as_ref());
+    let written = session.moderate(Retry::ById, id, event, vec![op]).await?;
     written.print_post(session.output(), &words)
 }
 
+/// A post, even if it is removed.
 async fn read(session: &Session, post: &PostId) -> Option<PostView> {
-    session.client().page(Timeline::One(post.clone()), PageOf::Newest { before: None }, 1).await.ok()?.pop()
+    for list in [Timeline::One(post.clone()), Timeline::Marked(Collection::Remove)] {
+        let page = session.client().timeline().posts(list).limit(limits::TIMELINE_POSTS_MAX).await.ok()?;
+        if let Some(found) = page.posts.into_iter().find(|found| found.post_id() == *post) {
+            return Some(found);
+        }
+    }
+    None
 }

@@ -49,6 +49,7 @@ impl Route {
             | RequestBody::Ask(_)
             | RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
+            | RequestBody::Perform { .. }
             | RequestBody::Query(_)
             | RequestBody::Unsupported => Self::Server,
         }
@@ -190,7 +191,7 @@ impl Calls {
         };
         let Some(id) = to else { return };
         let Ask { key: asker, body } = call.ask.clone();
-        let Some(body) = (if cx.connections.is_tagged(id) { Some(body) } else { body.into_v1() }) else {
+        let Some(body) = (if cx.connections.knows(id, body.since()) { Some(body) } else { body.into_v1() }) else {
             let result = without_version_2(&call.ask.body, targets.token);
             return self.finish(cx, key, result);
         };
@@ -418,6 +419,7 @@ pub(super) fn is_answer(body: &RequestBody, response: &Response) -> bool {
         Response::Health(..) => matches!(body, RequestBody::Health),
         Response::Draining => matches!(body, RequestBody::Drain { .. }),
         Response::Written(_) => body.write_id().is_some(),
+        Response::Performed(..) => body.action().is_some(),
         Response::Answer(_) => matches!(body, RequestBody::Ask(_) | RequestBody::Query(_)),
         Response::Queried(_) => matches!(body, RequestBody::Query(_)),
         Response::Missing { .. } => false,

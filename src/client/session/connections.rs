@@ -205,7 +205,12 @@ impl Connections {
 
     /// Whether the server of this connection understands the version 2 protocol.
     pub(super) fn is_tagged(&self, id: ConnId) -> bool {
-        self.get(id).is_some_and(|conn| matches!(conn.state, State::Open { version, .. } if version >= TAGGED_SINCE))
+        self.knows(id, TAGGED_SINCE)
+    }
+
+    /// Whether the server of this connection understands a wire version.
+    pub(super) fn knows(&self, id: ConnId, since: u16) -> bool {
+        self.get(id).is_some_and(|conn| matches!(conn.state, State::Open { version, .. } if version >= since))
     }
 
     /// The best connection to this process: one that is open, else an attempt.

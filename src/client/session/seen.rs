@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use crate::social::model::response::StreamEvent;
 use crate::topology::AckLevel;
-use crate::wire::client::{RequestBody, Written};
+use crate::wire::client::{RequestBody, Response};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;
@@ -93,9 +93,10 @@ impl Seen {
     pub(super) fn note_written(
         &mut self,
         (key, id, body): (Option<PublicKey>, &RequestId, &RequestBody),
-        written: &Written,
+        response: &Response,
         held: &VersionVector,
     ) {
+        let Some(written) = response.written() else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));
         if written.copies >= COPIES_SAFE {
             // Or a restore would bring back a post that had one copy, without its delete that had two.
@@ -116,6 +117,11 @@ impl Seen {
         let mut body = body.clone();
         if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } = &mut body {
             *ack = Some(written.ack);
+        } else if let (RequestBody::Perform { command, ack, .. }, Response::Performed(_, outcome)) =
+            (&mut body, response)
+        {
+            *ack = Some(written.ack);
+            command.0.pin(outcome);
         }
         self.doubtful.push_back(Doubtful { key, id: id.clone(), body, entry, user });
     }

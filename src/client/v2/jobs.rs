@@ -68,11 +68,10 @@ impl Client {
 
     /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
     pub(crate) async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
-        for id in &post.media {
-            let op = Operation::set(Collection::ScheduledMedia, id.key(), Value::Off);
-            self.write_unless(ErrorCode::NotJoined, op).await?;
-        }
-        let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off);
-        self.write_unless(ErrorCode::NotJoined, op).await
+        let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
+        self.write_all(
+            media.chain([Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off)]).collect(),
+        )
+        .await
     }
 }

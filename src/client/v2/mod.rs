@@ -31,6 +31,8 @@
 mod access_calls;
 mod admin;
 mod cluster;
+mod commands;
+mod fallback;
 mod handle;
 mod jobs;
 mod media;
@@ -41,6 +43,7 @@ mod stream;
 mod uploads;
 pub(super) mod write;
 
+pub(crate) use fallback::if_upgraded;
 pub use handle::Client;
 pub(crate) use read::first_of;
 pub use read::{PageOf, TimelinePage, TimelineRequest};
@@ -78,10 +81,10 @@ pub use crate::social::model::trend::{Activity, Trend, TrendKind};
 pub use crate::wire::client::Written;
 
 // For the gateway.
-pub(crate) use crate::social::auth::totp::needs_second_factor;
 pub(crate) use crate::social::model::access;
 pub(crate) use crate::social::model::acme;
 pub(crate) use crate::social::model::admin::Role;
+pub(crate) use crate::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef};
 pub(crate) use crate::social::model::record::{Stored, key_of, operator_id};
 pub(crate) use crate::social::model::site::{SitePictures, shortcode};
 

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use minicbor::Decode;
 
+use super::fallback::if_upgraded;
 use super::handle::Client;
 use crate::client::error::ClientError;
 use crate::error::ErrorCode;
@@ -32,10 +33,8 @@ impl Client {
         T: Default + for<'a> Decode<'a, ()>,
     {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-        match self.query(Query::Personal(query), take).await {
-            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(T::default()),
-            value => Ok(value?.get().unwrap_or_default()),
-        }
+        let value = if_upgraded(self.query(Query::Personal(query), take).await)?;
+        Ok(value.and_then(|value| value.get()).unwrap_or_default())
     }
 
     /// The caller's records in a collection with numeric keys: the parent's id, the child's id and the value.
@@ -90,13 +89,13 @@ impl Client {
 
     /// Mutes an account, and replaces the options of an earlier mute.
     pub(crate) async fn mute(&self, name: &str, options: MuteOptions) -> Result<(), ClientError> {
-        let account = || RecordKey::Account(name.to_owned());
-        let is_plain = options == MuteOptions::default();
-        if !is_plain {
+        let set = |collection, value| Operation::set_account(collection, name, value);
+        let mut ops = vec![set(Collection::Mute, Value::On)];
+        if options != MuteOptions::default() {
             // A cluster that cannot store the options must not be left with a permanent mute.
-            self.put(Collection::MuteOptions, account(), Value::Off).await?;
+            ops.insert(0, set(Collection::MuteOptions, Value::Off));
+            ops.push(set(Collection::MuteOptions, Value::of(&options)));
         }
-        self.put(Collection::Mute, account(), Value::On).await?;
-        if is_plain { Ok(()) } else { self.put(Collection::MuteOptions, account(), Value::of(&options)).await }
+        self.write_all(ops).await
     }
 }

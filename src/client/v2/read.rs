@@ -352,6 +352,7 @@ impl Client {
             | Response::Health(..)
             | Response::Draining
             | Response::Written(_)
+            | Response::Performed(..)
             | Response::Missing { .. } => None,
         };
         self.call_in(self.scope, RequestBody::Query(query), deadline, take).await

@@ -2,28 +2,19 @@
 
 use std::pin::Pin;
 
-use futures_util::future::try_join_all;
-
 use super::handle::Client;
-use super::read::PageOf;
 use crate::client::error::ClientError;
 use crate::client::handle;
 use crate::error::ErrorCode;
 use crate::id::{InvalidName, RequestId};
-use crate::limits;
-use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
-use crate::social::model::query::{Scope, Timeline};
-use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::query::Scope;
 use crate::time::{DAY, Wall};
 use crate::topology::AckLevel;
 use crate::wire::client::{RequestBody, Response, Written};
 
 /// A clock that is so many seconds behind the cluster's is wrong.
 const FAR_BEHIND: u64 = DAY.as_secs();
-
-/// Posts that are deleted at a time, with an account.
-const DELETED_AT_ONCE: usize = 64;
 
 /// A write that is sent when it is awaited.
 #[derive(Debug)]
@@ -113,40 +104,6 @@ impl Client {
     /// [on behalf of an account](Self::on_behalf_of).
     pub async fn import(&self, id: RequestId, op: Operation) -> Result<Written, ClientError> {
         self.call_in(self.scope, RequestBody::Replay { id, op }, self.deadline(), take_written).await
-    }
-
-    /// Deletes the account permanently: first its profile, then its posts, and last it hides the name, which nobody can take
-    /// again. Returns the number of posts. After a failure it can be repeated.
-    pub async fn delete_account(&self) -> Result<usize, ClientError> {
-        let name = self.profile(None).await?.name;
-        // Writes come first: they lead away from a host that is catching up, and does not know all posts.
-        for collection in Collection::personal() {
-            self.write_unless(ErrorCode::NotJoined, Operation::set_own(collection, Value::Off)).await?;
-        }
-        for (key, ..) in self.own_records(Collection::ScheduledPost).await? {
-            if let RecordKey::Id(key) = key {
-                let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off);
-                self.write_unless(ErrorCode::UnknownPost, op).await?;
-            }
-        }
-        let mut count = 0;
-        for posts in [Timeline::By(name.clone()), Timeline::Marked(Collection::Remove)] {
-            loop {
-                let page = self.page(posts.clone(), PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
-                if page.is_empty() {
-                    break;
-                }
-                count += page.len();
-                // Not all at once: others may share the connection. Another device or a trim may delete a post meanwhile.
-                for part in page.chunks(DELETED_AT_ONCE) {
-                    let deletes = part.iter().map(|post| Operation::delete(post.post_id()));
-                    try_join_all(deletes.map(|delete| self.write_unless(ErrorCode::UnknownPost, delete))).await?;
-                }
-            }
-        }
-        // The response to an earlier attempt may have been lost.
-        self.write_unless(ErrorCode::Suspended, Operation::set_account(Collection::Suspend, name, Value::On)).await?;
-        Ok(count)
     }
 
     /// A write for which the error `done` means that nothing is left to do.

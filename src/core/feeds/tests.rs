@@ -38,7 +38,7 @@ fn advance(feeds: &mut Feeds, high_watermark: &VersionVector) -> Option<(ReadId,
     feeds.advance(.., high_watermark, &mut out);
     match &out[..] {
         [] => None,
-        [Output::ReadFeeds { read, from, .. }] => Some((*read, from.clone())),
+        [Output::ReadStreams { read, from, .. }] => Some((*read, from.clone())),
         _ => panic!("{out:?}"),
     }
 }
@@ -121,7 +121,7 @@ fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
     let nowhere = |_: &VersionVector| Availability::Nowhere;
     let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "elsewhere"), Outputs::new());
     feeds.handle_timeout(at(1_000).mono, &shown, nowhere, &refusal, &mut out);
-    let [Output::ReadFeeds { read, from, .. }] = &out[..] else { panic!("{out:?}") };
+    let [Output::ReadStreams { read, from, .. }] = &out[..] else { panic!("{out:?}") };
     assert_eq!(*from, since);
     feeds.on_read(*read, Ok((Vec::new(), since)), &SessionToken::default(), &mut Outputs::new());
     assert_eq!(advance(&mut feeds, &shown), None);
@@ -144,7 +144,7 @@ fn who_has_no_name_cannot_take_all_places() {
     }
     let mut out = Outputs::new();
     feeds.advance(.., &held(1, 0), &mut out);
-    let [Output::ReadFeeds { feeds, .. }] = &out[..] else { panic!("{out:?}") };
+    let [Output::ReadStreams { streams: feeds, .. }] = &out[..] else { panic!("{out:?}") };
     let last = feeds.iter().filter(|feed| feed.readers == Readers::People).map(|feed| feed.feed);
     assert_eq!(last.collect::<Vec<_>>(), [FeedId(places)]);
 }

@@ -60,6 +60,7 @@ impl Node {
             | RequestBody::Ask(_)
             | RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
+            | RequestBody::Perform { .. }
             | RequestBody::Query(_) => match self.on_person(now, client, request, out) {
                 Ok(()) => return,
                 Err(refusal) => Err(refusal),
@@ -104,7 +105,9 @@ impl Node {
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
         let guess = op.as_deref().and_then(Operation::second_factor_guess);
         // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
-        let needs_all = op.is_some_and(|op| !op.tolerates_lag()) || query.is_some_and(Query::reads_secrets);
+        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
+            || request.body.action().is_some_and(|action| !action.tolerates_lag())
+            || query.is_some_and(Query::reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }
@@ -185,7 +188,10 @@ impl Node {
             // What was read may be newer than what this process knows to be shown.
             self.on_deposed(now, epoch, out);
         }
-        let Some(primary) = self.serving.primary_mut() else {
+        // A read that began in an earlier epoch may have been for a command, whose response this primary does not have.
+        let may_be_result = matches!(result, Ok(Response::Queried(_)));
+        let primary = self.serving.primary_mut().filter(|primary| !may_be_result || primary.is_reading(client, number));
+        let Some(primary) = primary else {
             return respond(client, number, Err(self.not_serving()), out);
         };
         if !self.sessions.is_operator(client) {
@@ -195,6 +201,7 @@ impl Node {
                 profiles.iter_mut().for_each(|profile| profile.preferences.clear());
             }
         }
+        let result = primary.response_with(client, number, result);
         let token = primary.on_query_done(client, number);
         let frame = ServerFrame::Response { number, token, result };
         out.push(Output::Reply { client, frame });

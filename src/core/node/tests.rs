@@ -229,7 +229,7 @@ fn a_write_says_whether_another_host_was_not_heard() {
         let mut out = Vec::new();
         node.handle_input(at(begin), Input::Client { client, request }, &mut out);
         let asked = |output: &Output| {
-            let Output::Persist { write: Write::Request(asked), .. } = output else { return None };
+            let Output::Persist { write: Write::Operation(asked), .. } = output else { return None };
             Some(asked.rules.is_cut_off)
         };
         out.iter().find_map(asked).unwrap()

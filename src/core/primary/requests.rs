@@ -4,13 +4,14 @@ use super::{AtStore, Primary, Room};
 use crate::convert;
 use crate::core::io::{Output, Outputs};
 use crate::core::waiting_requests::ClientRequest;
-use crate::error::{ErrorCode, Refusal};
+use crate::error::{ErrorCode, Reason, Refusal};
 use crate::id::UserId;
 use crate::limits;
-use crate::service::admission::{AdmissionRules, OperationRequest, Source, WriteRequest};
+use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest, Source, WriteRequest};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::Write;
 use crate::service::query::Query;
+use crate::social::model::command::Action;
 use crate::social::model::query::Scope;
 use crate::social::model::tagged;
 use crate::time::Now;
@@ -19,6 +20,7 @@ use crate::wire::client::{Request, RequestBody};
 /// Whether a request counts against its account's quota.
 fn is_counted(body: &RequestBody) -> bool {
     !body.is_import() && body.operation().is_some_and(|op| !op.revokes() && !op.is_exempt_from_quota())
+        || body.action().is_some_and(|action| !action.is_exempt_from_quota())
 }
 
 impl Primary {
@@ -35,7 +37,9 @@ impl Primary {
         let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
         let is_counted = is_counted(&request.request.body);
         let within_budget = if is_counted { self.budget.check(now.mono, &request.key) } else { Ok(()) };
-        if let Err(refusal) = within_budget {
+        if request.request.body.action().is_some() && self.store_state.version < limits::VERSION_9 {
+            self.refuse(client, number, Reason::OldCluster.into(), out);
+        } else if let Err(refusal) = within_budget {
             self.refuse(client, number, refusal, out);
         } else if !self.is_writable() && self.needs_room(&request.request.body) {
             self.refuse(client, number, self.disk_full(), out);
@@ -52,7 +56,8 @@ impl Primary {
 
     /// Whether this is a write for which the reserve is not meant.
     fn needs_room(&self, body: &RequestBody) -> bool {
-        body.operation().is_some_and(|op| !op.frees_space() || self.room != Room::Reserve || !self.has_begun())
+        let frees_space = body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space));
+        frees_space.is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
     }
 
     /// Hands a request whose token is satisfied to the store.
@@ -98,13 +103,22 @@ impl Primary {
             let source = if named.is_some() { Source::Door } else { Source::Person };
             AdmissionRules { source, is_cut_off, in_debt: self.budget.in_debt(), ..self.settings.admission.clone() }
         };
-        let ack =
-            if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } = &body { *ack } else { None };
-        let Some(level) = body.operation().map(|op| op.ack_level(ack.unwrap_or(self.settings.level))) else { return };
+        let ack = if let RequestBody::Write { ack, .. }
+        | RequestBody::Execute { ack, .. }
+        | RequestBody::Perform { ack, .. } = &body
+        {
+            *ack
+        } else {
+            None
+        };
+        let level = ack.unwrap_or(self.settings.level);
         let is_counted = is_counted(&body);
         let (size, write) = match body {
             RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => {
-                (convert::encode(&op).len(), Write::Request(WriteRequest { key, id, op, rules }))
+                (convert::encode(&op).len(), Write::Operation(WriteRequest { key, id, op, rules }.into()))
+            }
+            RequestBody::Perform { id, command, .. } => {
+                (tagged::encode(&command).len(), Write::Command(CommandRequest { key, id, command, rules }))
             }
             RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
                 tagged::encode(&op).len(),
@@ -118,7 +132,8 @@ impl Primary {
             | RequestBody::Query(_)
             | RequestBody::Unsupported => return,
         };
-        let bytes = is_counted.then(|| limits::ENTRY_COST + size as u64);
+        let bytes = is_counted.then_some(size as u64);
+        let level = if let Write::Operation(request) = &write { request.op.ack_level(level) } else { level };
         self.at_store.insert(self.writer.persist(write, out), AtStore { client, number, level, key, share, bytes });
         self.writers.add(share);
     }

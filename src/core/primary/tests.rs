@@ -96,7 +96,7 @@ fn feeds_that_wait_leave_places_for_people_with_a_name() {
         out
     };
     assert_eq!((0..).take_while(|number| open(*number, 9).is_empty()).count(), limits::NAMELESS_FEEDS_MAX);
-    assert!(matches!(open(u64::MAX, 3)[..], [Output::ReadFeeds { .. }]));
+    assert!(matches!(open(u64::MAX, 3)[..], [Output::ReadStreams { .. }]));
 }
 
 /// The store holds entries up to this one.
@@ -375,7 +375,7 @@ fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first
     let store_state = StoreState { vector: upto(3), ..store_state };
     let committed = committed(Vec::new(), store_state);
     primary.on_persisted(at(10_001), committed, &mut Outputs::new());
-    assert!(matches!(write(&mut primary, 3, post())[..], [Output::Persist { write: Write::Request(_), .. }]));
+    assert!(matches!(write(&mut primary, 3, post())[..], [Output::Persist { write: Write::Operation(_), .. }]));
 }
 
 /// A batch that broke off near its end is sent again, with the same ids.

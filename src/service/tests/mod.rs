@@ -1,5 +1,6 @@
 //! Tests of the engine and the microblog together, on rows in memory. Most use the version 1 protocol.
 
+mod commands;
 mod commit;
 mod device;
 mod export;

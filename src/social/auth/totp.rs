@@ -8,7 +8,7 @@ use ring::hmac;
 
 use super::credentials::second_factor_id;
 use super::invites::credential;
-use crate::error::{ErrorCode, Refusal};
+use crate::error::{Reason, Refusal};
 use crate::id::{UserId, VersionVector};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
@@ -21,15 +21,6 @@ use crate::time::Wall;
 /// The time for which an app shows one code.
 const STEP_MICROS: u64 = 30_000_000;
 const RECOVERY_CODES: u8 = 10;
-
-/// The released error codes cannot grow, so clients recognize these errors by their messages.
-const MISSING: &str = "this account needs a two-factor code from its authenticator app, or a recovery code";
-const WRONG: &str = "this two-factor code is wrong or was already used: wait for the next one";
-
-/// Whether a login had the right password, and failed for its second factor.
-pub(crate) fn needs_second_factor(code: ErrorCode, message: &str) -> bool {
-    code == ErrorCode::WrongCode && [MISSING, WRONG].iter().any(|known| message.contains(known))
-}
 
 impl Totp {
     fn code(&self, step: u64) -> String {
@@ -62,11 +53,11 @@ fn is_used(rows: &dyn Rows, held: &VersionVector, user: UserId, code: &str) -> b
 /// Rejects a login by password without a valid code, if the account needs one.
 pub(super) fn check(cx: Context<'_>, user: UserId, code: Option<&str>) -> Result<(), Refusal> {
     let Some(totp) = credential(cx.rows, user, Collection::Totp).get::<Totp>() else { return Ok(()) };
-    let code = code.ok_or_else(|| Refusal::new(ErrorCode::WrongCode, MISSING))?;
+    let code = code.ok_or(Reason::SecondFactorMissing)?;
     let is_valid = (totp.is_current(code, cx.wall) || totp.recovery_codes().any(|known| known == code))
         && *cx.id == second_factor_id(code)
         && !is_used(cx.rows, cx.held, user, code);
-    if is_valid { Ok(()) } else { Err(Refusal::new(ErrorCode::WrongCode, WRONG)) }
+    if is_valid { Ok(()) } else { Err(Reason::SecondFactorWrong.into()) }
 }
 
 /// The number of unused recovery codes; `None` while two-factor authentication is off.

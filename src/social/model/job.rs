@@ -34,6 +34,9 @@ pub(crate) enum Task {
     /// Sends an e-mail whose link starts with this base URL.
     #[n(70)]
     Mail(#[n(0)] String, #[n(1)] Mail),
+    /// Finishes the deletion of an account. Since cluster version 9.
+    #[n(95)]
+    DeleteAccount(#[n(0)] UserId),
 }
 
 impl Task {
@@ -59,7 +62,7 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub(crate) fn is_perishable(&self) -> bool {
         match self {
-            Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) => false,
+            Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) => false,
             Self::Push(..) | Self::Preview(..) => true,
         }
     }

@@ -10,6 +10,7 @@ pub(crate) mod admin;
 pub(crate) mod admin_views;
 pub(crate) mod attachment;
 pub(crate) mod collection;
+pub(crate) mod command;
 pub(crate) mod dated;
 pub(crate) mod evidence;
 pub(crate) mod export;

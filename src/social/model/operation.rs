@@ -153,7 +153,7 @@ impl Operation {
 
     /// Whether a host that is catching up may take it: a post that is public on request does not depend on what the host lacks.
     pub(crate) fn tolerates_lag(&self) -> bool {
-        matches!(self, Self::Post(NewPost { visibility: Some(visibility), attachments: None, quote: None, .. }) if !visibility.is_restricted())
+        matches!(self, Self::Post(post) if post.tolerates_lag())
     }
 
     /// Whether it counts against no quota. Users can use up the operators' quota through link previews and sign-ups, and that must
@@ -187,5 +187,12 @@ impl Dated {
             DatedWrite::Record(record) => Operation::Record(record),
             DatedWrite::Revision(revision) | DatedWrite::Tombstone(revision) => Operation::Revision(revision),
         }
+    }
+}
+
+impl NewPost {
+    /// See [`Operation::tolerates_lag`].
+    pub(super) fn tolerates_lag(&self) -> bool {
+        matches!(self, Self { visibility: Some(visibility), attachments: None, quote: None, .. } if !visibility.is_restricted())
     }
 }

@@ -102,6 +102,7 @@ macro_rules! positional {
 pub(super) use positional;
 
 positional!(
+    crate::error::Refusal,
     crate::id::HostId,
     crate::id::PostText,
     crate::id::ProcessId,

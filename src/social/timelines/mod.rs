@@ -104,7 +104,12 @@ pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) ->
     if matches!(&response, QueryResponse::Posts { posts, .. } if !posts.is_empty()) {
         return Ok(response);
     }
-    Err(Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}")))
+    Err(no_such_post())
+}
+
+/// The error for a post that does not exist, or that the caller may not read.
+pub(crate) fn no_such_post() -> Refusal {
+    Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}"))
 }
 
 /// The posts and boosts with this timestamp, or with a retry that has it.

@@ -97,6 +97,14 @@ impl Viewer<'_> {
         Some(post)
     }
 
+    /// The post of an item, if the viewer may read it, without its counts, parent and quote. It is for planning a write.
+    pub(crate) fn peek(&self, item: &Item) -> Option<PostView> {
+        let Uncounted(mut post, _) =
+            Renderer::new(self.view).uncounted(item).filter(|_| !self.is_blocked_by(item.user))?;
+        post.details.reply_to = None;
+        self.may_read(post.details.user, post.details.audience.as_ref()).then_some(post)
+    }
+
     /// A quoted post passes the same check as any other.
     fn reveal_quote(&self, quoted: Rendered) -> Quote {
         let Some(mut post) = self.reveal(quoted).map(|post| self.with_marks(post)) else {

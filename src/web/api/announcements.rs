@@ -7,7 +7,7 @@ use axum::routing::{get, post, put};
 
 use crate::client::text::graphemes;
 use crate::client::v2::admin_model::{AdminQuery, Announcement, SiteInfo, Text};
-use crate::client::v2::{Collection, Operation, RecordKey, Value};
+use crate::client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
 use crate::limits;
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::site;
@@ -16,7 +16,6 @@ use crate::web::ids;
 use crate::web::response::{empty_list, empty_object, json};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.
 const EMOJI_BYTES_MAX: usize = 40;

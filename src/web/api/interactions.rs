@@ -7,9 +7,11 @@ use serde::Deserialize;
 
 use crate::client::ErrorCode;
 use crate::client::v2::{
-    Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
+    Action, Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
+    if_upgraded,
 };
 use crate::time::Hlc;
+use crate::web::api::common::commands::{perform, post_ref, read_scope, returned_post};
 use crate::web::api::common::paging::{Page, PageParams};
 use crate::web::api::common::posts::{at, find, scan, status_response};
 use crate::web::api::common::users::related_response;
@@ -18,7 +20,6 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::Params;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));
@@ -40,10 +41,8 @@ pub(super) fn routes() -> Routes {
 
 /// Sets or clears a mark on a post, and responds with the updated post.
 async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection, value: Value) -> ApiResult {
-    let post = find(&caller.client, &id).await?;
-    caller.check_read_scope(&post)?;
-    toggle(&caller.client, Operation::set_post(collection, post.post_id(), value)).await?;
-    updated(&caller, &post).await
+    let outcome = perform(&caller, Action::Mark(post_ref(&id)?, read_scope(&caller), collection, value)).await?;
+    status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 
 /// Mutes the topmost existing ancestor of a post, or unmutes all of its ancestors.
@@ -108,7 +107,7 @@ async fn set_boost_visibility(caller: &Caller, post: &PostView, wanted: Option<V
         None => Value::Off,
     };
     let op = Operation::set_post(Collection::BoostVisibility, post.post_id(), value);
-    if_upgraded(caller.client.write_unless(ErrorCode::NotJoined, op).await).map(drop)
+    Ok(if_upgraded(caller.client.write_unless(ErrorCode::NotJoined, op).await).map(drop)?)
 }
 
 /// The user's existing boost of a post.

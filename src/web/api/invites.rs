@@ -7,7 +7,6 @@ use axum::routing::{delete, get, post, put};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::AckLevel;
 use crate::client::v2::access::{InviteTerms, Mail, SignUp};
 use crate::client::v2::admin_model::{AccountView, AdminQuery};
 use crate::client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
@@ -104,8 +103,8 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
     }
     let (code, until) = (typed_code()?, operator.time_in(Duration::from_hours(24 * days)));
     let event = Event::new("create_invite").detail(format!("uses: {max_uses}, days: {days}"));
-    operator.write(Operation::invite_terms(&code, &InviteTerms { max_uses, note })).await?;
-    staff.act(event, Operation::invite(&code, until).map_err(ApiError::internal)?).await?;
+    let terms = Operation::invite_terms(&code, &InviteTerms { max_uses, note });
+    staff.act_all(vec![event], vec![terms, Operation::invite(&code, until).map_err(ApiError::internal)?]).await?;
     json(
         &json!({"code": code, "url": format!("{}/signup?invite={code}", site_url(caller)), "expires_at": time(Hlc::at(until))}),
     )
@@ -182,9 +181,8 @@ async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
     staff.check_outranks(&profile)?;
     let (code, until) = (typed_code()?, operator.time_in(RESET_LINK_LIFETIME));
     let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;
-    staff.act(Event::new("create_reset_link").account(profile.user), lockout).await?;
     let invite = Operation::invite_back(profile.user, &code, until).map_err(ApiError::internal)?;
-    operator.write(invite).ack(AckLevel::All).await?;
+    staff.act_all(vec![Event::new("create_reset_link").account(profile.user)], vec![lockout, invite]).await?;
     caller.gateway.forget(&profile.name);
     let url = format!("{}/login?username={}&code={code}", site_url(caller), handle(&profile.name));
     json(&json!({"url": url, "expires_at": time(Hlc::at(until))}))

@@ -4,10 +4,9 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::client::v2::Collection;
+use crate::client::v2::{Action, Collection, QueryResponse};
 use crate::time::Hlc;
 use crate::web::api::common::inbox::{self, stored_timestamp};
-use crate::web::api::common::writes::set_text;
 use crate::web::entities::dates::time;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
@@ -58,25 +57,20 @@ struct Position {
 }
 
 async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResult {
-    let mut found = Map::new();
-    for ((name, collection), position) in MARKERS.into_iter().zip([params.home, params.notifications]) {
-        if let Some(id) = &position.last_read_id {
-            let mut read =
-                ids::timestamp(id).ok_or_else(|| ApiError::unprocessable("last_read_id is not a valid id"))?;
-            let before = stored_timestamp(&caller.client, collection).await?;
-            // Some apps count unread notifications up to the one with exactly this id.
-            if collection == Collection::NotificationsRead && read != before {
-                read = inbox::find(&caller, read).await?.map_or(read, |one| one.timestamp.hlc);
-            }
-            // A device that was offline must not move the marker back. A marker in the future was a mistake, and may move.
-            let is_kept = collection == Collection::NotificationsRead && before.wall() <= caller.client.time();
-            let read = if is_kept { read.max(before) } else { read };
-            // Every change is stored in the log, and apps send the same position repeatedly.
-            if read != before {
-                set_text(&caller.client, collection, &ids::of_timestamp(read)).await?;
-            }
-            found.insert(name.to_owned(), marker(read));
-        }
+    let invalid = || ApiError::unprocessable("last_read_id is not a valid id");
+    let parse =
+        |position: Position| position.last_read_id.map(|id| ids::timestamp(&id).ok_or_else(invalid)).transpose();
+    let (home, mut notifications) = (parse(params.home)?, parse(params.notifications)?);
+    if let Some(read) = &mut notifications {
+        // Some apps count unread notifications up to the one with exactly this id.
+        *read = inbox::find(&caller, *read).await?.map_or(*read, |one| one.timestamp.hlc);
     }
-    json(&found)
+    let outcome = caller.client.perform(Action::MarkRead { home, notifications }).await?;
+    if let Some(read) = &mut notifications {
+        let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
+        *read =
+            caller.client.result_of(outcome, take).await?.and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
+    }
+    let saved = MARKERS.into_iter().zip([home, notifications]);
+    json(&saved.filter_map(|((name, _), read)| Some((name.to_owned(), marker(read?)))).collect::<Map<_, _>>())
 }

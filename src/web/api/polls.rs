@@ -4,10 +4,9 @@ use axum::extract::Path;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::{Operation, Poll, PostView};
-use crate::convert::to_usize;
-use crate::web::api::common::posts::{at, find};
-use crate::web::api::common::writes::toggle;
+use crate::client::v2::{Action, Poll, PostView};
+use crate::web::api::common::commands::{perform, post_ref, read_scope, returned_post};
+use crate::web::api::common::posts::find;
 use crate::web::entities::account::named;
 use crate::web::entities::{dates, poll};
 use crate::web::error::{ApiError, ApiResult};
@@ -16,9 +15,8 @@ use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 
-/// Clients recognise these errors by Mastodon's wording.
+/// Clients recognise this error by Mastodon's wording.
 const ALREADY_VOTED: &str = "You have already voted on this poll";
-const NO_SUCH_OPTION: &str = "The chosen vote option does not exist";
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/polls/{id}", get(read)).route("/api/v1/polls/{id}/votes", post(vote))
@@ -97,21 +95,11 @@ struct VoteParams {
 }
 
 async fn vote(User(caller): User, Path(id): Path<String>, Params(params): Params<VoteParams>) -> ApiResult {
-    let post = find(&caller.client, &id).await?;
-    caller.check_read_scope(&post)?;
-    let view = post.details.poll.as_deref().ok_or_else(ApiError::not_found)?;
     let choices: Result<Vec<u32>, _> = params.choices.iter().map(|choice| choice.parse()).collect();
     let choices = choices.map_err(|_| ApiError::invalid("Each of choices must be the index of an option"))?;
-    if choices.iter().any(|choice| to_usize(*choice) >= view.poll.options.len()) {
-        return Err(ApiError::invalid(NO_SUCH_OPTION));
-    }
-    // Mastodon takes each choice for a vote, so it reports the second one as a repeat.
-    if !view.poll.multiple && choices.iter().any(|choice| *choice != choices[0]) {
-        let message = format!("{ALREADY_VOTED} in the same request, and it allows only one choice. No vote was stored");
-        return Err(ApiError::invalid(message));
-    }
-    if toggle(&caller.client, Operation::vote(post.post_id(), &view.poll, choices)).await?.is_none() {
+    let outcome = perform(&caller, Action::Vote(post_ref(&id)?, read_scope(&caller), choices)).await?;
+    if outcome.unchanged.is_some() {
         return Err(ApiError::invalid(ALREADY_VOTED));
     }
-    poll_response(&caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
+    poll_response(&caller, &returned_post(&caller, outcome).await?).await
 }

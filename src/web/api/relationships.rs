@@ -7,14 +7,13 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
-use crate::client::v2::{Collection, FollowState, Operation, RecordKey, Related, Value};
+use crate::client::v2::{Action, Collection, FollowState, Operation, RecordKey, Related, Value};
 use crate::id::Language;
 use crate::web::api::common::expiry::after_seconds;
 use crate::web::api::common::paging::PageParams;
 use crate::web::api::common::users::{
     account_options, related_response, relationship_response, relationship_with, user_ref, user_refs,
 };
-use crate::web::api::common::writes::toggle;
 use crate::web::entities::relationship::relationship;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::params::{Params, Verbatim};
@@ -24,7 +23,9 @@ use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| {
-        post(move |user, id| change(user, id, move |name| [Operation::set_account(collection, name, value)]))
+        post(move |user, id| {
+            change(user, id, move |name| Action::Write(vec![Operation::set_account(collection, name, value)]))
+        })
     };
     Routes::new()
         .route("/api/v1/accounts/relationships", get(read))
@@ -37,11 +38,11 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/accounts/{id}/unpin", set(Collection::FeaturedAccount, Value::Off))
         .route("/api/v1/accounts/{id}/note", post(note))
         .route("/api/v1/accounts/{id}/unmute", set(Collection::Mute, Value::Off))
-        .route("/api/v1/accounts/{id}/block", post(|user, id| change(user, id, Operation::block)))
+        .route("/api/v1/accounts/{id}/block", post(|user, id| change(user, id, Action::Block)))
         .route("/api/v1/accounts/{id}/unblock", set(Collection::Block, Value::Off))
         .route(
             "/api/v1/accounts/{id}/remove_from_followers",
-            post(|user, id| change(user, id, |name| [Operation::RemoveFollower(name)])),
+            post(|user, id| change(user, id, |name| Action::Write(vec![Operation::RemoveFollower(name)]))),
         )
         .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Collection::Mute)))
         .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Collection::Block)))
@@ -90,18 +91,17 @@ async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Para
         hides_boosts: params.reblogs.map_or(kept.follow.hides_boosts, |shows| !shows),
         languages: if params.languages.is_empty() { kept.follow.languages } else { languages },
     };
-    let (account, notifies) = (|| RecordKey::Account(name.clone()), params.notify.unwrap_or(kept.notifies));
-    toggle(&caller.client, Operation::follow(name.clone())).await?;
+    let (set, notifies) =
+        (|of, value| Operation::set_account(of, &name, value), params.notify.unwrap_or(kept.notifies));
+    let ops = [
+        Some(Operation::follow(&name)),
+        (options != stored.follow).then(|| set(Collection::FollowOptions, Value::of(&options))),
+        (notifies != stored.notifies)
+            .then(|| set(Collection::NotifyOfPosts, if notifies { Value::On } else { Value::Off })),
+        (kept.featured != stored.featured).then(|| set(Collection::FeaturedAccount, Value::Off)),
+    ];
+    caller.client.write_all(ops.into_iter().flatten().collect()).await?;
     caller.gateway.forget(&caller.me()?.name);
-    if options != stored.follow {
-        caller.client.put(Collection::FollowOptions, account(), Value::of(&options)).await?;
-    }
-    if notifies != stored.notifies {
-        caller.client.put(Collection::NotifyOfPosts, account(), if notifies { Value::On } else { Value::Off }).await?;
-    }
-    if kept.featured != stored.featured {
-        caller.client.put(Collection::FeaturedAccount, account(), Value::Off).await?;
-    }
     relationship_response(&caller, &name).await
 }
 
@@ -134,16 +134,10 @@ async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params
     relationship_response(&caller, &name).await
 }
 
-/// Applies the writes for an account in order, and responds with the new relationship.
-async fn change<const N: usize>(
-    User(caller): User,
-    Path(id): Path<String>,
-    writes: impl FnOnce(String) -> [Operation; N],
-) -> ApiResult {
+/// Sends a command about an account, and responds with the new relationship.
+async fn change(User(caller): User, Path(id): Path<String>, action: impl FnOnce(String) -> Action) -> ApiResult {
     let name = user_ref(&id)?;
-    for write in writes(name.clone()) {
-        toggle(&caller.client, write).await?;
-    }
+    caller.client.perform(action(name.clone())).await?;
     caller.gateway.forget(&caller.me()?.name);
     relationship_response(&caller, &name).await
 }

@@ -4,7 +4,7 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline};
+use crate::client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline, if_upgraded};
 use crate::client::{Part, parts};
 use crate::convert::to_usize;
 use crate::id::Hashtag;
@@ -21,7 +21,6 @@ use crate::web::params::{Number, Params};
 use crate::web::response::json;
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -9,8 +9,8 @@ use serde_json::{Value as Json, json};
 use crate::client::text::{compose, shorten_local_mentions};
 use crate::client::v2::QuotePolicy;
 use crate::client::v2::{
-    Attachment, Change, Client, Collection, NewPost, Operation, PostView, Profile, Revision, Timeline, Value,
-    Visibility,
+    Attachment, Change, Client, Collection, NewPost, Operation, PostRef, PostView, Profile, Revision, Timeline, Value,
+    Visibility, if_upgraded,
 };
 use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusal};
 use crate::id::{PostText, RequestId};
@@ -22,13 +22,12 @@ use crate::web::api::scheduled::{self, ScheduleParams};
 use crate::web::entities::account::{Preferences, default_visibility};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids::{self, StatusId};
+use crate::web::ids;
 use crate::web::media::uploads;
 use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 use crate::{convert, limits};
 
 /// The most statuses that one request can read by id.
@@ -57,7 +56,7 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
         return Err(ApiError::invalid(format!("A request can read at most {IDS_MAX} statuses")));
     }
     let mut posts = Vec::new();
-    for id in id.iter().filter_map(|id| StatusId::parse(id)) {
+    for id in id.iter().filter_map(|id| ids::post(id)) {
         // Apps treat an omitted status as deleted, so an error must fail the whole request.
         posts.extend(lookup(&caller.client, &id).await?);
     }
@@ -157,7 +156,7 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
 /// Responds with the post that the user created with this request.
 async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
     // Look it up by its id, because its timestamp changes if a host that crashed had accepted the request too.
-    let id = StatusId::Permanent(PostId { author: caller.me()?.user, request });
+    let id = PostRef::Permanent(PostId { author: caller.me()?.user, request });
     status_response(caller, &lookup(&caller.client, &id).await?.ok_or_else(ApiError::not_found)?).await
 }
 

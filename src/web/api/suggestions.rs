@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::routing::{delete, get};
 use serde_json::json;
 
-use crate::client::v2::{Collection, Operation, Profile, Query, QueryResponse, Value};
+use crate::client::v2::{Collection, Operation, Profile, Query, QueryResponse, Value, if_upgraded};
 use crate::web::api::common::paging::{PageParams, PageSize};
 use crate::web::api::common::users::{self, accounts_response};
 use crate::web::api::common::writes::toggle;
@@ -14,7 +14,6 @@ use crate::web::params::Params;
 use crate::web::response::{empty_object, json};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

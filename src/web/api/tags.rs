@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{get, post};
 
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value};
+use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value, if_upgraded};
 use crate::id::Hashtag;
 use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::web::api::common::writes::toggle;
@@ -15,7 +15,6 @@ use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::client::v2::{
-    Activity, LinkPreview, PostView, Query, QueryResponse, Timeline, Trend, TrendKind, first_link,
+    Activity, LinkPreview, PostView, Query, QueryResponse, Timeline, Trend, TrendKind, first_link, if_upgraded,
 };
 use crate::time::{DAY, Hlc, Wall, micros};
 use crate::web::api::common::paging::{PageParams, PageSize};
@@ -20,7 +20,6 @@ use crate::web::params::{Number, Params};
 use crate::web::response::{empty_list, json};
 use crate::web::server::caller::Caller;
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 /// For hashtags and links.
 const NAMES: PageSize = PageSize { default: 10, max: 20 };

@@ -20,6 +20,7 @@ pub(super) async fn perform(
     slot: &mut Slot,
 ) -> Result<(), Retry> {
     match task {
+        Task::DeleteAccount(user) => Ok(gateway.client().as_account(*user).finish_deletion().await.map(drop)?),
         Task::EndPoll(post, user, end, _) => {
             Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)
         }

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use crate::client::v2::Operation;
 use crate::client::v2::access::SignUp;
-use crate::client::v2::{Operation, needs_second_factor};
 use crate::client::{ClientError, ErrorCode, password_spellings, read_code};
 use crate::convert::{is_unseen, plain};
+use crate::error::Reason;
 use crate::id::{UserId, UserName};
 use crate::limits::REASON_CHARS_MAX;
 use crate::topology::Registration;
@@ -81,7 +82,7 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
 pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, wrong: &str) -> ApiResult<Caller> {
     let Visitor { gateway, base, .. } = visitor;
     gateway.client().on_behalf_of(token.key()).write(op).await.map_err(|error| {
-        if matches!(&error, ClientError::Refused(error) if needs_second_factor(error.code, &error.message)) {
+        if matches!(&error, ClientError::Refused(error) if error.reason().is_some_and(Reason::is_second_factor)) {
             let message = "Enter a current code from your authenticator app, or a recovery code. Each works once";
             return oauth_error(MFA_REQUIRED, message);
         }

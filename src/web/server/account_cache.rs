@@ -68,6 +68,7 @@ impl AccountCache {
             }
         }
         for names in unknown.chunks(QUERY_MAX) {
+            tracing::trace!("account cache miss");
             let profiles = client.profiles(Query::Profiles(names.to_vec())).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
             for profile in profiles {

@@ -7,13 +7,12 @@ use std::net::IpAddr;
 
 use axum::http::StatusCode;
 
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, Value};
+use crate::client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
 use crate::client::{AckLevel, token_key};
 use crate::id::UserId;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::server::rate_limits::Principal;
 use crate::web::server::state::Gateway;
-use crate::web::server::versions::if_upgraded;
 use crate::web::token::{app_of_secret, secret};
 
 const VALID: &str = "valid";

@@ -18,4 +18,3 @@ pub(crate) mod state;
 mod status_cache;
 pub(crate) mod tls;
 pub(crate) mod upload_slots;
-pub(crate) mod versions;

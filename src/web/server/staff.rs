@@ -1,4 +1,5 @@
-//! Extractors for moderators and admins. The gateway checks the role, and then acts as an operator on the user's behalf.
+//! Extractors for moderators and admins. The gateway checks the role for reads, and the primary checks it again in the
+//! transaction of each write.
 
 use std::sync::Arc;
 
@@ -60,14 +61,18 @@ impl Staff {
 
     /// Performs a write as an operator, with an entry in the audit log. Returns whether it changed anything.
     pub(crate) async fn act(&self, event: Event, op: Operation) -> ApiResult<bool> {
-        Ok(self.operator().write_logged(&Event { by: Some(self.user), ..event }, op).await?)
+        self.act_all(vec![event], vec![op]).await
+    }
+
+    /// [`Self::act`] for several writes in one transaction.
+    pub(crate) async fn act_all(&self, mut events: Vec<Event>, ops: Vec<Operation>) -> ApiResult<bool> {
+        events.iter_mut().for_each(|event| event.by = Some(self.user));
+        Ok(self.caller.client.moderate(events, ops).await?)
     }
 
     /// Adds an entry to the audit log, for an action that is not a single write.
     pub(crate) async fn log(&self, event: Event) -> ApiResult<()> {
-        let operator = self.operator();
-        operator.log_event(&operator.new_request_id(), &Event { by: Some(self.user), ..event }).await?;
-        Ok(())
+        self.act_all(vec![event], Vec::new()).await.map(drop)
     }
 
     /// Whether the user may decide a case about an account. Only an admin may decide their own: a site may have no other staff.

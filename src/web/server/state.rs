@@ -192,6 +192,7 @@ impl Gateway {
         if let Some(user) = known(&tokens()) {
             return Ok(user);
         }
+        tracing::trace!("token cache miss");
         let user = Arc::new(client.profile(None).await.map_err(|error| self.with_contact(error))?);
         let mut tokens = tokens();
         if tokens.len() >= TOKENS_MAX {

@@ -16,11 +16,11 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::client::PageOf;
-use crate::client::v2::{PostView, Profile, Timeline, Visibility};
+use crate::client::v2::{PostRef, PostView, Profile, Timeline, Visibility};
 use crate::web::entities::account::{account, handle};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids::StatusId;
+use crate::web::ids;
 use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::browser::has_cookie;
@@ -105,9 +105,9 @@ impl Shown {
     }
 
     async fn find(caller: &Caller, id: &str) -> ApiResult<Self> {
-        let list = match StatusId::parse(id).ok_or_else(ApiError::not_found)? {
-            StatusId::Timestamp(timestamp) => Timeline::At(timestamp),
-            StatusId::Permanent(post) => Timeline::One(post),
+        let list = match ids::post(id).ok_or_else(ApiError::not_found)? {
+            PostRef::Timestamp(timestamp) => Timeline::At(timestamp),
+            PostRef::Permanent(post) => Timeline::One(post),
         };
         let posts = caller.client.page(list, PageOf::Newest { before: None }, 1).await?;
         Self::all(caller, posts).await?.pop().ok_or_else(ApiError::not_found)

@@ -290,6 +290,7 @@ impl World {
             Write::Snapshot(_) => Some(SnapshotRows::Last),
             Write::Request(_)
             | Write::Operation(_)
+            | Write::Command(_)
             | Write::Batch(_)
             | Write::SetOrigin(_)
             | Write::Truncate(_)

@@ -6,7 +6,7 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
-use crate::client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
+use crate::client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value, if_upgraded};
 use crate::time::Hlc;
 use crate::web::api::admin::listing;
 use crate::web::api::common::paging::PageParams;
@@ -18,7 +18,6 @@ use crate::web::params::Params;
 use crate::web::response::json;
 use crate::web::server::staff::{Event, Moderator, Staff};
 use crate::web::server::state::Routes;
-use crate::web::server::versions::if_upgraded;
 
 pub(super) fn routes() -> Routes {
     let mut routes = Routes::new()

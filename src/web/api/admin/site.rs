@@ -106,8 +106,7 @@ fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<Str
 
 /// Changes the settings that the request names. An empty text restores the default.
 async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Verbatim>>) -> ApiResult {
-    let (info, mut changes) = (current(&staff).await?, Vec::new());
-    // Validate everything before the first write.
+    let (info, mut events, mut ops) = (current(&staff).await?, Vec::new(), Vec::new());
     for (name, line_chars_max) in SETTINGS {
         let Some(Verbatim(Some(text))) = params.get(name) else { continue };
         let mut text = clean(name, text, line_chars_max)?;
@@ -117,15 +116,14 @@ async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Ver
             text = format!("~{}", account.profile.user);
         }
         if text != info.get(name).unwrap_or_default() {
-            changes.push((name, text));
+            let key = RecordKey::Tag(name.parse().map_err(ApiError::internal)?);
+            let value = if text.is_empty() { Value::Off } else { Value::of(&Text { text }) };
+            events.push(Event::new("change_setting").detail(name.replace('_', " ")));
+            ops.push(Operation::set(Collection::SiteSetting, key, value));
         }
     }
-    for (name, text) in changes {
-        let key = RecordKey::Tag(name.parse().map_err(ApiError::internal)?);
-        let value = if text.is_empty() { Value::Off } else { Value::of(&Text { text }) };
-        let event = Event::new("change_setting").detail(name.replace('_', " "));
-        set(&staff, event, (Collection::SiteSetting, key), value).await?;
-    }
+    staff.act_all(events, ops).await?;
+    staff.caller.gateway.forget_site().await;
     show(Admin(staff)).await
 }
 

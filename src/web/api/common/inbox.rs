@@ -6,7 +6,9 @@ use serde::Deserialize;
 
 use crate::client::ReadOnes;
 use crate::client::v2::personal::key;
-use crate::client::v2::{Client, Collection, Notification, PersonalQuery, Query, QueryResponse, Value, first_of};
+use crate::client::v2::{
+    Client, Collection, Notification, PersonalQuery, Query, QueryResponse, Value, first_of, if_upgraded,
+};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
@@ -16,7 +18,6 @@ use crate::web::entities::notification::{KINDS, has_numeric_id, type_name};
 use crate::web::error::ApiResult;
 use crate::web::ids;
 use crate::web::server::caller::Caller;
-use crate::web::server::versions::if_upgraded;
 
 /// After this many queries, a filtered page is returned incomplete, unless it is still empty.
 const QUERIES_MAX: usize = 10;

@@ -1,7 +1,8 @@
 //! Queries, writes and pagination that several resources share.
 
 pub(super) mod attachments;
-pub(super) mod expiry;
+pub(crate) mod commands;
+pub(crate) mod expiry;
 pub(super) mod inbox;
 pub(super) mod paging;
 pub(super) mod posts;

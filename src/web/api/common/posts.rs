@@ -6,21 +6,21 @@ use std::time::Duration;
 use axum::http::Uri;
 
 use crate::client::PageOf;
-use crate::client::v2::{Client, PostView, Timeline, Visibility};
+use crate::client::v2::{Client, PostRef, PostView, Timeline, Visibility};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::{Hlc, micros};
 use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids::StatusId;
+use crate::web::ids;
 use crate::web::response::{json, json_list};
 use crate::web::server::caller::Caller;
 
 /// A post older than this is assumed to have reached every host.
 const REPLICATING: Duration = Duration::from_secs(5);
 /// The first pause before a recent post is looked up again.
-const RETRY_PAUSE: Duration = Duration::from_millis(10);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// After this many queries, a page that has any posts is returned incomplete. An empty page is not, because apps would take
 /// it for the end of the list. Each query asks for twice as many posts as the one before.
 const QUERIES_MAX: u32 = 10;
@@ -29,9 +29,8 @@ const QUERIES_MAX: u32 = 10;
 ///
 /// Waits briefly for a recent timestamp, because another gateway may have returned it before this host has the post.
 pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<PostView> {
-    let id = StatusId::parse(id).ok_or_else(ApiError::not_found)?;
-    let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
-    let is_new = matches!(id, StatusId::Timestamp(at) if at.wall().0.abs_diff(now) < micros(REPLICATING));
+    let id = ids::post(id).ok_or_else(ApiError::not_found)?;
+    let is_new = is_recent(&id);
     let mut pause = RETRY_PAUSE;
     loop {
         match lookup(client, &id).await? {
@@ -43,18 +42,20 @@ pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<PostView> {
     }
 }
 
+/// Whether a post may not have reached this host yet.
+pub(super) fn is_recent(post: &PostRef) -> bool {
+    let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
+    matches!(post, PostRef::Timestamp(at) if at.wall().0.abs_diff(now) < micros(REPLICATING))
+}
+
 /// The post or boost with this id, if the caller may read it.
-pub(crate) async fn lookup(client: &Client, id: &StatusId) -> ApiResult<Option<PostView>> {
-    let list = match id {
-        StatusId::Timestamp(timestamp) => Timeline::At(*timestamp),
-        StatusId::Permanent(post) => Timeline::One(post.clone()),
-    };
-    Ok(client.page(list, PageOf::Newest { before: None }, 1).await?.pop())
+pub(crate) async fn lookup(client: &Client, id: &PostRef) -> ApiResult<Option<PostView>> {
+    Ok(client.page(id.timeline(), PageOf::Newest { before: None }, 1).await?.pop())
 }
 
 /// The post or boost with this timestamp, if the caller may read it.
 pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<PostView>> {
-    lookup(client, &StatusId::Timestamp(timestamp)).await
+    lookup(client, &PostRef::Timestamp(timestamp)).await
 }
 
 /// Whether a post replies to another user. Continuing one's own thread does not count.

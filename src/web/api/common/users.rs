@@ -3,7 +3,7 @@
 use axum::http::Uri;
 
 use crate::client::v2::personal::{AccountOptions, PersonalQuery};
-use crate::client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship};
+use crate::client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship, if_upgraded};
 use crate::convert::to_usize;
 use crate::limits;
 use crate::time::Hlc;
@@ -15,7 +15,6 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::response::{empty_list, json};
 use crate::web::server::caller::Caller;
-use crate::web::server::versions::if_upgraded;
 
 /// The reference to the user with this account id. A malformed id is a 404.
 pub(crate) fn user_ref(id: &str) -> ApiResult<String> {
@@ -77,7 +76,7 @@ pub(crate) async fn related(
     last: Option<String>,
 ) -> ApiResult<Option<Vec<(Hlc, Profile)>>> {
     let take = |response| if let QueryResponse::DatedProfiles(found) = response { Some(found) } else { None };
-    if_upgraded(caller.client.query(Query::RelatedByTime(accounts.clone(), page.range(), last), take).await)
+    Ok(if_upgraded(caller.client.query(Query::RelatedByTime(accounts.clone(), page.range(), last), take).await)?)
 }
 
 /// Responds with one page of the users who are related to a user or a post.

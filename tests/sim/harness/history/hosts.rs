@@ -225,7 +225,13 @@ impl History {
     /// P1: an acknowledgement counts no copy that is not durable, at the moment when it leaves its host; and it waits for
     /// those of its level, as long as they can be had.
     pub(crate) fn on_reply(&mut self, frame: &ServerFrame, clock: u64) -> Verdict {
-        let ServerFrame::Response { result: Ok(Response::Written(written)), .. } = frame else { return Ok(()) };
+        let ServerFrame::Response {
+            result: Ok(Response::Written(written) | Response::Performed(Some(written), _)),
+            ..
+        } = frame
+        else {
+            return Ok(());
+        };
         let copies = self.copies(written.accepted.entry);
         if written.copies < 2 {
             self.losses.thin.insert(written.accepted.entry.origin);

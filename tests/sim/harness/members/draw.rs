@@ -44,10 +44,11 @@ impl World {
         let (other_name, other) = (other_name.clone(), *other);
         let mut draw = Draw { dice: &mut me.dice, history, user, name, other, other_name, id, ack, unique };
         if let Some(author) = member.unread.pop() {
-            member.action = Some(all_posts_of(author));
+            (member.action, member.compound) = (Some(all_posts_of(author)), None);
             return;
         }
         let action = member.action.insert(draw.action());
+        member.compound = super::commands::compound(action.v2.as_ref(), unique);
         if let Some(RequestBody::Write { op: WriteOp::Revision(Revision { post, text: None, .. }), .. }) = &action.v1 {
             // The streams of the other users get the deletes of public posts too.
             self.history.deleted.insert(post.request.clone());

@@ -4,11 +4,12 @@
 //! They connect, retry and fail over like the other users ([`super::people`]), but follow only each other. So the timelines of
 //! the others stay as the checks for P1 to P8 model them. A run without members is what its seed made before there were any.
 
+mod commands;
 mod draw;
 
 use std::rc::Rc;
 
-use gaggle::client::v2::{PostsQuery, Query, Scope, StreamEvent, StreamKind, Timeline};
+use gaggle::client::v2::{PostId, PostsQuery, Query, Scope, StreamEvent, StreamKind, Timeline};
 use gaggle::core::io::{Input, Output};
 use gaggle::error::{Advice, ErrorCode, Refusal};
 use gaggle::id::{ClientId, FeedId, UserId, VersionVector};
@@ -48,6 +49,8 @@ struct Stream {
 pub(crate) struct Member {
     /// The call under way.
     action: Option<Action>,
+    /// The same call for a process that knows commands.
+    compound: Option<commands::Compound>,
     streams: Vec<Stream>,
     /// The authors whose posts it has yet to read at the end of the run.
     pub(crate) unread: Vec<String>,
@@ -82,14 +85,24 @@ impl World {
 
     /// Whether the process that a user is connected to knows the version 2 protocol.
     fn speaks_v2(&self, person: usize) -> bool {
+        self.speaks(person, AUDIENCES_SINCE)
+    }
+
+    fn speaks(&self, person: usize, version: u16) -> bool {
         let conn = self.people[person].conn.and_then(|conn| self.conns.get(&conn));
-        conn.is_some_and(|conn| self.procs[conn.proc].versions.knows(AUDIENCES_SINCE))
+        conn.is_some_and(|conn| self.procs[conn.proc].versions.knows(version))
     }
 
     /// The body of a member's call for its connection. If the process is too old for it, the member reads instead.
     pub(crate) fn member_body(&mut self, person: usize) -> RequestBody {
         let (speaks_v2, name) = (self.speaks_v2(person), self.history.people[person].name.clone());
-        let action = self.people[person].member.as_mut().unwrap().action.as_mut().unwrap();
+        let knows_commands = self.speaks(person, commands::COMMANDS_SINCE);
+        let member = self.people[person].member.as_mut().unwrap();
+        member.compound.take_if(|_| !knows_commands);
+        if let Some(compound) = &member.compound {
+            return compound.body.clone();
+        }
+        let action = member.action.as_mut().unwrap();
         if !speaks_v2 {
             if action.v1.is_none() {
                 *action = all_posts_of(name);
@@ -102,6 +115,7 @@ impl World {
     /// A member's call has its final result. What a read contains was checked when it was sent.
     pub(crate) fn on_member_result(&mut self, person: usize, asked: &Asked, result: Result<&Response, &Refusal>) {
         let action = self.people[person].member.as_mut().and_then(|member| member.action.take());
+        let compound = self.people[person].member.as_mut().and_then(|member| member.compound.take());
         let is_expected = |error: &Refusal| {
             use ErrorCode::{AlreadyJoined, BadRequest, Blocked, NeedsUpgrade, NotJoined, UnknownPost, UnknownUser};
             matches!(error.code, AlreadyJoined | NotJoined | UnknownUser | UnknownPost | Blocked | NeedsUpgrade)
@@ -112,6 +126,11 @@ impl World {
         let verdict = match result {
             Ok(Response::Written(Written { accepted, .. })) => {
                 self.history.privacy.on_written(accepted.entry, action.and_then(|action| action.edge))
+            }
+            Ok(Response::Performed(written, _)) => {
+                let post = PostId { author: self.user(person), request: asked.id.clone() };
+                let entry = written.as_ref().map(|written| written.accepted.entry);
+                self.history.privacy.on_performed(&post, entry, compound.and_then(|compound| compound.last))
             }
             Err(error) if !is_expected(error) => {
                 Err(Breach { promise: Promise::P8, what: format!("person{person}'s {action:?} fails: {error:?}") })
@@ -202,6 +221,9 @@ impl World {
             _ if !self.has_members() => return,
             Ok(Response::Answer(response)) => (Ok(response.clone().into()), Scope::Unrestricted),
             Ok(Response::Queried(response)) => (Ok(response.clone()), asked_scope),
+            Ok(Response::Performed(_, outcome)) if let Some(response) = &outcome.rendered => {
+                (Ok(response.clone()), Scope::All)
+            }
             Err(error) if holding.is_some() && error.code.advice() == Advice::Never => {
                 (Err(error.clone()), asked_scope)
             }

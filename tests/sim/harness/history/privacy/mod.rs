@@ -123,6 +123,8 @@ pub(crate) struct Tally {
     pub(crate) required: u64,
     /// Times that a follow could not be judged, because too many of its writes were in an unfinished snapshot.
     pub(crate) unjudged: u64,
+    /// Compound requests that were acknowledged.
+    pub(crate) commands: u64,
 }
 
 impl AddAssign for Tally {
@@ -134,6 +136,7 @@ impl AddAssign for Tally {
         self.withheld_from_v1 += other.withheld_from_v1;
         self.required += other.required;
         self.unjudged += other.unjudged;
+        self.commands += other.commands;
     }
 }
 
@@ -177,6 +180,20 @@ impl Privacy {
         })
     }
 
+    /// A member's command is acknowledged. Its post is stored, and the acknowledged entry is that of its last step.
+    pub(crate) fn on_performed(&mut self, post: &PostId, entry: Option<EntryId>, last: Option<Value>) -> Verdict {
+        self.tally.commands += 1;
+        self.acknowledged.extend(entry);
+        let entry = entry.and_then(|entry| self.archive.get(&entry));
+        let is_last = entry.is_some_and(|entry| match &last {
+            Some(last) => matches!(&entry.payload, Payload::Record(record) if record.value == *last),
+            None => entry.request == post.request,
+        });
+        never(!is_last || self.posts[post].carriers.is_empty(), Promise::P1, || {
+            format!("the command {post:?} is acknowledged with {entry:?}")
+        })
+    }
+
     /// A commit brought these entries to a host. Those that are new were admitted by that host.
     pub(crate) fn on_entries(&mut self, entries: &[AnyEntry], host: &Holding) -> Verdict {
         let mut admitted = Vec::new();
@@ -208,6 +225,9 @@ impl Privacy {
             post.deletes.push(entry.id);
         }
         let Payload::Record(record) = &entry.payload else { return Ok(None) };
+        never(record.collection == Collection::NotificationsCleared, Promise::Rules, || {
+            format!("a rejected command has left {entry:?}")
+        })?;
         if let Some(edge) = edge_of(entry.user, record) {
             self.graph.add(edge, entry.id, entry.timestamp(), entry.request.clone());
         }

@@ -1,0 +1,76 @@
+//! Commands: compound requests that take one call and one transaction.
+
+use super::fallback;
+use super::handle::Client;
+use crate::client::error::ClientError;
+use crate::error::ErrorCode;
+use crate::id::RequestId;
+use crate::social::model::command::{Action, Outcome};
+use crate::social::model::operation::Operation;
+use crate::social::model::response::QueryResponse;
+use crate::topology::AckLevel;
+use crate::wire::client::{RequestBody, Response, Written};
+
+impl Client {
+    /// Sends a command with a new id.
+    pub(crate) async fn perform(&self, action: Action) -> Result<Outcome, ClientError> {
+        Ok(self.perform_as(self.new_request_id(), action, None).await?.1)
+    }
+
+    /// Sends a command. It has no acknowledgement if it changed nothing.
+    pub(crate) async fn perform_as(
+        &self,
+        id: RequestId,
+        action: Action,
+        ack: Option<AckLevel>,
+    ) -> Result<(Option<Written>, Outcome), ClientError> {
+        let body = RequestBody::Perform { id: id.clone(), command: action.clone().into(), ack };
+        let take = |response| {
+            if let Response::Performed(written, outcome) = response { Some((written, *outcome)) } else { None }
+        };
+        match self.call(body, self.deadline(), take).await {
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => {
+                Box::pin(fallback::perform(self, id, action, ack)).await
+            }
+            result => result,
+        }
+    }
+
+    /// Performs operations in one transaction, and skips those that would change nothing.
+    pub(crate) async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
+        self.perform(Action::Write(ops)).await.map(drop)
+    }
+
+    /// What a command returns. Usually its outcome has that already.
+    pub(crate) async fn result_of<T>(
+        &self,
+        outcome: Outcome,
+        take: impl FnOnce(QueryResponse) -> Option<T>,
+    ) -> Result<T, ClientError> {
+        match (outcome.rendered, outcome.query) {
+            (None, Some(query)) => self.query(query, take).await,
+            (rendered, _) => rendered.and_then(take).ok_or_else(|| ClientError::Protocol("it has no result".into())),
+        }
+    }
+
+    /// Deletes the account permanently: first its profile, then its posts, and last it hides the name, which nobody can take
+    /// again. Returns the number of posts. After a failure it can be repeated; if it has begun, a gateway also finishes it.
+    pub async fn delete_account(&self) -> Result<usize, ClientError> {
+        // This also rejects an account that is suspended or deleted already.
+        self.profile(None).await?;
+        self.finish_deletion().await
+    }
+
+    /// Deletes what is left of the account. Each batch waits for its replicas, so replication keeps up.
+    pub(crate) async fn finish_deletion(&self) -> Result<usize, ClientError> {
+        let mut count = 0;
+        loop {
+            match self.perform(Action::DeleteAccount).await {
+                Ok(outcome) if outcome.has_more => count += crate::convert::to_usize(outcome.deleted),
+                // A job has finished it, or the response to the last batch was lost.
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::Suspended => return Ok(count),
+                result => return result.map(|_| count),
+            }
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! What a client needs for an older primary during a rolling upgrade.
+//!
+//! Before cluster version 9 the client plans a command itself, with the primary's planner, and sends the steps one by one.
+//! They have the same ids, so either way completes an attempt of the other. It is not atomic: if a step is rejected, only
+//! the records that would be wrong without it are withdrawn.
+
+use super::handle::Client;
+use super::read::PageOf;
+use crate::client::error::ClientError;
+use crate::error::{ErrorCode, Refusal};
+use crate::id::{RequestId, UserId};
+use crate::limits;
+use crate::social::commands;
+use crate::social::commands::plan::{Facts, Plan, Step, Target};
+use crate::social::model::access::InviteTerms;
+use crate::social::model::collection::Collection;
+use crate::social::model::command::{Action, Outcome, PostRef};
+use crate::social::model::operation::Operation;
+use crate::social::model::post::PostId;
+use crate::social::model::query::{Query, Timeline};
+use crate::social::model::quote::QuotePolicy;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::response::{PostView, QueryResponse};
+use crate::time::Wall;
+use crate::topology::AckLevel;
+use crate::wire::client::Written;
+
+/// The result of a request that needs a newer cluster version, or `None` if the cluster is too old for it.
+pub(crate) fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match result {
+        Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// Performs a command without sending it.
+pub(super) async fn perform(
+    client: &Client,
+    id: RequestId,
+    mut action: Action,
+    ack: Option<AckLevel>,
+) -> Result<(Option<Written>, Outcome), ClientError> {
+    // The gateway has checked the role.
+    let client = &if matches!(action, Action::Moderate(..)) { client.as_itself().into() } else { client.clone() };
+    if action == Action::DeleteAccount {
+        // A write leads away from a host that is catching up, and does not know all posts.
+        client.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::About, Value::Off)).await?;
+    }
+    loop {
+        let mut plan = with_facts(client, |facts| commands::plan(facts, &id, &action)).await?;
+        match send_steps(client, &mut plan, ack).await {
+            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && simplify(&mut action) => {}
+            // The caller repeats the command, not its step.
+            Err(ClientError::OutcomeUnknown { why, .. } | ClientError::Unreachable { why }) => {
+                return Err(ClientError::OutcomeUnknown { id, why });
+            }
+            written => return Ok((written?, plan.outcome)),
+        }
+    }
+}
+
+/// Changes a command to what has the same effect in an older cluster. Returns whether there is such a form.
+fn simplify(action: &mut Action) -> bool {
+    // Before cluster version 7 nobody can quote.
+    let Action::Publish(draft) = action else { return false };
+    draft.post.quote_policy.take_if(|policy| *policy == QuotePolicy::Nobody).is_some()
+}
+
+/// Whether a command does without a step that got this error.
+fn is_dispensable(step: &Step, error: &Refusal) -> bool {
+    let Operation::Record(Record { collection, value, .. }) = &step.op else { return false };
+    // Clusters before version 7 have no audit log and only single-use invites.
+    let is_optional = *collection == Collection::AuditLog
+        || (*collection == Collection::InviteTerms
+            && value.get::<InviteTerms>().is_some_and(|terms| terms.max_uses == 1));
+    // An upload that is not ended expires in a day.
+    (is_optional && error.code.may_need_upgrade()) || (*collection == Collection::Upload && *value == Value::Off)
+}
+
+async fn send_steps(client: &Client, plan: &mut Plan, ack: Option<AckLevel>) -> Result<Option<Written>, ClientError> {
+    let (mut all, mut stored) = (Vec::new(), Vec::new());
+    for step in &plan.steps {
+        if !with_facts(client, |facts| plan.applies(facts, step)).await? {
+            continue;
+        }
+        let (is_first, seen) = (step.id == plan.id, client.token().vector);
+        match client.write(step.op.clone()).id(step.id.clone()).ack(ack).await {
+            Ok(written) => {
+                // What an earlier use of the id has stored is not withdrawn.
+                stored.extend((!seen.holds(written.accepted.entry)).then_some(step));
+                all.insert(if is_first { 0 } else { all.len() }, written);
+            }
+            Err(ClientError::Refused(error)) if step.is_skipped_by(&error) => {
+                if is_first {
+                    plan.outcome.unchanged = Some(error);
+                }
+            }
+            Err(ClientError::Refused(error)) if is_dispensable(step, &error) => {}
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused && !is_first => {}
+            Err(error @ ClientError::Refused(_)) => return withdraw(client, &stored).await.and(Err(error)),
+            Err(error) => return Err(error),
+        }
+    }
+    let copies = all.iter().map(|written| written.copies).min();
+    Ok(all.into_iter().next().zip(copies).map(|(first, copies)| Written { copies, ..first }))
+}
+
+/// Removes the audit events of an action that did not happen, and a scheduled post that lacks an attachment.
+async fn withdraw(client: &Client, stored: &[&Step]) -> Result<(), ClientError> {
+    for step in stored.iter().rev() {
+        let Operation::Record(Record { collection, key, .. }) = &step.op else { break };
+        if *collection != Collection::AuditLog && !collection.is_scheduled() {
+            // A part of the action has happened.
+            break;
+        }
+        client.write_unless(ErrorCode::NotJoined, Operation::set(*collection, key.clone(), Value::Off)).await?;
+    }
+    Ok(())
+}
+
+/// Runs a function on facts from queries. It cannot await, so it runs again after each fact that it lacked.
+async fn with_facts<T>(client: &Client, run: impl Fn(&mut dyn Facts) -> Result<T, Refusal>) -> Result<T, ClientError> {
+    let mut facts = Fetched { now: client.time(), ..Fetched::default() };
+    loop {
+        let result = run(&mut facts);
+        let Some(lookup) = facts.missing.take() else { return Ok(result?) };
+        facts.fetch(client, lookup).await?;
+    }
+}
+
+enum Lookup {
+    User,
+    Post(PostRef),
+    Record(Collection, RecordKey<String>),
+    OwnPosts,
+    Scheduled,
+}
+
+/// The facts that were queried so far, and the first one that was needed besides.
+#[derive(Default)]
+struct Fetched {
+    now: Wall,
+    user: Option<UserId>,
+    posts: Vec<(PostRef, Option<PostView>)>,
+    records: Vec<Record<String>>,
+    own_posts: Option<Vec<PostId>>,
+    scheduled: Option<Vec<UserId>>,
+    missing: Option<Lookup>,
+}
+
+impl Fetched {
+    async fn fetch(&mut self, client: &Client, lookup: Lookup) -> Result<(), ClientError> {
+        let newest = |of, limit| client.page(of, PageOf::Newest { before: None }, limit);
+        match lookup {
+            Lookup::User => self.user = Some(client.who_am_i().await?.user),
+            Lookup::Post(post) => {
+                let found = newest(post.timeline(), 1).await?.pop();
+                self.posts.push((post, found));
+            }
+            // The version 1 protocol has only this way to read a block.
+            Lookup::Record(collection @ Collection::Block, RecordKey::Account(name)) => {
+                let is_on = client.relationships(vec![name.clone()]).await?.iter().any(|other| other.blocked);
+                let value = if is_on { Value::On } else { Value::Off };
+                self.records.push(Record { collection, key: RecordKey::Account(name), value });
+            }
+            Lookup::Record(collection, key) => {
+                let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
+                let value = client.query(Query::Record(collection, key.clone()), take).await?;
+                self.records.push(Record { collection, key, value });
+            }
+            Lookup::OwnPosts => {
+                let name = client.profile(None).await?.name;
+                let mut posts = newest(Timeline::By(name), limits::ANSWER_POSTS_MAX).await?;
+                posts.extend(newest(Timeline::Marked(Collection::Remove), limits::ANSWER_POSTS_MAX).await?);
+                self.own_posts = Some(posts.iter().map(PostView::post_id).collect());
+            }
+            Lookup::Scheduled => {
+                let records = client.own_records(Collection::ScheduledPost).await?.into_iter();
+                let keys = records.filter_map(|(key, ..)| if let RecordKey::Id(key) = key { Some(key) } else { None });
+                self.scheduled = Some(keys.collect());
+            }
+        }
+        Ok(())
+    }
+
+    fn or_fetch<T>(&mut self, known: Option<T>, lookup: Lookup) -> Result<T, Refusal> {
+        known.ok_or_else(|| {
+            self.missing.get_or_insert(lookup);
+            Refusal::new(ErrorCode::Busy, "a query is pending")
+        })
+    }
+}
+
+impl Facts for Fetched {
+    fn now(&self) -> Wall {
+        self.now
+    }
+
+    fn user(&mut self) -> Result<UserId, Refusal> {
+        self.or_fetch(self.user, Lookup::User)
+    }
+
+    fn post(&mut self, post: &PostRef) -> Result<Option<Target>, Refusal> {
+        let known =
+            self.posts.iter().find(|(known, _)| known == post).map(|(_, found)| found.clone().map(Target::from));
+        self.or_fetch(known, Lookup::Post(post.clone()))
+    }
+
+    fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal> {
+        let known = self.records.iter().find(|known| known.collection == collection && known.key == key);
+        self.or_fetch(known.map(|known| known.value.clone()), Lookup::Record(collection, key))
+    }
+
+    fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal> {
+        Ok(self.or_fetch(self.own_posts.clone(), Lookup::OwnPosts)?.into_iter().take(limit).collect())
+    }
+
+    fn scheduled(&mut self) -> Result<Vec<UserId>, Refusal> {
+        self.or_fetch(self.scheduled.clone(), Lookup::Scheduled)
+    }
+}
