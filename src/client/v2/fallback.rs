@@ -61,6 +61,13 @@ pub(super) async fn perform(
 
 /// Changes a command to what has the same effect in an older cluster. Returns whether there is such a form.
 fn simplify(action: &mut Action) -> bool {
+    // Before cluster version 4 the default visibility is one of the preferences.
+    if let Action::UpdateProfile(update) = action
+        && let Some(visibility) = update.visibility.take_if(|visibility| !visibility.is_restricted())
+    {
+        update.preferences.push(format!(r#"{{"privacy":"{}"}}"#, visibility.name()));
+        return true;
+    }
     // Before cluster version 7 nobody can quote.
     let Action::Publish(draft) = action else { return false };
     draft.post.quote_policy.take_if(|policy| *policy == QuotePolicy::Nobody).is_some()

@@ -84,7 +84,8 @@ pub use crate::wire::client::Written;
 pub(crate) use crate::social::model::access;
 pub(crate) use crate::social::model::acme;
 pub(crate) use crate::social::model::admin::Role;
-pub(crate) use crate::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef};
+pub(crate) use crate::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+pub(crate) use crate::social::model::preferences::Preferences;
 pub(crate) use crate::social::model::record::{Stored, key_of, operator_id};
 pub(crate) use crate::social::model::site::{SitePictures, shortcode};
 

@@ -11,12 +11,13 @@ use crate::social::context::Source;
 use crate::social::model::admin::{Event, Role};
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::Collection;
-use crate::social::model::command::{Action, Draft, MediaChoice, PostRef};
+use crate::social::model::command::{Action, Command, Draft, MediaChoice, PostRef, ProfileUpdate};
 use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
 use crate::social::model::job::{Task, job_key};
 use crate::social::model::operation::Operation;
-use crate::social::model::post::NewPost;
+use crate::social::model::post::{NewPost, PostId, Visibility};
 use crate::social::model::record::{RecordKey, Value, operator_id, operator_key};
+use crate::social::tables::posts;
 use crate::social::tables::view::View;
 use crate::time::{Hlc, Wall};
 
@@ -175,4 +176,23 @@ fn a_job_finishes_a_deletion_that_its_client_has_only_begun() {
         assert_eq!(perform(&mut host, job_key(user(ANN)), id, Action::DeleteAccount).unwrap().outcome.deleted, deleted);
     }
     assert_eq!(value(&host, ANN, Collection::Suspend, &RecordKey::Account(user(ANN))), Value::On);
+}
+
+#[test]
+fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
+    use Visibility::{Direct, Private, Public};
+    for (legacy, set, requested, expected) in [
+        ("private", None, None, Some(Private)),
+        ("public", None, None, None),
+        ("unlisted", Some(Direct), None, Some(Direct)),
+        ("private", None, Some(Public), None),
+    ] {
+        let (mut host, preferences) = (club(), vec![format!(r#"{{"privacy":"{legacy}"}}"#)]);
+        let update = ProfileUpdate { visibility: set, preferences, ..ProfileUpdate::default() };
+        perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
+        let post = NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) };
+        perform(&mut host, key(ANN), "b", *Command::publish(post).0).unwrap();
+        let audience = posts::audience(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });
+        assert_eq!(audience.map(|audience| audience.visibility), expected);
+    }
 }

@@ -23,10 +23,11 @@ use crate::social::model::operation::Operation;
 pub(crate) fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Plan, Refusal> {
     let mut plan = Plan::new(id.clone());
     match action {
-        Action::Write(ops) => {
-            check_operations(ops)?;
-            ops.iter().for_each(|op| plan.push(op.clone(), Condition::UnlessDone));
-            posts::end_used_uploads(facts, &mut plan)?;
+        Action::Write(ops) => write(facts, &mut plan, ops)?,
+        Action::UpdateProfile(update) => {
+            check_count(update.preferences.len())?;
+            write(facts, &mut plan, &update.ops)?;
+            settings::update_profile(facts, &mut plan, update)?;
         }
         Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
         Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
@@ -53,6 +54,12 @@ pub(crate) fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Re
         Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
     }
     Ok(plan)
+}
+
+fn write(facts: &mut dyn Facts, plan: &mut Plan, ops: &[Operation]) -> Result<(), Refusal> {
+    check_operations(ops)?;
+    ops.iter().for_each(|op| plan.push(op.clone(), Condition::UnlessDone));
+    posts::end_used_uploads(facts, plan)
 }
 
 fn check_count(count: usize) -> Result<(), Refusal> {

@@ -5,11 +5,30 @@ use crate::error::Refusal;
 use crate::id::PostText;
 use crate::social::context::bad_request;
 use crate::social::model::collection::{Collection, PostingDefaults};
+use crate::social::model::command::ProfileUpdate;
 use crate::social::model::operation::Operation;
 use crate::social::model::post::Visibility;
+use crate::social::model::preferences::Preferences;
 use crate::social::model::query::Query;
 use crate::social::model::record::{RecordKey, Value};
 use crate::time::Hlc;
+
+pub(super) fn update_profile(facts: &mut dyn Facts, plan: &mut Plan, update: &ProfileUpdate) -> Result<(), Refusal> {
+    if let Some(locked) = update.locked {
+        let (before, after) =
+            (facts.record(Collection::Locked, RecordKey::Own)?, if locked { Value::On } else { Value::Off });
+        change(plan, &before, &after, Operation::set_own(Collection::Locked, after.clone()));
+    }
+    if let Some(visibility) = update.visibility {
+        change(plan, &default_visibility(facts)?, &visibility, Operation::set_default_visibility(visibility));
+    }
+    let invalid = |error| bad_request(format!("the preferences are invalid: {error}"));
+    let before = Preferences::parse(&text(facts, Collection::Preferences)?);
+    let after = update.preferences.iter().try_fold(before.clone(), |now, patch| now.patched(patch)).map_err(invalid)?;
+    change(plan, &before, &after, set_text(Collection::Preferences, serde_json::to_string(&after).map_err(invalid)?)?);
+    plan.outcome.query = Some(Query::Profile(None));
+    Ok(())
+}
 
 pub(super) fn mark_read(
     facts: &mut dyn Facts,
@@ -44,9 +63,7 @@ pub(super) fn legacy_visibility(facts: &mut dyn Facts) -> Result<Option<Visibili
     if stored_visibility(facts)?.is_some() {
         return Ok(None);
     }
-    let preferences: serde_json::Value =
-        serde_json::from_str(&text(facts, Collection::Preferences)?).unwrap_or_default();
-    Ok(preferences["privacy"].as_str().map(|name| name.parse().unwrap_or(Visibility::Private)))
+    Ok(Some(Preferences::parse(&text(facts, Collection::Preferences)?).visibility()))
 }
 
 fn stored_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {

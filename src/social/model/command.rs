@@ -7,7 +7,7 @@ use super::attachment::Attachment;
 use super::collection::Collection;
 use super::files::MediaId;
 use super::operation::Operation;
-use super::post::{NewPost, PostId, Revision};
+use super::post::{NewPost, PostId, Revision, Visibility};
 use super::query::{PostsQuery, Query, Scope, Timeline};
 use super::quote::QuotePolicy;
 use super::record::Value;
@@ -60,6 +60,26 @@ pub(crate) enum Action {
     /// Deletes the caller's account, or a batch of its posts if it has many.
     #[n(9)]
     DeleteAccount,
+    /// Changes the caller's profile, and returns it.
+    #[n(10)]
+    UpdateProfile(#[n(0)] ProfileUpdate),
+}
+
+/// The changes of a profile. Apps send every setting with each update, so only those that differ are stored.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct ProfileUpdate {
+    /// The writes of its texts and pictures.
+    #[n(0)]
+    pub(crate) ops: Vec<Operation>,
+    #[n(1)]
+    pub(crate) locked: Option<bool>,
+    /// The default visibility of posts.
+    #[n(2)]
+    pub(crate) visibility: Option<Visibility>,
+    /// JSON objects, each with preferences to replace.
+    #[n(3)]
+    pub(crate) preferences: Vec<String>,
 }
 
 /// A post as a user names it.
@@ -181,7 +201,7 @@ impl Action {
                 draft.parent.iter_mut().chain(&mut draft.quote).collect()
             }
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
-            Self::Write(_) | Self::Edit(..) | Self::Block(_) => Vec::new(),
+            Self::Write(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount => Vec::new(),
         }
     }
@@ -207,6 +227,9 @@ impl Action {
 
     /// See [`Operation::frees_space`].
     pub(crate) fn frees_space(&self) -> bool {
+        if let Self::UpdateProfile(ProfileUpdate { ops, locked: None, visibility: None, preferences }) = self {
+            return preferences.is_empty() && ops.iter().all(Operation::frees_space);
+        }
         matches!(self, Self::Write(ops) | Self::Moderate(_, ops) if ops.iter().all(Operation::frees_space))
             || matches!(self, Self::DeleteAccount | Self::Mark(.., Value::Off))
     }

@@ -23,6 +23,7 @@ pub(crate) mod payload;
 pub(crate) mod personal;
 pub(crate) mod poll;
 pub(crate) mod post;
+pub(crate) mod preferences;
 pub(crate) mod preview;
 pub(crate) mod query;
 pub(crate) mod quote;

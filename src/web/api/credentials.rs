@@ -7,12 +7,11 @@ use serde::Deserialize;
 
 use crate::client::text::graphemes;
 use crate::client::v2::QuotePolicy;
-use crate::client::v2::{Collection, Operation, Value, Visibility};
-use crate::client::{ClientError, ErrorCode, Refusal};
+use crate::client::v2::{Action, Collection, Operation, ProfileUpdate, QueryResponse, Value, Visibility};
 use crate::convert;
 use crate::media::Purpose;
-use crate::web::api::common::writes::{text_op, toggle};
-use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, default_visibility, own_account};
+use crate::web::api::common::writes::text_op;
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, own_account};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::{form, uploads};
 use crate::web::oauth::apps::{App, find_app};
@@ -108,85 +107,53 @@ struct SourceParams {
 async fn update(User(caller): User, request: Request) -> ApiResult {
     let names = [("avatar", Purpose::Avatar), ("header", Purpose::Header)];
     let (params, [avatar, header]) = form::read::<UpdateParams, 2>(&caller, request, names).await?;
-    // The cached profile may be stale, and only what differs is written.
-    let me = caller.client.profile(None).await?;
-    let before = Preferences::of(&me);
-    let mut now = preferences(&params, before.clone())?;
-    // Validate everything before the first write. Only the cluster validates a display name, so that is written first.
+    let preferences = vec![preferences(&params)?];
     let mut ops = Vec::new();
     for (Verbatim(text), collection) in
         [(&params.display_name, Collection::DisplayName), (&params.note, Collection::About)]
     {
         ops.extend(text.as_ref().map(|text| text_op(collection, &convert::plain(text))).transpose()?);
     }
-    // Apps send every setting with each update. Unchanged ones are skipped, so that this works during an upgrade too.
-    let lock = params.locked.filter(|locked| *locked != me.locked);
-    ops.extend(lock.map(|locked| Operation::set_own(Collection::Locked, if locked { Value::On } else { Value::Off })));
-    preferences_op(&now)?;
     let mut pictures = Vec::new();
     for (file, collection) in [(avatar, Collection::Avatar), (header, Collection::Header)] {
         if let Some(file) = file {
             pictures.push((collection, file.process(&caller).await?));
         }
     }
-    for op in ops {
-        toggle(&caller.client, op).await?;
-    }
     for (collection, picture) in pictures {
         let picture = picture.store(&caller, uploads::new_id()?).await?;
-        uploads::save(&caller, &picture).await?;
-        let written = toggle(&caller.client, Operation::set_own(collection, Value::of(&picture))).await;
-        uploads::release(&caller, vec![picture.files.id]).await;
-        written?;
+        ops.push(Operation::set(Collection::Upload, picture.files.id.key(), Value::of(&picture)));
+        ops.push(Operation::set_own(collection, Value::of(&picture)));
     }
-    if let Some(visibility) = params.source.privacy.filter(|wanted| *wanted != default_visibility(&me)) {
-        set_default_visibility(&caller, visibility, &mut now).await?;
-    }
-    if now != before {
-        toggle(&caller.client, preferences_op(&now)?).await?;
-    }
-    caller.gateway.forget(&me.name);
-    own(&caller).await
+    apply(&caller, ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences }).await
 }
 
 /// Restores the generated avatar, or the default header.
 async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult {
-    toggle(&caller.client, Operation::set_own(collection, Value::Off)).await?;
+    apply(&caller, ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() })
+        .await
+}
+
+/// Updates the profile, and responds with the account.
+async fn apply(caller: &Caller, update: ProfileUpdate) -> ApiResult {
+    let outcome = caller.client.perform(Action::UpdateProfile(update)).await?;
     caller.gateway.forget(&caller.me()?.name);
-    own(&caller).await
+    let take =
+        |response| if let QueryResponse::Profiles { mut profiles, .. } = response { profiles.pop() } else { None };
+    json(&own_account(&caller.client.result_of(outcome, take).await?, &caller.base, &*caller.gateway.site().await))
 }
 
-/// Stores the default visibility in the cluster. While older processes remain, it goes into `preferences` instead.
-async fn set_default_visibility(
-    caller: &Caller,
-    visibility: Visibility,
-    preferences: &mut Preferences,
-) -> ApiResult<()> {
-    match caller.client.write(Operation::set_default_visibility(visibility)).await {
-        Err(ClientError::Refused(Refusal { code: ErrorCode::NeedsUpgrade, .. })) if !visibility.is_restricted() => {
-            visibility.name().clone_into(&mut preferences.privacy);
-        }
-        written => drop(written?),
-    }
-    Ok(())
-}
-
-/// Checks that the preferences fit into their record, and returns the write that stores them.
-fn preferences_op(preferences: &Preferences) -> ApiResult<Operation> {
-    text_op(Collection::Preferences, &serde_json::to_string(preferences).map_err(ApiError::internal)?)
-}
-
-/// The preferences after an update.
-fn preferences(params: &UpdateParams, before: Preferences) -> ApiResult<Preferences> {
-    Ok(Preferences {
-        bot: params.bot.unwrap_or(before.bot),
-        discoverable: params.discoverable.unwrap_or(before.discoverable),
-        privacy: before.privacy,
-        quote_policy: params.source.quote_policy.or(before.quote_policy),
-        sensitive: params.source.sensitive.unwrap_or(before.sensitive),
-        language: params.source.language.clone().or(before.language),
-        fields: params.fields_attributes.0.as_deref().map_or(Ok(before.fields), fields)?,
-    })
+/// The preferences that an update replaces, as JSON.
+fn preferences(params: &UpdateParams) -> ApiResult<String> {
+    let patch = serde_json::json!({
+        "bot": params.bot,
+        "discoverable": params.discoverable,
+        "quote_policy": params.source.quote_policy,
+        "sensitive": params.source.sensitive,
+        "language": params.source.language,
+        "fields": params.fields_attributes.0.as_deref().map(fields).transpose()?,
+    });
+    Ok(patch.to_string())
 }
 
 /// Validates profile fields, and drops the empty ones.

@@ -5,7 +5,8 @@ use axum::http::Uri;
 use axum::routing::{get, post, put};
 use serde::Deserialize;
 
-use crate::client::v2::{Collection, Operation, PostId, PostView, QuotePolicy, Timeline, Value, Visibility};
+use crate::client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
+use crate::web::api::common::commands::post_ref;
 use crate::web::api::common::paging::PageParams;
 use crate::web::api::common::posts::{at, find, status_response, timeline_response};
 use crate::web::api::common::writes::toggle;
@@ -35,31 +36,20 @@ pub(super) struct QuoteParams {
 
 impl QuoteParams {
     /// The post to quote.
-    pub(super) async fn quoted(&self, caller: &Caller) -> ApiResult<Option<PostId>> {
-        let Some(id) = self.quoted_status_id.as_ref().or(self.quote_id.as_ref()) else { return Ok(None) };
-        Ok(Some(find(&caller.client, id).await?.post_id()))
+    pub(super) fn quoted(&self) -> ApiResult<Option<PostRef>> {
+        self.quoted_status_id.as_deref().or(self.quote_id.as_deref()).map(post_ref).transpose()
     }
 
     /// The policy to store with a new post. Apps send one with every post, so it is omitted where it restricts nothing.
-    pub(super) fn policy(&self, caller: &Caller, visibility: Option<Visibility>) -> ApiResult<Option<QuotePolicy>> {
-        let usual = Preferences::of(caller.me()?).quote_policy.unwrap_or_default();
-        let is_open = |policy: &QuotePolicy| [*policy, usual] == [QuotePolicy::Public; 2];
-        let is_restricted = visibility.is_some_and(Visibility::is_restricted);
-        Ok(self.quote_approval_policy.filter(|policy| !is_restricted && !is_open(policy)))
+    pub(super) fn policy(&self, preferences: &Preferences) -> Option<QuotePolicy> {
+        let usual = preferences.quote_policy.unwrap_or_default();
+        self.quote_approval_policy.filter(|policy| [*policy, usual] != [QuotePolicy::Public; 2])
     }
 
-    /// Applies the requested policy to an existing post. Nobody else can quote a restricted one, whatever its policy.
-    pub(super) async fn apply(&self, caller: &Caller, post: &PostView) -> ApiResult<()> {
+    /// The new policy of an existing post, if it changes. Nobody else can quote a restricted one, whatever its policy.
+    pub(super) fn changed_policy(&self, post: &PostView) -> Option<QuotePolicy> {
         let current = post.details.quote_policy.unwrap_or(QuotePolicy::Nobody);
-        let wanted =
-            self.quote_approval_policy.filter(|wanted| *wanted != current && !post.visibility().is_restricted());
-        if let Some(wanted) = wanted {
-            caller
-                .client
-                .write(Operation::set_post(Collection::QuotePolicy, post.post_id(), Value::of(&wanted)))
-                .await?;
-        }
-        Ok(())
+        self.quote_approval_policy.filter(|wanted| *wanted != current && !post.visibility().is_restricted())
     }
 }
 
@@ -77,7 +67,9 @@ async fn updated(caller: &Caller, post: &PostView) -> ApiResult {
 async fn change_policy(User(caller): User, Path(id): Path<String>, Params(params): Params<QuoteParams>) -> ApiResult {
     let post = own(&caller, &id).await?;
     params.quote_approval_policy.ok_or_else(|| ApiError::unprocessable("quote_approval_policy is missing"))?;
-    params.apply(&caller, &post).await?;
+    if let Some(policy) = params.changed_policy(&post) {
+        caller.client.write(Operation::set_post(Collection::QuotePolicy, post.post_id(), Value::of(&policy))).await?;
+    }
     updated(&caller, &post).await
 }
 

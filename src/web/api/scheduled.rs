@@ -6,10 +6,10 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::client::PageOf;
 use crate::client::v2::{
-    Attachment, Collection, NewPost, Operation, PostView, Query, QueryResponse, RecordKey, Timeline, Value, key_of,
+    Attachment, Collection, Operation, PostView, Query, QueryResponse, RecordKey, Timeline, Value, key_of,
 };
-use crate::client::{ClientError, ErrorCode, PageOf};
 use crate::id::{RequestId, UserId};
 use crate::jobs::ScheduledPost;
 use crate::time::{Hlc, Wall};
@@ -19,7 +19,6 @@ use crate::web::entities::attachment::attachment;
 use crate::web::entities::dates::time;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
-use crate::web::media::uploads;
 use crate::web::params::Params;
 use crate::web::response::{empty_object, json};
 use crate::web::server::caller::{Caller, User};
@@ -127,49 +126,6 @@ pub(super) async fn created_by(caller: &Caller, request: &RequestId) -> ApiResul
     let found = all(caller).await?.into_iter().find(|one| one.key == key_of(request.as_str()));
     let gone = "The post with this Idempotency-Key was already published or cancelled. Use a new key";
     json(&entity(caller, &found.ok_or_else(|| ApiError::unprocessable(gone))?).await?)
-}
-
-/// Schedules a post. `parent` is the post that it replies to.
-pub(super) async fn create(
-    caller: &Caller,
-    request: RequestId,
-    at: Wall,
-    (mut post, parent): (NewPost, Option<PostView>),
-) -> ApiResult {
-    // A later change of the default must not widen the audience. A restricted parent limits it by itself.
-    let (default, inherited) = (default_visibility(caller.me()?), parent.as_ref().map(PostView::visibility));
-    if !inherited.is_some_and(|inherited| inherited.is_restricted() && inherited >= default) {
-        post.visibility = post.visibility.or(Some(default).max(inherited));
-    }
-    let attachments = post.attachments.take().unwrap_or_default();
-    if attachments.iter().any(|one| one.kind() == "unknown" || (attachments.len() > 1 && one.kind() != "image")) {
-        return Err(ApiError::invalid("Attach either pictures or one video or audio file, once they are processed"));
-    }
-    let media: Vec<_> = attachments.iter().map(|one| one.files.id).collect();
-    let (key, value) = (key_of(request.as_str()), ScheduledPost { at, post, media, created: None, failure: None });
-    // The record comes first, so that no file is held without it.
-    let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::of(&value));
-    let created = match caller.client.write(op).id(request.clone()).await {
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => {
-            return Err(ApiError::unprocessable("This Idempotency-Key was already used for a different post"));
-        }
-        written => written?.accepted.hlc,
-    };
-    // A retry finds the post moved, cancelled or published.
-    if !all(caller).await?.iter().any(|one| one.key == key && one.value == value) {
-        return created_by(caller, &request).await;
-    }
-    for one in &attachments {
-        let op = Operation::set(Collection::ScheduledMedia, one.files.id.key(), Value::of(one));
-        if let Err(error) = caller.client.write(op).await {
-            if matches!(&error, ClientError::Refused(error) if error.code == ErrorCode::BadRequest) {
-                caller.client.remove_scheduled(key, &value).await?;
-            }
-            return Err(error.into());
-        }
-    }
-    uploads::release(caller, value.media.clone()).await;
-    json(&entity(caller, &Stored { key, created, value }).await?)
 }
 
 async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {

@@ -7,19 +7,19 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::client::text::{compose, shorten_local_mentions};
-use crate::client::v2::QuotePolicy;
 use crate::client::v2::{
-    Attachment, Change, Client, Collection, NewPost, Operation, PostRef, PostView, Profile, Revision, Timeline, Value,
+    Action, Change, Client, Collection, Draft, NewPost, Operation, PostRef, PostView, Revision, Timeline, Value,
     Visibility, if_upgraded,
 };
-use crate::client::{ClientError, ErrorCode, PageOf, PostId, Presentation, Refusal};
+use crate::client::{PageOf, PostId, Presentation};
 use crate::id::{PostText, RequestId};
-use crate::web::api::common::attachments::{AttachmentParams, added};
+use crate::web::api::common::attachments::AttachmentParams;
+use crate::web::api::common::commands::{perform, perform_as, post_ref, returned_post};
 use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
 use crate::web::api::polls::PollParams;
 use crate::web::api::quotes::QuoteParams;
 use crate::web::api::scheduled::{self, ScheduleParams};
-use crate::web::entities::account::{Preferences, default_visibility};
+use crate::web::entities::account::Preferences;
 use crate::web::entities::status;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
@@ -114,16 +114,6 @@ impl StatusParams {
         Ok((presentation != Presentation::default()).then(|| Box::new(presentation)))
     }
 
-    /// The visibility to request for a new post. `None` leaves it to the cluster, which knows the current default.
-    fn new_visibility(&self, me: &Profile, parent: Option<&PostView>) -> Option<Visibility> {
-        // The cluster does not know a default that is stored only in the preferences.
-        let stored = Some(default_visibility(me))
-            .filter(|stored| me.default_visibility.is_none() && *stored != Visibility::Public);
-        // A restricted parent that is at least as narrow overrides it, and the cluster then adds the parent's participants.
-        let inherited = parent.map(PostView::visibility).filter(|visibility| visibility.is_restricted());
-        self.visibility.or(stored.filter(|stored| Some(*stored) > inherited))
-    }
-
     /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
     fn edited_visibility(&self, before: Visibility) -> ApiResult<Visibility> {
         let after = self.visibility.unwrap_or(before);
@@ -134,14 +124,14 @@ impl StatusParams {
     }
 
     /// The validated text and content warning.
-    fn text(&self, caller: &Caller, attachments: &[Attachment]) -> ApiResult<(PostText, Option<PostText>)> {
+    fn text(&self, caller: &Caller, attachments: usize) -> ApiResult<(PostText, Option<PostText>)> {
         let [text, warning] =
             [&self.status, &self.spoiler_text].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
         // Shortening a much longer text would only waste time.
         let is_local = |host: &str| caller.gateway.base_of_host(host).is_some();
         let text =
             if text.len() <= 2 * limits::TEXT_BYTES_MAX { shorten_local_mentions(&text, is_local) } else { text };
-        compose(&text, &warning, attachments.len()).map_err(ApiError::invalid)
+        compose(&text, &warning, attachments).map_err(ApiError::invalid)
     }
 }
 
@@ -153,83 +143,39 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
     id.unwrap_or_else(|| client.new_request_id())
 }
 
-/// Responds with the post that the user created with this request.
-async fn created_by(caller: &Caller, request: RequestId) -> ApiResult {
-    // Look it up by its id, because its timestamp changes if a host that crashed had accepted the request too.
-    let id = PostRef::Permanent(PostId { author: caller.me()?.user, request });
-    status_response(caller, &lookup(&caller.client, &id).await?.ok_or_else(ApiError::not_found)?).await
-}
-
-/// Writes a new post. Before cluster version 7 nobody can quote, so a post that forbids it is written without its policy.
-async fn publish(client: &Client, post: NewPost, request: &RequestId) -> Result<(), ClientError> {
-    let write = |post| client.write(Operation::Post(post)).id(request.clone());
-    let plain =
-        (post.quote_policy == Some(QuotePolicy::Nobody)).then(|| NewPost { quote_policy: None, ..post.clone() });
-    match (write(post).await, plain) {
-        (Err(ClientError::Refused(error)), Some(plain)) if error.code.may_need_upgrade() => {
-            write(plain).await.map(drop)
-        }
-        (written, _) => written.map(drop),
-    }
-}
-
 async fn create(
     User(caller): User,
     headers: HeaderMap,
     Params(((params, media, poll, quote), schedule)): Params<(AllParams, ScheduleParams)>,
 ) -> ApiResult {
     let (me, later) = (caller.me()?, schedule.time(&caller)?);
-    let request = request_id(&caller.client, &headers);
-    let parent = match &params.in_reply_to_id {
-        Some(id) => match find(&caller.client, id).await {
-            Ok(post) => Some(post),
-            // The parent may have existed when an earlier attempt was stored, whose response was lost.
-            Err(error) => return created_by(&caller, request).await.map_err(|_| error),
-        },
-        None => None,
-    };
-    let attachments = match media.resolve(&caller, &[]).await {
-        Ok(attachments) => attachments,
-        // An earlier attempt may have used the uploads.
-        Err(error) if later.is_some() => return scheduled::created_by(&caller, &request).await.map_err(|_| error),
-        Err(error) => return created_by(&caller, request).await.map_err(|_| error),
-    };
-    let quoted = match quote.quoted(&caller).await {
-        Ok(quoted) => quoted,
-        Err(error) => return created_by(&caller, request).await.map_err(|_| error),
-    };
-    let ((text, warning), visibility) =
-        (params.text(&caller, &attachments)?, params.new_visibility(me, parent.as_ref()));
-    let used = added(&attachments, &[]);
+    let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
+    let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
+    let (text, warning) = params.text(&caller, media.len())?;
     let post = NewPost {
-        reply_to: parent.as_ref().map(PostView::post_id),
-        presentation: params.presentation(warning, visibility, Preferences::of(me).presentation())?,
-        visibility,
-        attachments: Some(attachments).filter(|attachments| !attachments.is_empty()),
+        presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
+        visibility: params.visibility,
         poll: poll.for_new()?,
-        quote: quoted,
-        quote_policy: quote.policy(&caller, visibility)?,
+        quote_policy: quote.policy(&preferences),
         ..NewPost::new(text)
     };
+    let draft = Draft { post, parent, quote: quoted, media };
     if let Some(at) = later {
-        return scheduled::create(&caller, request, at, (post, parent)).await;
+        perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
+        return scheduled::created_by(&caller, &request).await;
     }
-    let written = publish(&caller.client, post, &request).await;
-    if let Err(ClientError::Refused(Refusal { code: ErrorCode::IdReused, .. })) = &written {
-        let message = "This Idempotency-Key was already used for a different post. Use a new key for each post";
-        return Err(ApiError::unprocessable(message));
-    }
-    if let Err(full @ ClientError::Refused(Refusal { code: ErrorCode::DiskFull, .. })) = written {
+    let post = match perform_as(&caller, &request, Action::Publish(draft)).await {
         // A host with a full disk rejects the write without checking for an earlier attempt.
-        return created_by(&caller, request).await.map_err(|_| full.into());
-    }
-    written?;
-    uploads::release(&caller, used).await;
+        Err(full) if full.is_disk_full() => {
+            let earlier = lookup(&caller.client, &PostRef::Permanent(PostId { author: me.user, request })).await;
+            earlier.ok().flatten().ok_or(full)
+        }
+        outcome => returned_post(&caller, outcome?).await,
+    };
     let gone = "The post with this Idempotency-Key was already published, and has since been deleted. \
                 Use a new key to post it again";
-    created_by(&caller, request)
-        .await
-        .map_err(|error| if error.is_not_found() { ApiError::unprocessable(gone) } else { error })
+    let post = post.map_err(|error| if error.is_not_found() { ApiError::unprocessable(gone) } else { error })?;
+    status_response(&caller, &post).await
 }
 
 async fn edit(
@@ -240,21 +186,16 @@ async fn edit(
     let shown = find(&caller.client, &id).await?;
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
-    let attachments = media.resolve(&caller, shown.attachments()).await?;
-    let ((text, warning), used) = (params.text(&caller, &attachments)?, added(&attachments, shown.attachments()));
-    // An edit of a post without attachments must work in a cluster that is being upgraded.
-    let attachments = Some(attachments).filter(|now| !now.is_empty() || !shown.attachments().is_empty());
+    let media = media.choices()?;
+    let (text, warning) = params.text(&caller, media.len())?;
     let before = shown.details.presentation.as_deref().cloned().unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
     let poll = poll.for_edit(&shown)?;
-    let revision =
-        Revision { post, change: Change { text: Some(text), presentation, attachments, poll, ..Change::default() } };
-    caller.client.write(Operation::Revision(revision)).await?;
-    uploads::release(&caller, used).await;
-    quote.apply(&caller, &shown).await?;
-    read(caller, Path(id)).await
+    let revision = Revision { post, change: Change { text: Some(text), presentation, poll, ..Change::default() } };
+    let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
+    status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 
 #[derive(Deserialize)]
@@ -290,10 +231,8 @@ async fn delete(User(caller): User, Path(id): Path<String>, Params(params): Para
 
 /// Deletes a post. The attachments that are kept get their new ids, because the app's editor loads their URLs.
 async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
-    // Their gateway may have died before it ended them, and they would be served again.
-    uploads::release(caller, added(post.attachments(), &[])).await;
     if params.delete_media != Some(true) && !post.attachments().is_empty() {
-        let written = caller.client.write(Operation::redraft(post.post_id(), uploads::new_id()?)).await;
+        let written = caller.client.write_all(vec![Operation::redraft(post.post_id(), uploads::new_id()?)]).await;
         // A cluster before version 9 cannot keep them. That is an error only if the app asked for it.
         let written = if params.delete_media.is_none() { if_upgraded(written)? } else { Some(written?) };
         if written.is_some() {
@@ -305,7 +244,7 @@ async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams
             return Ok(());
         }
     }
-    caller.client.write(Operation::delete(post.post_id())).await?;
+    caller.client.write_all(vec![Operation::delete(post.post_id())]).await?;
     Ok(())
 }
 
@@ -315,22 +254,4 @@ async fn removed(client: &Client, id: &str) -> ApiResult<Option<PostView>> {
     let posts = client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
     let is_named = |post: &PostView| Some(post.details.created) == ids::timestamp(id) || post.post_id().slug() == id;
     Ok(posts.into_iter().find(is_named))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_default_that_only_the_preferences_hold_is_sent_with_the_post() {
-        let stored =
-            |privacy: &str| Profile { preferences: json!({"privacy": privacy}).to_string(), ..Profile::default() };
-        let unset = StatusParams::default();
-        assert_eq!(unset.new_visibility(&stored("private"), None), Some(Visibility::Private));
-        assert_eq!(unset.new_visibility(&stored("public"), None), None);
-        let replaced = Profile { default_visibility: Some(Visibility::Direct), ..stored("unlisted") };
-        assert_eq!(unset.new_visibility(&replaced, None), None);
-        let public = StatusParams { visibility: Some(Visibility::Public), ..unset };
-        assert_eq!(public.new_visibility(&stored("private"), None), Some(Visibility::Public));
-    }
 }

@@ -3,15 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::Presentation;
 use crate::client::text::Syntax;
-use crate::client::v2::QuotePolicy;
+pub(crate) use crate::client::v2::Preferences;
 use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
-use crate::convert;
 use crate::id::UserId;
 use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment::{original_url, preview_url};
@@ -25,56 +22,6 @@ use crate::web::ids;
 pub(crate) const FIELDS_MAX: usize = 4;
 /// The most characters in a field's name or value, chosen so that all fields fit into the stored preferences.
 pub(crate) const FIELD_CHARS_MAX: usize = 100;
-
-/// The account settings that only apps use. The cluster stores them as opaque JSON.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
-pub(crate) struct Preferences {
-    pub(crate) bot: bool,
-    pub(crate) discoverable: bool,
-    /// The default visibility of the user's posts, as stored before cluster version 4. See [`default_visibility`].
-    pub(crate) privacy: String,
-    pub(crate) sensitive: bool,
-    pub(crate) language: Option<String>,
-    /// Who may quote the posts that have no policy of their own. The cluster reads this key too.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) quote_policy: Option<QuotePolicy>,
-    /// The name-value fields shown on the profile.
-    pub(crate) fields: Vec<(String, String)>,
-}
-
-impl Default for Preferences {
-    fn default() -> Self {
-        Self {
-            bot: false,
-            discoverable: true,
-            privacy: "public".to_owned(),
-            sensitive: false,
-            language: None,
-            quote_policy: None,
-            fields: Vec::new(),
-        }
-    }
-}
-
-impl Preferences {
-    /// Parses the preferences of a profile.
-    pub(crate) fn of(profile: &Profile) -> Self {
-        let mut read: Self = serde_json::from_str(&profile.preferences).unwrap_or_default();
-        // JSON escapes hide control characters from the cluster's validation, and terminal apps would execute them.
-        for text in read.fields.iter_mut().flat_map(|(name, value)| [name, value]) {
-            *text = convert::plain(text);
-        }
-        read
-    }
-
-    /// The default presentation of the user's posts, apart from their visibility.
-    pub(crate) fn presentation(&self) -> Presentation {
-        let language = self.language.as_ref().and_then(|language| language.parse().ok());
-        Presentation { sensitive: self.sensitive, language, ..Presentation::default() }
-    }
-}
 
 /// A profile with its entity serialized once, because every status of the user embeds it.
 #[derive(Debug)]
@@ -117,9 +64,7 @@ pub(super) fn permanent_url(user: UserId, base: &str) -> String {
 /// The visibility of the user's posts if an app names none. Until the user sets it in the cluster, the older value in
 /// the preferences applies.
 pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
-    profile
-        .default_visibility
-        .unwrap_or_else(|| Preferences::of(profile).privacy.parse().unwrap_or(Visibility::Private))
+    profile.default_visibility.unwrap_or_else(|| Preferences::of(profile).visibility())
 }
 
 /// The `Account` entity.

@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 
 use crate::client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Operation, Value};
 use crate::client::{ErrorCode, random_bytes};
+use crate::error::Reason;
 use crate::files::FileError;
 use crate::limits;
 use crate::media::{Finished, MediaError, Rendition};
@@ -99,8 +100,9 @@ async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
         return caller.gateway.upload_slots.store(caller.me()?.user, bytes);
     }
     Err(ApiError::unprocessable(format!(
-        "This file would exceed your storage quota: you use {} of {} MB. Delete some posts with attachments. \
+        "{}: you use {} of {} MB. Delete some posts with attachments. \
          An app may keep their files for another day",
+        Reason::StorageQuota.text(),
         used / 1_000_000,
         quota / 1_000_000
     )))
@@ -121,14 +123,5 @@ pub(crate) async fn find(caller: &Caller, id: MediaId) -> ApiResult<Option<Attac
             found => return Ok(found),
         }
         pause *= 2;
-    }
-}
-
-/// Ends the records of uploads that a post or a profile holds now, so that deleting that removes the files at once.
-pub(crate) async fn release(caller: &Caller, ids: Vec<MediaId>) {
-    for result in futures_util::future::join_all(ids.into_iter().map(|id| caller.client.end_upload(id))).await {
-        if let Err(error) = result {
-            tracing::debug!(%error, "an upload stays until it expires");
-        }
     }
 }

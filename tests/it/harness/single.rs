@@ -53,7 +53,12 @@ impl Single {
 
     /// Starts it, and waits until it is healthy.
     pub(crate) async fn start(&mut self) {
-        let home = ["env".to_owned(), format!("HOME={}", self.path("home").display())];
+        self.start_with(&[]).await;
+    }
+
+    /// [`Self::start`] with more environment variables, each as `NAME=VALUE`.
+    pub(crate) async fn start_with(&mut self, variables: &[String]) {
+        let home = [&["env".to_owned(), format!("HOME={}", self.path("home").display())], variables].concat();
         let up = Up::start(&home, &self.path("topology.toml"), &[], self.path("up.log"));
         up.wait_ready(PATIENCE);
         self.up = Some(up);

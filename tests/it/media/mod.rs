@@ -1,6 +1,7 @@
 //! Uploads through the API and the command line: what is stored, what is rejected, and who can fetch it.
 
 mod bucket;
+mod calls;
 mod converted;
 mod deleted;
 mod durability;

@@ -2,11 +2,10 @@
 
 use serde::Deserialize;
 
-use crate::client::v2::{Attachment, MediaId};
+use crate::client::v2::{Attachment, Focus, MediaChoice, MediaId};
+use crate::error::Reason;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::media::uploads;
 use crate::web::params::{Records, Verbatim};
-use crate::web::server::caller::Caller;
 use crate::{convert, limits};
 
 /// The alt text and the focus of one attachment. What is missing stays, and what is empty is cleared.
@@ -19,18 +18,24 @@ pub(crate) struct Details {
 
 impl Details {
     pub(crate) fn apply(&self, attachment: &mut Attachment) -> ApiResult<()> {
+        self.choice(attachment.files.id)?.apply(attachment);
+        attachment.check().map_err(ApiError::invalid)
+    }
+
+    fn choice(&self, id: MediaId) -> ApiResult<MediaChoice> {
+        let mut choice = MediaChoice { id, description: None, focus: None };
         if let Some(text) = &self.description.0 {
             let (text, max) = (convert::plain(text.trim()), limits::DESCRIPTION_CHARS_MAX);
             if text.chars().count() > max {
                 return Err(ApiError::invalid(format!("A description can have at most {max} characters")));
             }
-            attachment.description = Some(text).filter(|text| !text.is_empty());
+            choice.description = Some(text);
         }
         if let Some(text) = &self.focus.0 {
             let invalid = || ApiError::invalid("The focus must be two numbers from -1 to 1, such as -0.5,0.25");
-            attachment.focus = (!text.is_empty()).then(|| focus(text).ok_or_else(invalid)).transpose()?;
+            choice.focus = Some(Focus((!text.is_empty()).then(|| focus(text).ok_or_else(invalid)).transpose()?));
         }
-        attachment.check().map_err(ApiError::invalid)
+        Ok(choice)
     }
 }
 
@@ -62,25 +67,15 @@ pub(crate) struct AttachmentParams {
 }
 
 impl AttachmentParams {
-    /// The attachments in the requested order. Each is one of those that the post has now, or an upload of the caller.
-    pub(crate) async fn resolve(&self, caller: &Caller, current: &[Attachment]) -> ApiResult<Vec<Attachment>> {
+    /// The attachments in the requested order.
+    pub(crate) fn choices(&self) -> ApiResult<Vec<MediaChoice>> {
         let ids: Vec<&String> = self.media_ids.iter().filter(|id| !id.is_empty()).collect();
         if ids.len() > limits::POST_ATTACHMENTS_MAX {
             let max = limits::POST_ATTACHMENTS_MAX;
             return Err(ApiError::invalid(format!("A post can have at most {max} attachments")));
         }
-        let unknown = || ApiError::invalid("An attachment has expired or is already in a post. Upload the file again");
-        let mut attachments = Vec::new();
-        for text in ids {
-            let id: MediaId = text.parse().map_err(|_| unknown())?;
-            let mut attachment = match current.iter().find(|attachment| attachment.files.id == id) {
-                Some(attachment) => attachment.clone(),
-                None => uploads::find(caller, id).await?.ok_or_else(unknown)?,
-            };
-            self.details(text)?.apply(&mut attachment)?;
-            attachments.push(attachment);
-        }
-        Ok(attachments)
+        let unknown = |_| ApiError::invalid(Reason::UnknownUpload.text());
+        ids.into_iter().map(|id| self.details(id)?.choice(id.parse().map_err(unknown)?)).collect()
     }
 
     fn details(&self, id: &str) -> ApiResult<Details> {
@@ -93,10 +88,4 @@ impl AttachmentParams {
         };
         Ok(Details { description: value(&record.description)?, focus: value(&record.focus)? })
     }
-}
-
-/// The ids of the attachments that are not among the `earlier` ones.
-pub(crate) fn added(attachments: &[Attachment], earlier: &[Attachment]) -> Vec<MediaId> {
-    let ids = attachments.iter().map(|attachment| attachment.files.id);
-    ids.filter(|id| earlier.iter().all(|attachment| attachment.files.id != *id)).collect()
 }

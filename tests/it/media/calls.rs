@@ -1,0 +1,93 @@
+//! A user's request is one call and one transaction. An older primary gives the same results in several calls.
+
+use serde_json::{Value, json};
+
+use super::{samples, send_form, upload};
+use crate::harness::App;
+use crate::harness::app::text;
+use crate::harness::single::Single;
+
+const STATUSES: &str = "/api/v1/statuses";
+const PROFILE: &str = "/api/v1/accounts/update_credentials";
+
+/// The calls that the gateway has sent for users, apart from the lookups of tokens and accounts, which it caches.
+fn calls(site: &Single) -> usize {
+    let log = std::fs::read_to_string(site.path("up.log")).unwrap();
+    log.matches("for_user=true").count() - log.matches("cache miss").count()
+}
+
+/// Sends a post, a reply with pictures, a vote and a profile update. Returns their author, and the calls that each took.
+async fn exercise(site: &mut Single, wire: u16) -> (App, Vec<usize>) {
+    site.start_with(&["GAGGLE_LOG=warn,gaggle=trace".to_owned(), format!("GAGGLE_WIRE={wire}")]).await;
+    let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![site.gateway()], name));
+    let mut counts = Vec::new();
+    let mut send = |app: &App, method, path: &str, key, body: Value| {
+        let before = calls(site);
+        let response = app.call(method, path, key, &body);
+        counts.push(calls(site) - before);
+        response
+    };
+    let poll = json!({"status": "Tea?", "poll": {"options": ["yes", "no"], "expires_in": 600}});
+    let parent = send(&bob, "POST", STATUSES, "", poll);
+
+    let media = [(); 4].map(|()| upload(&ann, &samples::jpeg((16, 16), 1, None))["id"].clone());
+    let body = json!({"status": "Look", "in_reply_to_id": parent["id"], "media_ids": media});
+    let reply = send(&ann, "POST", STATUSES, "reply", body.clone());
+    assert_eq!([&reply["in_reply_to_id"], &reply["media_attachments"][3]["id"]], [&parent["id"], &media[3]]);
+    assert_eq!(send(&ann, "POST", STATUSES, "reply", body.clone())["id"], reply["id"]);
+    assert_eq!(ann.ask("POST", STATUSES, &body.to_string()).0, 422, "the uploads are used");
+
+    let votes = format!("/api/v1/polls/{}/votes", text(&parent["poll"]["id"]));
+    assert_eq!(send(&ann, "POST", &votes, "", json!({"choices": [1]}))["options"][1]["votes_count"], 1);
+
+    let form =
+        json!({"display_name": "Ann", "note": "Hi", "locked": true, "bot": true, "source": {"privacy": "private"}});
+    let me = send(&ann, "PATCH", PROFILE, "", form);
+    assert_eq!(
+        json!([me["display_name"], me["locked"], me["bot"], me["source"]["privacy"]]),
+        json!(["Ann", true, true, "private"])
+    );
+    (ann, counts)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_takes_one_call_and_a_rejected_one_changes_nothing() {
+    let mut site = Single::prepare();
+    let (ann, counts) = exercise(&mut site, gaggle::wire::VERSION).await;
+    assert_eq!(counts, [1; 5]);
+
+    let media = upload(&ann, &samples::photo())["id"].clone();
+    let poll = json!({"status": "Mine", "poll": {"options": ["a", "b"], "expires_in": 600}});
+    let own = ann.call("POST", STATUSES, "", &poll);
+    let before = site.gaggle(&["export"], b"").await.out;
+    assert!(before.contains("Mine"), "{before}");
+    let tags = Vec::from_iter((0..99).map(|number| format!("#t{number}"))).join(" ");
+    for (path, body) in [
+        (STATUSES, json!({"status": tags})),
+        (STATUSES, json!({"status": tags, "in_reply_to_id": own["id"], "media_ids": [media]})),
+        (&format!("/api/v1/polls/{}/votes", text(&own["poll"]["id"])), json!({"choices": [0]})),
+    ] {
+        assert_eq!(ann.ask("POST", path, &body.to_string()).0, 422, "{body}");
+    }
+    let form = [("note", "New"), ("locked", "false"), ("display_name", "@bob")];
+    assert_eq!(send_form(&ann, "PATCH", PROFILE, &[("avatar", &samples::photo())], &form).0, 422);
+    // Only the second step of this one is invalid.
+    let bob = text(&ann.get("/api/v1/accounts/lookup?acct=bob")["id"]);
+    let options = json!({"languages": vec!["en"; 1_500]}).to_string();
+    let (status, error) = ann.ask("POST", &format!("/api/v1/accounts/{bob}/follow"), &options);
+    assert_eq!(status, 422, "{error}");
+    assert_eq!(site.gaggle(&["export"], b"").await.out, before);
+    ann.call("POST", STATUSES, "", &json!({"status": "The upload is still there", "media_ids": [media]}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_older_primary_gets_the_steps_one_by_one() {
+    let mut site = Single::prepare();
+    let (_, counts) = exercise(&mut site, 8).await;
+    assert!(counts.iter().all(|count| *count > 1), "{counts:?}");
+    for command in ["login cat", "post hello", "follow bob", "block bob", "suspend bob", "profile --delete cat"] {
+        let ended = site.gaggle(&Vec::from_iter(command.split(' ')), b"").await;
+        assert_eq!(ended.status, Some(0), "{command}: {ended:?}");
+        assert!(!command.contains("--delete") || ended.out.contains("and 1 post"), "{ended:?}");
+    }
+}
