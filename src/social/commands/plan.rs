@@ -145,7 +145,7 @@ impl Plan {
 }
 
 /// An id that follows from another. That of a UUIDv7 keeps its time, so that both are forgotten together.
-pub(super) fn derive(id: &RequestId, label: &[u8]) -> RequestId {
+pub(crate) fn derive(id: &RequestId, label: &[u8]) -> RequestId {
     let hash = blake3::derive_key("gaggle command step", &[id.as_str().as_bytes(), &[0], label].concat());
     let UserId(mut bytes) = UserId::of(&PublicKey(hash));
     let Some(uuid) = id.uuid() else { return derived_id("step", UserId(bytes)) };
