@@ -5,7 +5,7 @@ use crate::convert;
 use crate::core::io::{Output, Outputs};
 use crate::core::waiting_requests::ClientRequest;
 use crate::error::{ErrorCode, Reason, Refusal};
-use crate::id::UserId;
+use crate::id::{PublicKey, UserId};
 use crate::limits;
 use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest, Source, WriteRequest};
 use crate::service::answer::QueryRequest;
@@ -13,6 +13,7 @@ use crate::service::commit::Write;
 use crate::service::query::Query;
 use crate::social::model::command::Action;
 use crate::social::model::query::Scope;
+use crate::social::model::record::operator_key;
 use crate::social::model::tagged;
 use crate::time::Now;
 use crate::wire::client::{Request, RequestBody};
@@ -21,6 +22,11 @@ use crate::wire::client::{Request, RequestBody};
 fn is_counted(body: &RequestBody) -> bool {
     !body.is_import() && body.operation().is_some_and(|op| !op.revokes() && !op.is_exempt_from_quota())
         || body.action().is_some_and(|action| !action.is_exempt_from_quota())
+}
+
+/// The key whose quota a request counts against. Staff use that of the operators.
+fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
+    if matches!(body.action(), Some(Action::Moderate(..))) { operator_key() } else { key }
 }
 
 impl Primary {
@@ -36,7 +42,11 @@ impl Primary {
         }
         let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
         let is_counted = is_counted(&request.request.body);
-        let within_budget = if is_counted { self.budget.check(now.mono, &request.key) } else { Ok(()) };
+        let within_budget = if is_counted {
+            self.budget.check(now.mono, &quota_key(&request.request.body, request.key))
+        } else {
+            Ok(())
+        };
         if request.request.body.action().is_some() && self.store_state.version < limits::VERSION_9 {
             self.refuse(client, number, Reason::OldCluster.into(), out);
         } else if let Err(refusal) = within_budget {
@@ -112,7 +122,7 @@ impl Primary {
             None
         };
         let level = ack.unwrap_or(self.settings.level);
-        let is_counted = is_counted(&body);
+        let (is_counted, charged) = (is_counted(&body), quota_key(&body, key));
         let (size, write) = match body {
             RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => {
                 (convert::encode(&op).len(), Write::Operation(WriteRequest { key, id, op, rules }.into()))
@@ -134,7 +144,8 @@ impl Primary {
         };
         let bytes = is_counted.then_some(size as u64);
         let level = if let Write::Operation(request) = &write { request.op.ack_level(level) } else { level };
-        self.at_store.insert(self.writer.persist(write, out), AtStore { client, number, level, key, share, bytes });
+        self.at_store
+            .insert(self.writer.persist(write, out), AtStore { client, number, level, key: charged, share, bytes });
         self.writers.add(share);
     }
 }

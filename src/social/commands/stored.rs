@@ -81,11 +81,14 @@ impl CommandRequest {
     pub(crate) fn deletion_job(&self, user: UserId, now: Wall) -> OperationRequest {
         let job = Job::new(Task::DeleteAccount(user), Wall(now.0.saturating_add(micros(limits::DELETION_TAKEOVER))));
         let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job));
-        self.of_operators(job.task.enqueue_id(), op)
+        let mut request = self.of_operators(job.task.enqueue_id(), op);
+        // The operators' quota must not keep a user from leaving.
+        request.rules.in_debt = Box::default();
+        request
     }
 
     fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
-        let rules = AdmissionRules { source: Source::Person, in_debt: Box::default(), ..self.rules.clone() };
+        let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
         OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All }
     }
 }

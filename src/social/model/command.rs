@@ -220,9 +220,10 @@ impl Action {
         matches!(self, Self::Publish(Draft { post, quote: None, media, .. }) if media.is_empty() && post.tolerates_lag())
     }
 
-    /// Whether it counts against no quota. Staff act for the site, and a deletion is bounded by what the account has written.
+    /// Whether it counts against no quota. A deletion is bounded by what the account has written.
     pub(crate) fn is_exempt_from_quota(&self) -> bool {
-        matches!(self, Self::Moderate(..) | Self::DeleteAccount)
+        matches!(self, Self::DeleteAccount)
+            || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }
 
     /// See [`Operation::frees_space`].
