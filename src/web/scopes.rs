@@ -61,11 +61,10 @@ impl Scopes {
         Self(NAMES.iter().enumerate().filter(|(_, name)| is_wanted(name)).map(|(at, _)| 1_u64 << at).sum())
     }
 
-    /// The first word of a list that is not a scope of Mastodon. Some of its scopes may be requested but are never granted.
+    /// The first word of a list that belongs to no top-level scope. Others, such as `read:media`, grant nothing.
     pub(crate) fn first_unknown(names: &str) -> Option<&str> {
-        let is_ignored =
-            |word: &str| word == "read:reports" || matches!(word.split(':').next(), Some("admin" | "crypto"));
-        names.split_whitespace().find(|word| !NAMES.contains(word) && !is_ignored(word))
+        let is_top_level = |name: &str| NAMES.contains(&name) || matches!(name, "admin" | "crypto");
+        names.split_whitespace().find(|word| !word.split(':').next().is_some_and(is_top_level))
     }
 
     /// The compact form in tokens and authorization codes.
@@ -85,8 +84,11 @@ impl Scopes {
         NAMES.into_iter().enumerate().filter(move |(at, _)| (self.0 >> at) & 1 == 1).map(|(_, name)| name)
     }
 
-    /// Whether the set has this scope, or one that includes it.
+    /// Whether the set has this scope, or one that includes it. `write:*` stands for any scope that writes.
     pub(crate) fn allows(self, scope: &str) -> bool {
+        if let Some(wide) = scope.strip_suffix(":*") {
+            return self.widened().allows(wide);
+        }
         let is_relationship = scope.split_once(':').is_some_and(|(_, what)| RELATIONSHIPS.contains(&what));
         self.names().any(|name| name == scope || name == parent(scope) || (name == "follow" && is_relationship))
     }
@@ -168,7 +170,7 @@ mod tests {
         assert_eq!(allowed("admin:read"), "admin:read admin:read:accounts admin:read:reports");
         assert!(allowed("read").split(' ').all(|name| name.starts_with("read")) && allowed("read").contains("search"));
         assert_eq!(Scopes::first_unknown("read admin:write:accounts read:reports crypto"), None);
-        assert_eq!(Scopes::first_unknown("read read:minds"), Some("read:minds"));
+        assert_eq!(Scopes::first_unknown("read:media minds"), Some("minds"));
     }
 
     #[test]

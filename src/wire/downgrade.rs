@@ -11,10 +11,10 @@ use crate::social::model::response::{Notification, NotificationKind, QueryRespon
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
     pub(crate) fn for_version(mut self, version: u16) -> Self {
-        if version < VERSION_7
-            && let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self
-        {
-            if let QueryResponse::Notifications { found, .. } = response {
+        if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
+            if let QueryResponse::Notifications { found, .. } = response
+                && version < VERSION_7
+            {
                 found.retain_mut(fit_notification);
             } else if let QueryResponse::Exported { items, .. } = response {
                 let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
@@ -59,6 +59,7 @@ fn fit_notification(notification: &mut Notification) -> bool {
 fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
     let has_media = version >= VERSION_6;
     match &mut payload {
+        Payload::Post(_) | Payload::Revision(_) if version >= VERSION_7 => {}
         Payload::Post(Post { extension: fields, .. }) => {
             (fields.created, fields.poll, fields.quote, fields.quote_policy) = (None, None, None, None);
             if !has_media {

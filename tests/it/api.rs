@@ -441,8 +441,6 @@ fn check_refusals(ann: &App) {
         ("POST", "/oauth/revoke", "", 403),
         ("POST", &format!("{me}/mute"), "{\"duration\": 3600}", 422),
         ("POST", &format!("{me}/follow"), "{\"reblogs\": false}", 422),
-        ("PATCH", "/api/v1/accounts/update_credentials", "{\"hide_collections\": true}", 422),
-        ("PATCH", "/api/v1/accounts/update_credentials", "{\"indexable\": false}", 422),
         ("PATCH", "/api/v1/accounts/update_credentials", &long_field, 422),
         ("PATCH", "/api/v1/accounts/update_credentials", "{\"source\": {\"privacy\": \"friends\"}}", 422),
     ] {

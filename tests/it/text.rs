@@ -126,7 +126,7 @@ fn check_limits(ann: &App) {
         "",
         &json!({"status": format!("{} @ben@far.example", "x".repeat(994)), "spoiler_text": "🇩🇪"}),
     );
-    for excess in [format!("x{longest}"), format!("{} http://a.io", "x".repeat(977))] {
+    for excess in [format!("x{longest}"), format!("{} http://a.io/{}", "x".repeat(977), "y".repeat(20))] {
         assert!(rejected(ann, "PUT", &path, &json!({"status": excess})).contains(" 1 characters too long"));
     }
     assert!(rejected(ann, "POST", STATUSES, &json!({"status": "👩‍👩‍👧‍👦".repeat(201)})).contains("5,000 bytes"));

@@ -52,6 +52,7 @@ pub use write::WriteRequest;
 
 pub use super::error::ClientError;
 pub use crate::replica::keys::Timestamp;
+pub(crate) use crate::social::model::account::ProfileExtras;
 pub use crate::social::model::account::{Device, FollowState, Profile, Relationship};
 pub use crate::social::model::attachment::Attachment;
 pub(crate) use crate::social::model::attachment::Processing;

@@ -11,7 +11,7 @@ use crate::limits;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{self, Table};
 use crate::social::context::{Context, bad_request};
-use crate::social::model::account::Profile;
+use crate::social::model::account::{Profile, ProfileExtras};
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::{Collection, PostingDefaults};
 use crate::social::model::payload::Kind;
@@ -65,8 +65,17 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     };
     let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
     let (about, preferences) = (view.text(user, Collection::About), view.text(user, Collection::Preferences));
+    let mut extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get::<ProfileExtras>();
+    if let Some(extras) = extras.as_mut().filter(|_| !is_own) {
+        extras.attribution_domains.clear();
+    }
+    let values = extras.iter().flat_map(|extras| &extras.fields).map(|(_, value)| value.as_str());
+    let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
     Some(Profile {
-        mentions: mentions(view, &about, &preferences),
+        mentions: mentions(view, &texts, &preferences),
+        search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
+        hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
+        extras: extras.map(Box::new),
         user,
         name: names::shown_or_id(view.rows, user),
         display_name: view.text(user, Collection::DisplayName),

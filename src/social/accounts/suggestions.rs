@@ -24,7 +24,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     let (follows, mut friends) = (Follows::new(view), BTreeMap::<UserId, u32>::new());
     for (followee, _) in follows.followees(me).take(FOLLOWS_MAX) {
         for (user, _) in follows.followees(followee).take(FOLLOWS_MAX) {
-            *friends.entry(user).or_default() += 1;
+            *friends.entry(user).or_default() += u32::from(viewer.may_know_follow([followee, user]));
         }
     }
     let mut accounts = BTreeMap::new();

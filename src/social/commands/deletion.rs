@@ -8,7 +8,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value};
 
 pub(super) fn next_batch(facts: &mut dyn Facts, plan: &mut Plan) -> Result<(), Refusal> {
-    for collection in Collection::personal() {
+    for collection in Collection::personal().chain([Collection::ProfileExtras]) {
         plan.push_derived(Operation::set_own(collection, Value::Off), Condition::UnlessDone);
     }
     for key in facts.scheduled()? {

@@ -87,14 +87,15 @@ impl<'a> List<'a> {
     /// The profile of a candidate, if it is listed.
     fn profile(&self, user: UserId) -> Option<Profile> {
         let (view, me, follows) = (self.viewer.view, self.viewer.user, self.follows);
+        let shows_follow = |from, to| self.viewer.may_know_follow([from, to]) && follows.is_following(from, to);
         let is_listed = match &self.relation {
             Relation::Of(owner, Collection::Mute) => !mutes::has_expired(view, *owner, user),
             Relation::Of(owner, Collection::FeaturedAccount) => follows.is_following(*owner, user),
             // A follow that is listed here but not among the followers would reveal a block.
-            Relation::Of(owner, collection) => *collection != Collection::Follow || follows.is_following(*owner, user),
-            Relation::To(RecordKey::Account(followee), Collection::Follow) => follows.is_following(user, *followee),
+            Relation::Of(owner, collection) => *collection != Collection::Follow || shows_follow(*owner, user),
+            Relation::To(RecordKey::Account(followee), Collection::Follow) => shows_follow(user, *followee),
             Relation::To(key, collection) => view.is_on(user, *collection, key) && !self.interests.hides(user),
-            Relation::Familiar(followee) => follows.is_following(user, *followee) && follows.is_following(me, user),
+            Relation::Familiar(followee) => shows_follow(user, *followee) && follows.is_following(me, user),
             Relation::Requests => follows.state(user, me) == FollowState::Requested,
         };
         is_listed.then(|| profile::read(self.viewer, user))?

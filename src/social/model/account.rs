@@ -100,6 +100,31 @@ pub struct Profile {
     /// The lowercase names of the accounts that the bio and the profile's fields mention. Never an empty list.
     #[n(20)]
     pub mentions: Option<Vec<String>>,
+    /// `Some(true)` if it has opted out of search.
+    #[n(21)]
+    pub(crate) search_opt_out: Option<bool>,
+    /// `Some(true)` if it hides its follows and followers.
+    #[n(22)]
+    pub(crate) hides_follows: Option<bool>,
+    /// Its picture descriptions and further fields, if it has set any.
+    #[n(23)]
+    pub(crate) extras: Option<Box<ProfileExtras>>,
+}
+
+/// The texts of a profile that do not fit into its preferences.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct ProfileExtras {
+    #[n(0)]
+    pub(crate) avatar_description: String,
+    #[n(1)]
+    pub(crate) header_description: String,
+    /// The websites that may credit the account as an author. Only in the viewer's own profile.
+    #[n(2)]
+    pub(crate) attribution_domains: Vec<String>,
+    /// The name-value fields after those in the preferences.
+    #[n(3)]
+    pub(crate) fields: Vec<(String, String)>,
 }
 
 /// The state of a follow in one direction.

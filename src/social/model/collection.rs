@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::access;
+use super::account::ProfileExtras;
 use super::acme;
 use super::admin;
 use super::evidence::Evidence;
@@ -327,6 +328,12 @@ collections! {
     Redraft: Id, typed::<MediaId>(), Owner(ANY), Local, ("redraft", "redrafted"), limits::VERSION_9;
     /// A post as it was reported. Only the primary writes it.
     Evidence: Id, ValueType::Typed(Evidence::is_valid), Operators, Local, ("store", "stored"), limits::VERSION_9;
+    /// While it is on, the owner's posts are found only by users who wrote, received or marked them.
+    SearchOptOut: Own, Toggle, Owner(ANY), Public, ("hide", "hidden"), limits::VERSION_9;
+    /// While it is on, a follow by or of the owner is listed only for its two accounts.
+    HiddenFollows: Own, Toggle, Owner(ANY), Public, ("hide", "hidden"), limits::VERSION_9;
+    /// Picture descriptions, attribution domains and further profile fields.
+    ProfileExtras: Own, large::<ProfileExtras>(), Owner(ANY), Private, ("describe", "described"), limits::VERSION_9;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -40,9 +40,12 @@ impl Default for Preferences {
 }
 
 impl Preferences {
-    /// Parses the preferences of a profile.
+    /// Parses the preferences of a profile, and adds the fields in its extras.
     pub(crate) fn of(profile: &Profile) -> Self {
-        Self::parse(&profile.preferences)
+        let mut read = Self::parse(&profile.preferences);
+        let more = profile.extras.iter().flat_map(|extras| &extras.fields);
+        read.fields.extend(more.map(|(name, value)| (convert::plain(name), convert::plain(value))));
+        read
     }
 
     /// Parses the text of the record. An invalid one has the defaults.

@@ -12,6 +12,7 @@ pub(crate) mod embeds;
 mod follows;
 mod interests;
 pub(crate) mod mutes;
+mod opt_outs;
 mod preferences;
 mod reader;
 mod render;

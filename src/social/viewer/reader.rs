@@ -22,7 +22,7 @@ pub(crate) enum Filter {
     Muted,
     /// Those, and posts that are not public.
     Public,
-    /// Those, except posts that the viewer wrote, received or marked.
+    /// Those and the posts of accounts that opted out of search, except posts that the viewer wrote, received or marked.
     Search,
     /// What does not belong in the home timeline.
     Home,
@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
 
     fn is_searchable(&self, post: &PostView) -> bool {
         let (user, details) = (self.viewer.user, &post.details);
-        post.visibility() == Visibility::Public
+        (post.visibility() == Visibility::Public && self.viewer.may_search(details.user))
             || details.user == user
             || details.recipients().contains(&user)
             || !details.marks.is_empty()

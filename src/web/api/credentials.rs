@@ -5,13 +5,15 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{delete, get, patch, post};
 use serde::Deserialize;
 
+use crate::client::ClientError;
 use crate::client::text::graphemes;
 use crate::client::v2::QuotePolicy;
 use crate::client::v2::{Action, Collection, Operation, ProfileUpdate, QueryResponse, Value, Visibility};
 use crate::convert;
 use crate::media::Purpose;
 use crate::web::api::common::writes::text_op;
-use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, own_account};
+use crate::web::api::profile_extras::ExtraParams;
+use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::media::{form, uploads};
 use crate::web::oauth::apps::{App, find_app};
@@ -99,6 +101,7 @@ struct FieldParams {
 #[derive(Default, Deserialize)]
 struct SourceParams {
     privacy: Option<Visibility>,
+    #[serde(default, deserialize_with = "super::quotes::policy_or_narrowest")]
     quote_policy: Option<QuotePolicy>,
     sensitive: Option<bool>,
     language: Option<String>,
@@ -106,8 +109,12 @@ struct SourceParams {
 
 async fn update(User(caller): User, request: Request) -> ApiResult {
     let names = [("avatar", Purpose::Avatar), ("header", Purpose::Header)];
-    let (params, [avatar, header]) = form::read::<UpdateParams, 2>(&caller, request, names).await?;
-    let preferences = vec![preferences(&params)?];
+    let ((params, extra), [avatar, header]) =
+        form::read::<(UpdateParams, ExtraParams), 2>(&caller, request, names).await?;
+    let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
+    let more_fields = fields.as_mut().map(|fields| fields.split_off(fields.len().min(PREFERENCE_FIELDS_MAX)));
+    let extra_ops = extra.writes(&caller, more_fields).await?;
+    let preferences = vec![preferences(&params, fields.as_deref())];
     let mut ops = Vec::new();
     for (Verbatim(text), collection) in
         [(&params.display_name, Collection::DisplayName), (&params.note, Collection::About)]
@@ -125,35 +132,49 @@ async fn update(User(caller): User, request: Request) -> ApiResult {
         ops.push(Operation::set(Collection::Upload, picture.files.id.key(), Value::of(&picture)));
         ops.push(Operation::set_own(collection, Value::of(&picture)));
     }
-    apply(&caller, ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences }).await
+    apply(
+        &caller,
+        ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences },
+        extra_ops,
+    )
+    .await
 }
 
 /// Restores the generated avatar, or the default header.
 async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult {
-    apply(&caller, ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() })
-        .await
+    apply(
+        &caller,
+        ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() },
+        Vec::new(),
+    )
+    .await
 }
 
-/// Updates the profile, and responds with the account.
-async fn apply(caller: &Caller, update: ProfileUpdate) -> ApiResult {
-    let outcome = caller.client.perform(Action::UpdateProfile(update)).await?;
+/// Updates the profile, and responds with the account. `extra_ops` need cluster version 9.
+async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult {
+    let whole = ProfileUpdate { ops: [&extra_ops[..], &update.ops[..]].concat(), ..update.clone() };
+    let outcome = caller.client.perform(Action::UpdateProfile(whole)).await;
+    if !extra_ops.is_empty() && matches!(&outcome, Err(ClientError::Refused(error)) if error.code.may_need_upgrade()) {
+        // Apps hide the error, so the rest of the form must take effect: it may lock the account.
+        caller.client.perform(Action::UpdateProfile(update)).await?;
+    }
     caller.gateway.forget(&caller.me()?.name);
     let take =
         |response| if let QueryResponse::Profiles { mut profiles, .. } = response { profiles.pop() } else { None };
-    json(&own_account(&caller.client.result_of(outcome, take).await?, &caller.base, &*caller.gateway.site().await))
+    json(&own_account(&caller.client.result_of(outcome?, take).await?, &caller.base, &*caller.gateway.site().await))
 }
 
 /// The preferences that an update replaces, as JSON.
-fn preferences(params: &UpdateParams) -> ApiResult<String> {
+fn preferences(params: &UpdateParams, fields: Option<&[(String, String)]>) -> String {
     let patch = serde_json::json!({
         "bot": params.bot,
         "discoverable": params.discoverable,
         "quote_policy": params.source.quote_policy,
         "sensitive": params.source.sensitive,
         "language": params.source.language,
-        "fields": params.fields_attributes.0.as_deref().map(fields).transpose()?,
+        "fields": fields,
     });
-    Ok(patch.to_string())
+    patch.to_string()
 }
 
 /// Validates profile fields, and drops the empty ones.

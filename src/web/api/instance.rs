@@ -60,8 +60,8 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
         "accounts": {
             "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
             "max_note_length": limits::ABOUT_CHARS_MAX,
-            "max_avatar_description_length": 0,
-            "max_header_description_length": 0,
+            "max_avatar_description_length": limits::DESCRIPTION_CHARS_MAX,
+            "max_header_description_length": limits::DESCRIPTION_CHARS_MAX,
             "max_featured_tags": crate::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
@@ -76,9 +76,10 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
         "media_attachments": {
             "supported_mime_types": media::ACCEPTED_TYPES,
             "description_limit": limits::DESCRIPTION_CHARS_MAX,
-            "image_size_limit": files.picture_bytes,
-            "image_matrix_limit": files.picture_pixels,
-            "video_size_limit": files.video_bytes,
+            // Android apps read these as 32-bit integers, and cannot log in if one is larger.
+            "image_size_limit": i32::try_from(files.picture_bytes).unwrap_or(i32::MAX),
+            "image_matrix_limit": i32::try_from(files.picture_pixels).unwrap_or(i32::MAX),
+            "video_size_limit": i32::try_from(files.video_bytes).unwrap_or(i32::MAX),
             // There is no limit, but apps need a number.
             "video_frame_rate_limit": 1_000,
             "video_matrix_limit": media::VIDEO_PIXELS_MAX,

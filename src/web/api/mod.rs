@@ -31,6 +31,7 @@ mod notification_policy;
 mod notifications;
 mod polls;
 mod preferences;
+mod profile_extras;
 mod push;
 mod quotes;
 mod relationships;

@@ -42,6 +42,7 @@ struct Grouping {
     /// The types to group. Empty means all.
     #[serde(default)]
     grouped_types: Vec<String>,
+    #[serde(default, deserialize_with = "crate::web::params::if_known")]
     expand_accounts: Option<Expansion>,
 }
 

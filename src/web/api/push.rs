@@ -13,7 +13,6 @@ use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, 
 use crate::id::UserId;
 use crate::jobs::{PushPolicy, PushSubscription};
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
 use crate::web::params::Params;
 use crate::web::push::{Keys, is_valid_subscriber};
 use crate::web::response::{empty_object, json};
@@ -126,9 +125,10 @@ async fn find(caller: &Caller) -> ApiResult<(PushSubscription, Keys)> {
 fn respond(caller: &Caller, subscription: &PushSubscription, keys: &Keys) -> ApiResult {
     let is_on = |name: &str| subscription.alerts.iter().any(|alert| alert == name);
     let alerts: Map<_, _> = ALERTS.into_iter().map(|name| (name.to_owned(), json!(is_on(name)))).collect();
+    let [a, b, c, d, ..] = device(caller)?.0;
     json(&json!({
-        // Mastodon sends a number here. This one is exact in JavaScript.
-        "id": ids::of_user(device(caller)?).parse::<u64>().unwrap_or_default() >> 3,
+        // Android apps read this number as a signed 32-bit integer. No request refers to it.
+        "id": (u32::from_be_bytes([a, b, c, d]) >> 1).max(1),
         "endpoint": subscription.endpoint,
         "standard": subscription.is_standard,
         "alerts": alerts,

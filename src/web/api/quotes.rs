@@ -12,7 +12,7 @@ use crate::web::api::common::posts::{at, find, status_response, timeline_respons
 use crate::web::api::common::writes::toggle;
 use crate::web::entities::account::Preferences;
 use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
+use crate::web::params::{Params, variant};
 use crate::web::response::empty_list;
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
@@ -31,7 +31,13 @@ pub(super) struct QuoteParams {
     quoted_status_id: Option<String>,
     /// The name that other servers use.
     quote_id: Option<String>,
+    #[serde(deserialize_with = "policy_or_narrowest")]
     quote_approval_policy: Option<QuotePolicy>,
+}
+
+/// Reads an optional policy. An unknown one becomes the narrowest, so that it never allows more than was meant.
+pub(super) fn policy_or_narrowest<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<QuotePolicy>, D::Error> {
+    Ok(Option::<String>::deserialize(input)?.map(|name| variant(&name).unwrap_or(QuotePolicy::Nobody)))
 }
 
 impl QuoteParams {

@@ -85,7 +85,9 @@ async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Para
     let before = relationship_with(&caller, &name).await?;
     let stored = account_options(&caller, &[before]).await?.pop().unwrap_or_default();
     let kept = if before.outgoing == FollowState::None { AccountOptions::default() } else { stored.clone() };
-    let languages: Vec<String> = params.languages.iter().filter(|code| !code.is_empty()).cloned().collect();
+    // A locale such as `en_US` stands for its language, which is what posts name.
+    let language = |code: &String| code.split('_').next().unwrap_or_default().to_owned();
+    let languages: Vec<String> = params.languages.iter().filter(|code| !code.is_empty()).map(language).collect();
     languages.iter().try_for_each(|code| code.parse::<Language>().map(drop)).map_err(ApiError::invalid)?;
     let options = FollowOptions {
         hides_boosts: params.reblogs.map_or(kept.follow.hides_boosts, |shows| !shows),

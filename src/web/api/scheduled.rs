@@ -16,16 +16,13 @@ use crate::time::{Hlc, Wall};
 use crate::web::api::common::paging::{PageParams, PageSize, with_links};
 use crate::web::entities::account::default_visibility;
 use crate::web::entities::attachment::attachment;
-use crate::web::entities::dates::time;
+use crate::web::entities::dates::wall_time;
 use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 use crate::web::params::Params;
 use crate::web::response::{empty_object, json};
 use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
-
-/// The latest time that can be scheduled, in microseconds: the year 2100 begins.
-const TIME_MAX: u64 = 4_102_444_800_000_000;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -47,9 +44,8 @@ impl ScheduleParams {
         let parsed = text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse());
         // Clients compare this message with Mastodon's.
         let parsed = parsed.map_err(|_| ApiError::unprocessable("Record invalid"))?;
-        let at =
-            u64::try_from(parsed.as_microsecond()).ok().filter(|at| (caller.client.time().0..TIME_MAX).contains(at));
-        at.map(|at| Some(Wall(at))).ok_or_else(|| ApiError::invalid("scheduled_at must be in the future, before 2100"))
+        let at = u64::try_from(parsed.as_microsecond()).ok().filter(|at| *at >= caller.client.time().0);
+        at.map(|at| Some(Wall(at))).ok_or_else(|| ApiError::invalid("scheduled_at must be in the future"))
     }
 }
 
@@ -94,7 +90,7 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
     let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
     Ok(json!({
         "id": ids::of_timestamp(*created),
-        "scheduled_at": time(Hlc::at(value.at)),
+        "scheduled_at": wall_time(value.at),
         "params": {
             "text": if is_only_media { "" } else { post.text.as_str() },
             "poll": post.poll.as_ref().map(|poll| json!({

@@ -109,6 +109,7 @@ async fn search_accounts(
 
 #[derive(Deserialize)]
 struct DirectoryParams {
+    #[serde(default, deserialize_with = "crate::web::params::if_known")]
     order: Option<DirectoryOrder>,
 }
 

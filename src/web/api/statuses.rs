@@ -30,8 +30,8 @@ use crate::web::server::caller::{Caller, User};
 use crate::web::server::state::Routes;
 use crate::{convert, limits};
 
-/// The most statuses that one request can read by id.
-const IDS_MAX: usize = 40;
+/// Reading so many statuses by id counts as one request for the rate limit.
+const IDS_PER_REQUEST: usize = 40;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -52,9 +52,7 @@ struct Ids {
 }
 
 async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    if id.len() > IDS_MAX {
-        return Err(ApiError::invalid(format!("A request can read at most {IDS_MAX} statuses")));
-    }
+    id.chunks(IDS_PER_REQUEST).skip(1).try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
     let mut posts = Vec::new();
     for id in id.iter().filter_map(|id| ids::post(id)) {
         // Apps treat an omitted status as deleted, so an error must fail the whole request.

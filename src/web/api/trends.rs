@@ -79,7 +79,10 @@ async fn tags(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> A
 async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
     let card = |trend: &Trend| {
         let bare = || LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() };
-        with_history(preview::card(&trend.preview.clone().unwrap_or_else(bare)), trend)
+        let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare));
+        // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
+        (card["image"], card["blurhash"]) = (json!(format!("{}/header.png", caller.base)), json!(""));
+        with_history(card, trend)
     };
     json(&Vec::from_iter(trends(&caller, query(TrendKind::Links, params, NAMES)).await?.iter().map(card)))
 }

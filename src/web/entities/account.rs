@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::client::text::Syntax;
 pub(crate) use crate::client::v2::Preferences;
 use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
+use crate::convert;
 use crate::id::UserId;
 use crate::web::entities::approval::Approval;
 use crate::web::entities::attachment::{original_url, preview_url};
@@ -19,8 +20,10 @@ use crate::web::error::{ApiError, ApiResult};
 use crate::web::ids;
 
 /// The most name-value fields in a profile.
-pub(crate) const FIELDS_MAX: usize = 4;
-/// The most characters in a field's name or value, chosen so that all fields fit into the stored preferences.
+pub(crate) const FIELDS_MAX: usize = 10;
+/// How many of them are stored in the preferences, where older gateways read them.
+pub(crate) const PREFERENCE_FIELDS_MAX: usize = 4;
+/// The most characters in a field's name or value, chosen so that the first fields fit into the stored preferences.
 pub(crate) const FIELD_CHARS_MAX: usize = 100;
 
 /// A profile with its entity serialized once, because every status of the user embeds it.
@@ -79,6 +82,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
     let avatar = uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{id}.png"));
     let header = uploaded(profile.header.as_deref()).unwrap_or_else(|| format!("{base}/header.png"));
     let preferences = Preferences::of(profile);
+    let extras = profile.extras.as_deref().cloned().unwrap_or_default();
     let texts = preferences.fields.iter().flat_map(|(name, value)| [name, value]).chain([display_name, about]);
     let emojis = emoji::used_in(texts.map(String::as_str), site, base);
     json!({
@@ -89,7 +93,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "locked": locked,
         "bot": preferences.bot,
         "discoverable": preferences.discoverable,
-        "indexable": true,
+        "indexable": profile.search_opt_out.is_none(),
         "group": false,
         "created_at": format!("{}T00:00:00.000Z", day(*since)),
         "note": Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
@@ -97,15 +101,15 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "uri": permanent_url(*user, base),
         "avatar": avatar,
         "avatar_static": still(profile.avatar.as_deref()).as_ref().unwrap_or(&avatar),
-        "avatar_description": "",
+        "avatar_description": convert::plain(&extras.avatar_description),
         "header": header,
         "header_static": still(profile.header.as_deref()).as_ref().unwrap_or(&header),
-        "header_description": "",
+        "header_description": convert::plain(&extras.header_description),
         "followers_count": followers,
         "following_count": following,
         "statuses_count": posts,
         "last_status_at": last_post.map(day),
-        "hide_collections": false,
+        "hide_collections": profile.hides_follows.is_some(),
         "show_media": true,
         "show_media_replies": true,
         "show_featured": false,
@@ -145,13 +149,13 @@ pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) ->
         // Some apps crash at login if this is `null`.
         "language": preferences.language.unwrap_or_default(),
         "quote_policy": preferences.quote_policy.unwrap_or_default(),
-        "attribution_domains": [],
+        "attribution_domains": Vec::from_iter(profile.extras.iter().flat_map(|extras| &extras.attribution_domains)),
         "note": profile.about,
         "fields": fields.collect::<Vec<_>>(),
         "follow_requests_count": profile.follow_requests,
-        "hide_collections": false,
+        "hide_collections": profile.hides_follows.is_some(),
         "discoverable": preferences.discoverable,
-        "indexable": true,
+        "indexable": profile.search_opt_out.is_none(),
     });
     let mut account = account(profile, base, site);
     if let Value::Object(account) = &mut account {

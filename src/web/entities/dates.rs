@@ -8,7 +8,12 @@ const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
 /// An RFC 3339 time with milliseconds.
 pub(crate) fn time(hlc: Hlc) -> String {
-    let micros = i64::try_from(hlc.wall().0).unwrap_or_default();
+    wall_time(hlc.wall())
+}
+
+/// [`time`] for a date that may lie beyond the range of timestamps.
+pub(crate) fn wall_time(wall: Wall) -> String {
+    let micros = i64::try_from(wall.0).unwrap_or_default();
     PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
 
@@ -19,7 +24,7 @@ pub(crate) fn now() -> Wall {
 
 /// The time at which something expires, if it does.
 pub(crate) fn expiry(end: Option<Wall>) -> Option<String> {
-    end.map(|end| time(Hlc::at(end)))
+    end.map(wall_time)
 }
 
 /// Whether something has expired.

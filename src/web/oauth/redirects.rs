@@ -25,7 +25,9 @@ pub(crate) fn problem(uri: &str) -> Option<&'static str> {
     } else if has_forbidden_scheme(uri) {
         Some("has a scheme that is forbidden by the server")
     } else {
-        (!Url::parse(uri).is_ok_and(is_absolute)).then_some("must be an absolute URI")
+        // The URL standard has no underscores in schemes, but Android apps use them.
+        let standard = uri.split_once(':').map(|(scheme, rest)| format!("{}:{rest}", scheme.replace('_', "-")));
+        (!Url::parse(&standard.unwrap_or_default()).is_ok_and(is_absolute)).then_some("must be an absolute URI")
     }
 }
 

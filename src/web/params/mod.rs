@@ -24,7 +24,7 @@ pub(crate) mod rules;
 use std::collections::BTreeMap;
 
 use axum::extract::{FromRequest, Request};
-use serde::de::{DeserializeOwned, Error as _};
+use serde::de::{DeserializeOwned, value};
 use serde::{Deserialize, Deserializer};
 
 pub(crate) use self::de::is_true;
@@ -49,6 +49,16 @@ pub(crate) fn required<'a>(value: Option<&'a String>, name: &str) -> ApiResult<&
     value.map(String::as_str).ok_or_else(|| ApiError::unprocessable(format!("{name} is missing")))
 }
 
+/// The variant of an enum that has this name.
+pub(crate) fn variant<T: DeserializeOwned>(name: &str) -> Option<T> {
+    T::deserialize(value::StrDeserializer::<value::Error>::new(name)).ok()
+}
+
+/// Reads an optional enum for which an unknown value counts as missing.
+pub(crate) fn if_known<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result<Option<T>, D::Error> {
+    Ok(Verbatim::deserialize(input)?.0.as_deref().and_then(variant))
+}
+
 /// An optional number. A value that is not a number counts as missing.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Number(pub(crate) Option<u64>);
@@ -60,7 +70,7 @@ impl<'de> Deserialize<'de> for Number {
 }
 
 /// An optional text for which empty differs from missing, such as a profile field that an app clears.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq)]
 pub(crate) struct Verbatim(pub(crate) Option<String>);
 
 impl<'de> Deserialize<'de> for Verbatim {
@@ -69,21 +79,16 @@ impl<'de> Deserialize<'de> for Verbatim {
     }
 }
 
-/// An optional id that bounds a page. Apps send `null`, `undefined` or a negative number when they have none.
+/// An optional id that bounds a page. Anything but digits counts as missing: apps send `null`, `None` or -1.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Cursor(pub(crate) Option<u64>);
 
 impl<'de> Deserialize<'de> for Cursor {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = Verbatim::deserialize(deserializer)?.0.unwrap_or_default();
-        match text.trim() {
-            "" | "null" | "undefined" => Ok(Self(None)),
-            digits if digits.bytes().all(|byte| byte.is_ascii_digit()) => {
-                Ok(Self(digits.parse().ok().or(Some(u64::MAX))))
-            }
-            negative if negative.parse::<i64>().is_ok() => Ok(Self(None)),
-            _ => Err(D::Error::custom("max_id, since_id and min_id must be numeric ids")),
-        }
+        let digits = text.trim();
+        let is_id = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+        Ok(Self(is_id.then(|| digits.parse().unwrap_or(u64::MAX))))
     }
 }
 

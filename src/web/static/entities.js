@@ -7,6 +7,8 @@
  * @property {string} id
  * @property {string} acct
  * @property {Emoji[]} emojis
+ * @property {boolean} indexable Whether searches find its public posts.
+ * @property {boolean} hide_collections Whether its follows and followers are hidden.
  * @property {boolean} locked Whether new followers need approval.
  * @property {{ id: string, name: string }} [role] Present only for the logged-in account.
  * @property {boolean} [admin_offer] Whether the logged-in account may make itself the admin of a new site.

@@ -1,4 +1,4 @@
-// The Privacy section of Settings: the default post visibility, and whether the account is locked.
+// The Privacy section of Settings: the default post visibility, the lock, search and follower lists.
 
 import { html, useState } from "./vendor/preact-htm.js";
 import { patch } from "./api.js";
@@ -26,7 +26,7 @@ export function PrivacySettings() {
   /** @param {{ target: HTMLSelectElement }} event */
   const onPolicy = ({ target }) => setChanges({ ...changes, source: { ...changes.source, quote_policy: target.value } });
   /** @param {{ target: HTMLInputElement }} event */
-  const onLocked = ({ target }) => setChanges({ ...changes, locked: target.checked });
+  const onToggle = ({ target }) => setChanges({ ...changes, [target.name]: target.checked });
   return html`<section class="settings" data-about="privacy">
     <h2>Privacy</h2>
     <form class="form" onSubmit=${onSubmit}>
@@ -44,13 +44,21 @@ export function PrivacySettings() {
       </label>
       <div>
         <label class="check">
-          <input type="checkbox" name="locked" aria-describedby="locked-hint" checked=${changes.locked ?? account.locked} onChange=${onLocked} />
+          <input type="checkbox" name="locked" aria-describedby="locked-hint" checked=${changes.locked ?? account.locked} onChange=${onToggle} />
           Lock account
         </label>
         <p class="hint" id="locked-hint">
           New followers need your approval in <a href="/follow_requests">Follow requests</a>. Your public posts stay public.
         </p>
       </div>
+      <label class="check">
+        <input type="checkbox" name="indexable" checked=${changes.indexable ?? account.indexable} onChange=${onToggle} />
+        Include public posts in search results
+      </label>
+      <label class="check">
+        <input type="checkbox" name="hide_collections" checked=${changes.hide_collections ?? account.hide_collections} onChange=${onToggle} />
+        Hide follows and followers
+      </label>
       ${error && html`<p role="alert">${error}</p>`}
       <div class="choices"><button class="button" data-action="save-privacy" disabled=${isBusy}>Save</button></div>
     </form>

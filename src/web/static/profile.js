@@ -48,9 +48,11 @@ function Edit({ account, onChange }) {
     setRestored(false);
   };
   const button = html`<button type="reset" class="link" data-action="discard-edit">Discard changes</button>`;
+  // Apps can add more than four fields, which saving must not drop.
+  const rows = [...Array(Math.max(4, source.fields.length)).keys()];
   const { onSubmit, isBusy, error } = useForm(async (form, until) => {
     const written = new FormData(form);
-    const fields = [0, 1, 2, 3].map((at) => ({ name: written.get(`name ${at}`), value: written.get(`value ${at}`) }));
+    const fields = rows.map((at) => ({ name: written.get(`name ${at}`), value: written.get(`value ${at}`) }));
     const now = {
       display_name: written.get("display_name"),
       note: written.get("note"),
@@ -73,7 +75,7 @@ function Edit({ account, onChange }) {
     <label>Bio <textarea name="note" dir="auto" rows="4" defaultValue=${source.note}></textarea></label>
     <fieldset>
       <legend>Extra fields, such as your website</legend>
-      ${[0, 1, 2, 3].map((at) => {
+      ${rows.map((at) => {
         const { name = "", value = "" } = source.fields[at] ?? {};
         return html`<div class="pair">
           <input

@@ -169,6 +169,9 @@ fn responses() -> Vec<QueryResponse> {
         header: None,
         role: None,
         admin_offer: None,
+        search_opt_out: None,
+        hides_follows: None,
+        extras: None,
         mentions: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);

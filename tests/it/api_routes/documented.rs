@@ -140,6 +140,9 @@ fn check_parameters(ann: &App, names: &Names) {
     assert_eq!(wrong, Vec::<String>::new());
 }
 
+/// Every token that writes may read this too.
+const OWN_ACCOUNT: &str = "/api/v1/accounts/verify_credentials";
+
 /// Each route accepts a token with only its scope, and rejects one with every unrelated scope.
 fn check_scopes(ann: &App, anonymous: &App) {
     let (rows, cookie) = (rows(), cookie_of(&log_in(ann, "")));
@@ -164,13 +167,19 @@ fn check_scopes(ann: &App, anonymous: &App) {
         let (only, without) = (token(scope), token(&others.join("+")));
         for row in rows.iter().filter(|row| row.scope == *scope) {
             assert!(![401, 403, 405].contains(&status(&only, row)), "{} {} with {scope}", row.method, row.path);
-            assert_eq!(status(&without, row), 403, "{} {} without {scope}", row.method, row.path);
+            assert_eq!(
+                status(&without, row),
+                if row.path == OWN_ACCOUNT { 200 } else { 403 },
+                "{} {} without {scope}",
+                row.method,
+                row.path
+            );
         }
     }
     let (follow, all) = (token("follow"), token("read+write"));
     for row in &rows {
         let is_relationship = ["blocks", "follows", "mutes"].iter().any(|what| row.scope.ends_with(what));
-        let is_allowed = row.scope == "-" || is_relationship;
+        let is_allowed = row.scope == "-" || is_relationship || row.path == OWN_ACCOUNT;
         if row.path != "/oauth/revoke" {
             assert_eq!(status(&follow, row) != 403, is_allowed, "{} {} with follow", row.method, row.path);
             let is_reserved = ["session", "push"].contains(&row.scope.as_str()) || row.scope.starts_with("admin:");
@@ -197,7 +206,6 @@ fn check_flows(ann: &App, bob: &App, names: &Names) {
         (&familiar[0]["accounts"][0]["id"], &familiar[1]["accounts"][0]),
         (&Value::from(&*ann.id), &Value::Null)
     );
-    assert_eq!(send(ann, "GET", &format!("/api/v1/statuses?{}", "id[]=1&".repeat(41)), &[], "").status, 422);
 
     for (form, visibility) in [("visibility=unlisted", "unlisted"), ("", "public")] {
         let boost = act(bob, &format!("statuses/{}/reblog", names["{post}"]), form);

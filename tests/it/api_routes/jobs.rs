@@ -141,7 +141,11 @@ fn subscribe(app: &App, endpoint: &str, more: &str) -> Reply {
     let [key, auth] = [key.compute_public_key().unwrap().as_ref(), &[7; 16]].map(|bytes| BASE64URL_NOPAD.encode(bytes));
     let keys = format!("subscription[keys][p256dh]={key}&subscription[keys][auth]={auth}");
     let form = format!("subscription[endpoint]={endpoint}&{keys}&data[alerts][mention]=true&{more}");
-    send(app, "POST", "/api/v1/push/subscription", &[], form)
+    let reply = send(app, "POST", "/api/v1/push/subscription", &[], form);
+    if reply.status == 200 {
+        super::decoding::assert_decodes("Subscription", &reply.json);
+    }
+    reply
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,7 +4,9 @@
 
 mod admin;
 mod cache;
+mod decoding;
 mod documented;
+mod forms;
 mod jobs;
 mod oauth;
 mod paging;
@@ -143,6 +145,9 @@ pub(crate) fn wait_for_current_version(anonymous: &App) {
 pub(crate) fn check_fallbacks(ann: &App, bob: &App) {
     act(ann, &format!("accounts/{}/follow", bob.id), "");
     act(ann, "tags/older/follow", "");
+    let partly = send(ann, "PATCH", "/api/v1/accounts/update_credentials", &[], "note=older&indexable=false");
+    assert_eq!(partly.status, 422, "{partly:?}");
+    assert_eq!(ann.get("/api/v1/accounts/verify_credentials")["source"]["note"], "older");
     act(ann, &format!("statuses/{}/reblog", act(bob, "statuses", "status=older")), "visibility=unlisted");
     assert_eq!(ann.get(&format!("/api/v1/accounts/{}/followers", bob.id))[0]["id"], ann.id);
     assert!(ann.get("/api/v1/followed_tags").to_string().contains("older"));

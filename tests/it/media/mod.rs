@@ -38,7 +38,7 @@ fn send_form(app: &App, method: &str, path: &str, files: &[(&str, &[u8])], texts
 }
 
 /// Uploads a file, and waits until it is processed.
-fn upload(app: &App, file: &[u8]) -> Value {
+pub(crate) fn upload(app: &App, file: &[u8]) -> Value {
     let (status, mut media) = send_form(app, "POST", "/api/v2/media", &[("file", file)], &[]);
     assert_eq!(status, if media["type"] == "image" { 200 } else { 202 }, "{media}");
     assert_eq!(media["url"].is_null(), status == 202, "{media}");

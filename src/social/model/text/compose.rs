@@ -37,7 +37,9 @@ pub(crate) fn check_length(text: &str, warning: &str) -> Result<(), TextError> {
         return Err(TextError::TooLarge(bytes));
     }
     let length = length(text) + graphemes(warning);
-    if length > limits::POST_CHARS_MAX { Err(TextError::TooLong(length)) } else { Ok(()) }
+    // The first release counted code points, which are fewer if the links are short.
+    let code_points = text.chars().count() + warning.chars().count();
+    if length.min(code_points) > limits::POST_CHARS_MAX { Err(TextError::TooLong(length)) } else { Ok(()) }
 }
 
 /// Validates the text and content warning of a post with so many attachments. As in Mastodon, a blank warning is none, and a

@@ -39,7 +39,8 @@ pub(crate) fn local_name(caller: &Caller, acct: &str) -> Option<String> {
     let acct = acct.trim_start_matches('@');
     let (name, host) = acct.split_once('@').unwrap_or((acct, ""));
     let here = caller.base.split_once("://").map_or("", |(_, host)| host);
-    let is_here = host.is_empty() || host == here || Some(host) == here.split(':').next();
+    let is_here = host.is_empty()
+        || [here, here.split(':').next().unwrap_or(here)].iter().any(|own| own.eq_ignore_ascii_case(host));
     (is_here && !name.is_empty()).then(|| name.to_owned())
 }
 
