@@ -32,7 +32,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
-from servers import free_ports
+from servers import APP, free_ports, sign_up
 
 SIZES = [1, 3, 5]
 ROLES = ["master", "worker", "worker", "connector"]
@@ -191,14 +191,9 @@ def noise_png(side: int) -> bytes:
 def populate(cluster: Cluster) -> None:
     """Registers the accounts, fills their home timelines with 20 posts each, and posts a picture."""
     first, tokens = cluster.hosts[0], cluster.tokens
-    app = {"client_name": "scaling", "redirect_uris": "urn:none", "scopes": "read write"}
-    app = wait_for("the gateway", lambda: first.request("/api/v1/apps", "", app))
-    grant = {key: app[key] for key in ["client_id", "client_secret"]}
-    grant |= {"grant_type": "client_credentials", "scope": "read write"}
-    app_token = first.request("/oauth/token", "", grant)["access_token"]
-    for number in range(ACCOUNTS):
-        account = {"username": f"user{number}", "password": "correct horse", "agreement": True}
-        tokens.append(first.request("/api/v1/accounts", app_token, account)["access_token"])
+    wait_for("the gateway", lambda: first.request("/api/v1/apps", "", APP))
+    names = [f"user{number}" for number in range(ACCOUNTS)]
+    tokens += sign_up(lambda path, form, token: first.request(path, token, form), names)
     ids = [first.request("/api/v1/accounts/verify_credentials", token)["id"] for token in tokens]
 
     def follow_others(number: int) -> None:

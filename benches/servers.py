@@ -29,6 +29,16 @@ registrations_per_hour = 100000
 """
 
 
+def sign_up(post: Callable[[str, dict[str, Any], str], Any], names: list[str]) -> list[str]:
+    """Registers accounts as an app does, and returns their tokens. `post` takes a path, a form and a token."""
+    app = post("/api/v1/apps", APP, "")
+    grant = {key: app[key] for key in ["client_id", "client_secret"]}
+    grant |= {"grant_type": "client_credentials", "scope": "read write"}
+    app_token = post("/oauth/token", grant, "")["access_token"]
+    account = {"password": "correct horse", "agreement": "true"}
+    return [post("/api/v1/accounts", account | {"username": name}, app_token)["access_token"] for name in names]
+
+
 @dataclass
 class Server:
     """A running server with the Mastodon API."""
@@ -65,12 +75,7 @@ class Cluster(Server):
 
     def register(self, name: str) -> str:
         """Returns the token of a new account."""
-        app = self.request("/api/v1/apps", APP)
-        grant = {key: app[key] for key in ["client_id", "client_secret"]}
-        grant |= {"grant_type": "client_credentials", "scope": "read write"}
-        account = {"username": name, "password": "correct horse", "agreement": "true"}
-        app_token = self.request("/oauth/token", grant)["access_token"]
-        return self.request("/api/v1/accounts", account, app_token)["access_token"]
+        return sign_up(self.request, [name])[0]
 
     def follow(self, token: str, account_id: str) -> None:
         self.request(f"/api/v1/accounts/{account_id}/follow", {}, token)

@@ -11,9 +11,6 @@
 
 #![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
 
-#[path = "../tests/sim/harness/mod.rs"]
-mod harness;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{IsTerminal, stderr};
 use std::process::ExitCode;
@@ -21,8 +18,8 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use harness::minimise::{minimise, plan};
-use harness::{Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
+use gaggle_testkit::sim::minimise::{minimise, plan};
+use gaggle_testkit::sim::{Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
 
 /// Simulates clusters under faults.
 #[expect(clippy::struct_excessive_bools, reason = "flags of a command")]

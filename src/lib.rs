@@ -28,27 +28,18 @@
 //! | [`web`], [`cli`] | the gateway and the command line, both built on the client |
 //!
 //! A program written against a release keeps compiling and working with every later release.
+//!
+//! This crate only re-exports the workspace's members. A bot builds faster if it depends on `gaggle-client` alone, which
+//! is [`client`]. Items that the documentation hides are shared between the members, and may change in any release.
 
-mod archive;
-pub mod budget;
-pub mod cli;
-pub mod client;
-pub mod convert;
-pub mod core;
-pub mod error;
-mod files;
-pub mod id;
-mod jobs;
 pub mod limits;
-mod media;
-pub mod net;
-mod ops;
-mod replica;
-pub mod runtime;
-pub mod service;
-mod social;
-pub mod store;
-pub mod time;
-pub mod topology;
-pub mod web;
-pub mod wire;
+
+#[doc(inline)]
+pub use {
+    gaggle_base::{budget, convert, error, id, time, topology},
+    gaggle_cli as cli, gaggle_client as client,
+    gaggle_engine::{core, service, wire},
+    gaggle_net as net,
+    gaggle_node::{runtime, store},
+    gaggle_web as web,
+};

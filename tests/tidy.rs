@@ -14,44 +14,24 @@ use std::path::{Path, PathBuf};
 const FILE_LINES_MAX: usize = 600;
 /// Lines of a function, its signature and closing brace included: one screen.
 const FUNCTION_LINES_MAX: usize = 70;
-/// Words that every room may import.
-const PLAIN: &[&str] = &["budget", "convert", "id", "time", "limits", "topology", "error"];
 /// Where `unsafe` is allowed, each block with its reason.
-const UNSAFE_ALLOWED: &[&str] = &["src/store/lmdb/env.rs"];
+const UNSAFE_ALLOWED: &[&str] = &["src/node/store/lmdb/env.rs"];
 
-/// Each room, and the rooms that it may import besides the plain words and itself.
-const ROOMS: &[(&str, &[&str])] = &[
-    ("budget", &[]),
-    ("convert", &[]),
-    ("id", &[]),
-    ("time", &[]),
-    ("limits", &[]),
-    ("topology", &[]),
-    ("error", &[]),
+/// The modules of the engine, and those that each may import. Between crates, Cargo keeps the direction of imports.
+const LAYERS: &[(&str, &[&str])] = &[
     ("replica", &[]),
     ("social", &["replica"]),
     ("wire", &["replica", "social"]),
     ("service", &["replica", "social", "wire"]),
     ("jobs", &["replica", "social", "service"]),
     ("core", &["social", "service", "wire"]),
-    ("store", &["social", "service"]),
-    ("net", &["wire"]),
-    ("files", &["replica", "social", "wire", "service", "store", "net"]),
-    ("runtime", &["social", "service", "wire", "core", "store", "net", "files"]),
-    ("client", &["replica", "social", "service", "wire", "net"]),
-    ("media", &[]),
-    ("archive", &["client"]),
-    ("web", &["archive", "jobs", "files", "client", "media"]),
-    ("ops", &["files", "client", "runtime", "web"]),
-    ("cli", &["files", "archive", "media", "client", "ops", "runtime", "web"]),
-    ("main", &["cli"]),
 ];
 
-/// Words that a pure room must not hold, each with the cure.
+/// Words that pure code must not hold, each with the cure.
 const IMPURE: &[(&str, &str)] = &[
     ("async", "emit an output and take its answer as an input"),
     (".await", "emit an output and take its answer as an input"),
-    ("std::time::Instant", "take `now: Now` as an argument and use crate::time::Instant"),
+    ("std::time::Instant", "take `now: Now` as an argument and use gaggle_base::time::Instant"),
     ("SystemTime", "take `now: Now` as an argument"),
     ("std::net::Udp", "emit Output::Send or Output::Heartbeat"),
     ("std::net::Tcp", "emit Output::Send or Output::Heartbeat"),
@@ -145,22 +125,6 @@ fn raw_quoted(rest: &[char]) -> Option<usize> {
     Some(at)
 }
 
-/// The room that a file under `src/` belongs to.
-fn room_of(path: &str) -> Option<&str> {
-    let inner = path.strip_prefix("src/")?;
-    let first = inner.split('/').next()?;
-    let room = first.strip_suffix(".rs").unwrap_or(first);
-    (room != "lib").then_some(room)
-}
-
-/// The rooms named after each `crate::` (or `gaggle::`), also inside braces.
-fn rooms_imported(code: &str) -> Vec<(usize, String)> {
-    let mut found = words_after(code, "crate::");
-    found.extend(words_after(code, "gaggle::"));
-    found.retain(|(_, word)| word.starts_with(|c: char| c.is_ascii_lowercase()));
-    found
-}
-
 /// The first words behind each place where a path begins with this, and their lines.
 fn words_after(code: &str, prefix: &str) -> Vec<(usize, String)> {
     let mut found = Vec::new();
@@ -201,32 +165,24 @@ fn top_level_words(group: &str) -> Vec<String> {
 }
 
 fn check_imports(path: &str, code: &str) -> Vec<String> {
-    let Some(room) = room_of(path) else { return Vec::new() };
-    let Some((_, allowed)) = ROOMS.iter().find(|(name, _)| *name == room) else {
-        return vec![format!(
-            "{path}: `{room}` is not a room: add it to ROOMS in tests/tidy.rs, with what it may import"
-        )];
+    let Some((layer, allowed)) = LAYERS.iter().find(|(name, _)| path.starts_with(&format!("src/engine/{name}/")))
+    else {
+        return Vec::new();
     };
-    let mut findings = Vec::new();
-    for (line, imported) in rooms_imported(code) {
-        let known = ROOMS.iter().any(|(name, _)| *name == imported);
-        let fine = imported == room || PLAIN.contains(&imported.as_str()) || allowed.contains(&imported.as_str());
-        if known && !fine {
-            findings.push(format!(
-                "{path}:{line}: {room} may not import {imported} (only {}): move the type down, or the code up",
-                if allowed.is_empty() { "plain words".to_owned() } else { allowed.join(", ") }
-            ));
-        }
-    }
-    findings
+    let imports = words_after(code, "crate::").into_iter();
+    imports
+        .filter(|(_, other)| other != layer && !allowed.contains(&other.as_str()))
+        .map(|(line, other)| {
+            format!("{path}:{line}: {layer} may not import {other}: move the type down, or the code up")
+        })
+        .collect()
 }
 
 /// Whether a file is held to the core's bans.
 fn is_pure(path: &str) -> bool {
-    ["src/replica/", "src/social/", "src/service/", "src/jobs/"].iter().any(|folder| path.starts_with(folder))
-        || path.starts_with("src/core/")
+    path.starts_with("src/engine/")
         || path.starts_with("src/client/session")
-        || PLAIN.iter().any(|word| path == format!("src/{word}.rs"))
+        || path.strip_prefix("src/base/").is_some_and(|file| !file.contains('/'))
 }
 
 fn check_purity(path: &str, code: &str) -> Vec<String> {
@@ -237,7 +193,7 @@ fn check_purity(path: &str, code: &str) -> Vec<String> {
     for (number, line) in code.lines().enumerate() {
         for (word, cure) in IMPURE {
             if holds_word(line, word) {
-                findings.push(format!("{path}:{}: `{word}` in a room without effects: {cure}", number + 1));
+                findings.push(format!("{path}:{}: `{word}` in pure code: {cure}", number + 1));
             }
         }
     }
@@ -257,8 +213,8 @@ fn holds_word(line: &str, word: &str) -> bool {
 
 /// Responses carry posts only as `PostView`s. If only the renderer builds one, every post passes the viewer (P12).
 fn check_viewer(path: &str, code: &str) -> Vec<String> {
-    let is_checked = path.starts_with("src/social/")
-        && !["src/social/viewer/render.rs", "src/social/model/response.rs"].contains(&path);
+    let is_checked = path.starts_with("src/engine/social/")
+        && !["src/engine/social/viewer/render.rs", "src/engine/social/model/response.rs"].contains(&path);
     let is_literal = |line: &str| holds_word(line, "PostView {") && !line.contains("-> PostView {");
     let lines = code.lines().enumerate().filter(|(_, line)| is_checked && is_literal(line));
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
@@ -450,37 +406,37 @@ fn comments_and_literals_are_not_code() {
 
 #[test]
 fn imports_against_the_direction_are_found() {
-    let found = check_imports("src/social/feed.rs", "use crate::wire::frame;\nuse crate::id::Seq;\n");
+    let found = check_imports("src/engine/social/feed.rs", "use crate::wire::frame;\nuse crate::replica::log;\n");
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].starts_with("src/social/feed.rs:1: social may not import wire"));
-    assert_eq!(check_imports("src/core/node.rs", "use crate::{id::Seq, store::Store, wire::{frame, peer}};").len(), 1);
-    assert_eq!(check_imports("src/net/mod.rs", "fn f() { crate::core::io::go() }").len(), 1);
-    assert_eq!(check_imports("src/id.rs", "use crate::limits::X;"), Vec::<String>::new());
-    assert_eq!(check_imports("src/cellar.rs", "").len(), 1);
+    assert!(found[0].starts_with("src/engine/social/feed.rs:1: social may not import wire"));
+    assert_eq!(
+        check_imports("src/engine/core/node.rs", "use crate::{service::log, jobs::Job, wire::{frame, peer}};").len(),
+        1
+    );
 }
 
 #[test]
-fn effects_in_pure_rooms_are_found() {
+fn effects_in_pure_code_are_found() {
     for sample in ["use std::time::Instant;", "async fn f() {}", "let m: HashMap<u8, u8>;", "std::net::UdpSocket::bind"]
     {
-        assert_eq!(check_purity("src/core/node.rs", sample).len(), 1, "{sample}");
+        assert_eq!(check_purity("src/engine/core/node.rs", sample).len(), 1, "{sample}");
         assert_eq!(check_purity("src/client/session.rs", sample).len(), 1, "{sample}");
         assert!(check_purity("src/runtime/mod.rs", sample).is_empty(), "{sample}");
     }
-    assert!(check_purity("src/core/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
+    assert!(check_purity("src/engine/core/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
 }
 
 #[test]
 fn posts_that_bypass_the_viewer_are_found() {
-    assert_eq!(check_viewer("src/social/search/mod.rs", "let post = PostView { id, text };").len(), 1);
-    assert!(check_viewer("src/social/viewer/render.rs", "let post = PostView { id, text };").is_empty());
-    assert!(check_viewer("src/social/search/mod.rs", "fn marked(post: PostView) -> PostView {").is_empty());
+    assert_eq!(check_viewer("src/engine/social/search/mod.rs", "let post = PostView { id, text };").len(), 1);
+    assert!(check_viewer("src/engine/social/viewer/render.rs", "let post = PostView { id, text };").is_empty());
+    assert!(check_viewer("src/engine/social/search/mod.rs", "fn marked(post: PostView) -> PostView {").is_empty());
 }
 
 #[test]
 fn unsafe_outside_its_list_is_found() {
     assert_eq!(check_unsafe("src/net/mod.rs", "let x = unsafe { y };").len(), 1);
-    assert!(check_unsafe("src/store/lmdb/env.rs", "let x = unsafe { y };").is_empty());
+    assert!(check_unsafe("src/node/store/lmdb/env.rs", "let x = unsafe { y };").is_empty());
     assert!(check_unsafe("src/net/mod.rs", "#![deny(unsafe_code)]").is_empty());
 }
 
@@ -495,9 +451,9 @@ fn long_files_and_functions_are_found() {
 }
 
 #[test]
-fn rooms_without_docs_are_found() {
-    assert_eq!(check_module_docs("src/core/mod.rs", "pub mod io;").len(), 1);
-    assert!(check_module_docs("src/core/mod.rs", "//! Why.\npub mod io;").is_empty());
+fn modules_without_docs_are_found() {
+    assert_eq!(check_module_docs("src/engine/core/mod.rs", "pub mod io;").len(), 1);
+    assert!(check_module_docs("src/engine/core/mod.rs", "//! Why.\npub mod io;").is_empty());
 }
 
 #[test]

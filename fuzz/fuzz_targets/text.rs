@@ -3,27 +3,21 @@
 #![no_main]
 #![expect(dead_code, reason = "the included files have items that only the library uses")]
 
-#[path = "../../src/social/model/text/first.rs"]
+#[path = "../../src/engine/social/model/text/first.rs"]
 mod first;
-#[path = "../../src/social/model/text/fold.rs"]
+#[path = "../../src/engine/social/model/text/fold.rs"]
 mod fold;
-#[path = "../../src/social/model/text/length.rs"]
+#[path = "../../src/engine/social/model/text/length.rs"]
 mod length;
-#[path = "../../src/limits.rs"]
-mod limits;
-#[path = "../../src/social/model/text/link.rs"]
+#[path = "../../src/engine/social/model/text/link.rs"]
 mod link;
-#[path = "../../src/social/model/text/part.rs"]
+#[path = "../../src/engine/social/model/text/part.rs"]
 mod part;
-#[path = "../../src/social/model/text/syntax.rs"]
+#[path = "../../src/engine/social/model/text/syntax.rs"]
 mod syntax;
 
-#[path = "../../src/id"]
-mod id {
-    pub(crate) mod spelling;
-}
-
-use id::spelling;
+use gaggle_base::id::spelling;
+use gaggle_base::limits;
 use part::Part;
 use syntax::Syntax;
 

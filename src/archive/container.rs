@@ -15,7 +15,7 @@ use tempfile::NamedTempFile;
 use zip::ZipArchive;
 
 use super::report::Error;
-use crate::limits;
+use gaggle_base::limits;
 
 /// The bytes of a zip file's directory, and of the headers of one file in a tar file. The libraries hold them in memory.
 const ZIP_DIRECTORY_BYTES_MAX: u64 = 16 << 20;
@@ -174,7 +174,7 @@ impl Container {
         let (place, bytes) = *self.index.files.get(&key(path)).ok_or_else(|| Error::damaged("a file is missing"))?;
         let reader: Box<dyn Read + '_> = match &mut self.content {
             Content::Zip(zip) => {
-                let file = zip.by_index(crate::convert::to_usize(place)).map_err(|error| {
+                let file = zip.by_index(gaggle_base::convert::to_usize(place)).map_err(|error| {
                     Error::Invalid(format!(
                         "cannot read {path} ({error}): unpack the archive and zip it without a password"
                     ))

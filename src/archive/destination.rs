@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use super::report::Report;
-use crate::client::v2::Attachment;
-use crate::error::Reason;
+use gaggle_base::error::Reason;
+use gaggle_client::v2::Attachment;
 
 /// Stores media files, and shows progress.
-pub(crate) trait Destination: Sync {
+pub trait Destination: Sync {
     /// Uploads a file as the user.
     fn upload(&self, file: &Path) -> impl Future<Output = Result<Attachment, UploadError>> + Send;
 
@@ -20,14 +20,14 @@ pub(crate) trait Destination: Sync {
 
 /// A picture of a profile.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Picture {
+pub enum Picture {
     Avatar,
     Header,
 }
 
 impl Picture {
     /// Its name in the API and in reports.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Avatar => "avatar",
             Self::Header => "header",
@@ -37,7 +37,7 @@ impl Picture {
 
 /// Why an upload failed.
 #[derive(Debug)]
-pub(crate) enum UploadError {
+pub enum UploadError {
     /// The file is at fault. Its post is imported without it.
     Rejected(String),
     /// A rate limit or an outage, which the import waits for.
@@ -48,7 +48,7 @@ pub(crate) enum UploadError {
 
 impl UploadError {
     /// The error for a gateway's response with the status 413 or 422, which a full quota and an old cluster also have.
-    pub(crate) fn unprocessable(message: String) -> Self {
+    pub fn unprocessable(message: String) -> Self {
         let is_about_account = matches!(Reason::decode(&message), Some(Reason::StorageQuota | Reason::OldCluster));
         if is_about_account { Self::Fatal(message) } else { Self::Rejected(message) }
     }

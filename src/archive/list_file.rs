@@ -8,9 +8,9 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::options::{ListKind, Options};
 use super::report::Error;
-use crate::convert::text;
-use crate::id::{Language, UserName};
-use crate::limits;
+use gaggle_base::convert::text;
+use gaggle_base::id::{Language, UserName};
+use gaggle_base::limits;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// How spreadsheets write truth values, in the languages that translate them.

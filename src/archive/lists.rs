@@ -11,10 +11,10 @@ use super::old_post::local_id;
 use super::options::ListKind;
 use super::posts::exists;
 use super::report::{Error, Outcome, Report};
-use crate::client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
-use crate::client::v2::{Action, Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::UserId;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
+use gaggle_client::v2::{Action, Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// The errors that concern one row. Any other ends the import.
 const ROW_ERRORS: [ErrorCode; 5] =

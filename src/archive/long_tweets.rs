@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::items::{list, text};
 use super::report::Error;
 use super::tweet_fields::{micros, unescaped, with_full_links};
-use crate::limits;
+use gaggle_base::limits;
 
 /// How far apart the times of a tweet and of its whole text may be, and how many texts in that time are compared.
 const APART_MICROS_MAX: u64 = 5_000_000;

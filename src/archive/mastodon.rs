@@ -6,7 +6,7 @@ use super::html;
 use super::items::{list, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
 use super::profile::OldProfile;
-use crate::client::v2::Visibility;
+use gaggle_client::v2::Visibility;
 
 /// The file with the posts.
 pub(super) const OUTBOX: &str = "outbox.json";

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::client::text::{Part, Syntax};
-use crate::client::v2::{PostId, Visibility};
-use crate::id::{RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_client::text::{Part, Syntax};
+use gaggle_client::v2::{PostId, Visibility};
 
 /// A post of an archive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

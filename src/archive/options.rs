@@ -4,25 +4,25 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use crate::client::v2::Visibility;
+use gaggle_client::v2::Visibility;
 
 /// What the user says about a file.
 #[derive(Debug, Clone)]
-pub(crate) struct Options {
+pub struct Options {
     /// The name of the file, which can identify a list.
-    pub(crate) name: String,
+    pub name: String,
     /// What a CSV file lists, if its name and header do not say.
-    pub(crate) list: Option<ListKind>,
+    pub list: Option<ListKind>,
     /// The widest visibility that a post gets.
-    pub(crate) visibility: Option<Visibility>,
+    pub visibility: Option<Visibility>,
     /// The folder for temporary files.
-    pub(crate) scratch: PathBuf,
+    pub scratch: PathBuf,
 }
 
 /// What a CSV file lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ListKind {
+pub enum ListKind {
     Follows,
     Blocks,
     Mutes,
@@ -42,7 +42,7 @@ impl ListKind {
     }
 
     /// The kind that the name of a file implies. Mastodon's list of blocks has no header, and looks like any list of names.
-    pub(crate) fn of_file(name: &str) -> Option<Self> {
+    pub fn of_file(name: &str) -> Option<Self> {
         let name = name.to_lowercase();
         let words = [("following", Self::Follows), ("follows", Self::Follows), ("block", Self::Blocks)];
         let words =

@@ -15,14 +15,15 @@ use super::profile::{self, OldProfile};
 use super::report::{Error, Outcome, Report};
 use super::split;
 use super::spool::Spool;
-use crate::client::text::{self, TextError};
-use crate::client::v2::{
+use gaggle_base::build;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::text::{self, TextError};
+use gaggle_client::v2::{
     Attachment, Client, NewPost, Operation, PageOf, PostId, PostView, Presentation, Profile, Timeline, Visibility,
 };
-use crate::client::{ClientError, ErrorCode};
-use crate::id::UserId;
-use crate::limits;
-use crate::time::{Hlc, Wall};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// The pause before an upload is tried again, and how often. The hourly limit admits the largest video within that time.
 const UPLOAD_PAUSE: Duration = Duration::from_secs(10);
@@ -238,11 +239,10 @@ impl<D: Destination> Writer<'_, D> {
             self.report.note("an alt text was shortened", &description);
         }
         let description = Some(description).filter(|text| !text.trim().is_empty());
-        Ok(self.upload_patiently(file.path()).await?.map(|upload| Attachment {
-            description,
-            focus: media.focus,
-            ..upload
-        }))
+        Ok(self
+            .upload_patiently(file.path())
+            .await?
+            .map(|upload| build!(Attachment { description, focus: media.focus, ..upload })))
     }
 
     async fn upload_patiently(&mut self, file: &Path) -> Result<Result<Attachment, String>, Error> {
@@ -267,6 +267,7 @@ fn skipped(error: TextError) -> Outcome {
         TextError::Blank => "it has neither text nor media",
         TextError::TooLong(_) | TextError::TooLarge(_) | TextError::WarningTooLong => "it is longer than a post may be",
         TextError::ControlCharacter => "it has a control character",
+        _ => "its text is invalid",
     };
     Outcome::Skipped(reason.to_owned())
 }

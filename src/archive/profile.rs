@@ -3,9 +3,9 @@
 use serde_json::{Map, Value as Json, json};
 
 use super::report::{Error, Report};
-use crate::client::v2::{Client, Collection, Operation, Profile, Value};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::PostText;
+use gaggle_base::id::PostText;
+use gaggle_client::v2::{Client, Collection, Operation, Profile, Value};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// The report's notes about a part of the profile, whose name is the example.
 pub(super) const IMPORTED: &str = "a part of the profile was imported";

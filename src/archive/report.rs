@@ -4,7 +4,7 @@ use std::io;
 
 use serde::Serialize;
 
-use crate::client::ClientError;
+use gaggle_client::ClientError;
 
 /// The different reasons that a report lists, and the examples of each.
 const NOTES_MAX: usize = 50;
@@ -13,7 +13,7 @@ const EXAMPLE_CHARS_MAX: usize = 200;
 
 /// Why an import stopped.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Error {
+pub enum Error {
     /// The file is damaged, too large, or of another kind.
     #[error("{0}")]
     Invalid(String),
@@ -33,7 +33,7 @@ pub(crate) enum Error {
 impl Error {
     /// Fails if an archive has so many posts that it is over the limit.
     pub(super) fn check_posts(count: u64) -> Result<(), Self> {
-        let max = crate::limits::ARCHIVE_POSTS_MAX;
+        let max = gaggle_base::limits::ARCHIVE_POSTS_MAX;
         if count > max {
             Err(Self::Invalid(format!("the archive has more than the limit of {max} posts")))
         } else {
@@ -57,28 +57,28 @@ impl Error {
 
 /// What an import has done so far. Its JSON form is part of the CLI's output and of the API.
 #[derive(Debug, Clone, Default, Serialize)]
-pub(crate) struct Report {
+pub struct Report {
     /// What is imported: `posts`, or the name of a list. Empty while the file is being read.
-    pub(crate) kind: &'static str,
+    pub kind: &'static str,
     /// The posts or rows in the file.
-    pub(crate) total: u64,
-    pub(crate) imported: u64,
+    pub total: u64,
+    pub imported: u64,
     /// Those that were here already.
-    pub(crate) existing: u64,
-    pub(crate) skipped: u64,
+    pub existing: u64,
+    pub skipped: u64,
     /// What was skipped or changed, and why.
-    pub(crate) notes: Vec<Note>,
+    pub notes: Vec<Note>,
     /// Why the import is waiting, if it is.
-    pub(crate) waiting: Option<String>,
+    pub waiting: Option<String>,
 }
 
 /// One reason, and how often it applied.
 #[derive(Debug, Clone, Serialize)]
-pub(crate) struct Note {
-    pub(crate) reason: String,
-    pub(crate) count: u64,
+pub struct Note {
+    pub reason: String,
+    pub count: u64,
     /// The first posts or rows that it applied to.
-    pub(crate) examples: Vec<String>,
+    pub examples: Vec<String>,
 }
 
 /// What became of one post or row.
@@ -93,7 +93,7 @@ pub(super) enum Outcome {
 
 impl Report {
     /// The posts or rows that have been dealt with.
-    pub(crate) fn done(&self) -> u64 {
+    pub fn done(&self) -> u64 {
         self.imported + self.existing + self.skipped
     }
 

@@ -10,7 +10,7 @@ use super::profile::OldProfile;
 use super::report::{Error, Report};
 use super::twitter::Tweets;
 use super::{items, mastodon, twitter};
-use crate::client::v2::Visibility;
+use gaggle_client::v2::Visibility;
 
 /// The layout of an archive.
 pub(super) enum Source {

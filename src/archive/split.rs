@@ -3,8 +3,8 @@
 use unicode_segmentation::UnicodeSegmentation;
 
 use super::old_post::OldPost;
-use crate::client::text::{TextError, compose};
-use crate::limits;
+use gaggle_base::limits;
+use gaggle_client::text::{TextError, compose};
 
 /// The posts that one text may become. A long content warning, which each repeats, leaves little room.
 const PARTS_MAX: usize = 200;

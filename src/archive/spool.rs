@@ -10,7 +10,7 @@ use super::old_post::{OldPost, Skipped};
 use super::profile::OldProfile;
 use super::report::{Error, Outcome, Report};
 use super::source::Source;
-use crate::client::v2::Visibility;
+use gaggle_client::v2::Visibility;
 
 /// Where a post is in the file. Places sort by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,7 +46,7 @@ impl Spool {
                 match converted {
                     Ok(mut post) => {
                         post.visibility = post.visibility.max(widest.unwrap_or_default());
-                        let bytes = crate::convert::encode(&post);
+                        let bytes = gaggle_base::convert::encode(&post);
                         check_space(&file, bytes.len() as u64)?;
                         file.write_all(&bytes).map_err(Error::scratch)?;
                         let number = post.uri.rsplit('/').next().and_then(|id| id.parse().ok()).unwrap_or(0);

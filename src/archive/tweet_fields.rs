@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::items::text;
-use crate::limits;
+use gaggle_base::limits;
 
 /// A time in any of the formats that archives have had, in microseconds since 1970.
 pub(super) fn micros(time: &Value) -> Option<u64> {

@@ -11,7 +11,7 @@ use super::old_post::{OldMedia, OldPost, Skipped, printable, with_domain};
 use super::profile::OldProfile;
 use super::report::Error;
 use super::tweet_fields::{micros, unescaped, with_full_links};
-use crate::client::v2::Visibility;
+use gaggle_client::v2::Visibility;
 
 /// The file that has items if the account was ever protected. Tweets do not say who could read them.
 pub(super) const PROTECTED_HISTORY: &str = "protected-history.js";

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use clap::builder::{OsStringValueParser, PathBufValueParser, TypedValueParser};
 use clap::{Arg, Command};
 
-use crate::convert::{path, text};
-use crate::topology::socket_addr;
+use gaggle_base::convert::{path, text};
+use gaggle_base::topology::socket_addr;
 
 /// The arguments that hold a user's text.
 const TEXTS: [&str; 6] = ["text", "warning", "alt", "about", "display_name", "words"];

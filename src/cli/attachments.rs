@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::cli::escape::escape;
-use crate::client::v2::{Attachment, PostView};
+use crate::escape::escape;
+use gaggle_client::v2::{Attachment, PostView};
 
 /// A post's escaped text, followed by the type and the alt text of each attachment.
 pub(crate) fn after_text(text: String, post: &PostView) -> String {
@@ -18,7 +18,7 @@ pub(crate) fn after_text(text: String, post: &PostView) -> String {
 /// The attachments in `--json`. A `path` is relative to the URL of any gateway.
 pub(crate) fn json(post: &PostView) -> Value {
     let one = |attachment: &Attachment| {
-        let path = crate::web::original_url(&attachment.files, post.details.user, "");
+        let path = gaggle_web::original_url(&attachment.files, post.details.user, "");
         json!({"id": attachment.files.id.to_string(), "type": attachment.kind(), "alt": attachment.description, "path": path})
     };
     post.attachments().iter().map(one).collect()

@@ -1,12 +1,12 @@
 //! Connects the operator tools to the command line: their errors, their notices and their temporary clusters.
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::Output;
-use crate::cli::tasks::interrupted;
-use crate::ops::error::{Cause, Error};
-use crate::ops::reporter::Reporter;
-use crate::ops::temporary_cluster::{self, Cluster};
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::output::Output;
+use crate::tasks::interrupted;
+use gaggle_ops::error::{Cause, Error};
+use gaggle_ops::reporter::Reporter;
+use gaggle_ops::temporary_cluster::{self, Cluster};
 
 impl From<Error> for Failure {
     fn from(Error { cause, message, hint, line }: Error) -> Self {

@@ -13,17 +13,17 @@ use clap_complete::env::CompleteEnv;
 use clap_complete::{ArgValueCompleter, CompletionCandidate};
 use tokio::time::timeout;
 
-use crate::cli::context::Context;
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::options::GlobalOptions;
-use crate::cli::posts::{self, KnownPost};
-use crate::cli::profile::Profiles;
-use crate::cli::runner::on_one_thread;
-use crate::cli::session::{Credentials, Session};
-use crate::cli::short_id::short_id;
-use crate::client::ListPart;
-use crate::client::v2::Profile;
+use crate::context::Context;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::options::GlobalOptions;
+use crate::posts::{self, KnownPost};
+use crate::profile::Profiles;
+use crate::runner::on_one_thread;
+use crate::session::{Credentials, Session};
+use crate::short_id::short_id;
+use gaggle_client::ListPart;
+use gaggle_client::v2::Profile;
 
 /// The variable with the name of the shell that wants a completion.
 pub(crate) const VARIABLE: &str = "GAGGLE_COMPLETE";

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::options::GlobalOptions;
-use crate::cli::output::Output;
-use crate::cli::profile::{ProcessRow, Profile, Profiles};
-use crate::client::{Identity, IdentityError, Keyring};
-use crate::id::{HostId, ProcessId, PublicKey, UserName};
-use crate::ops::hosts::write_file;
-use crate::ops::media_folder::MediaFolder;
-pub(crate) use crate::ops::topology_file::TopologyFile;
-use crate::ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY, SYSTEM_TOPOLOGY, may_use_package, shown};
-use crate::topology::ProcessSpec;
+use crate::failure::{Failure, Kind};
+use crate::options::GlobalOptions;
+use crate::output::Output;
+use crate::profile::{ProcessRow, Profile, Profiles};
+use gaggle_base::id::{HostId, ProcessId, PublicKey, UserName};
+use gaggle_base::topology::ProcessSpec;
+use gaggle_client::{Identity, IdentityError, Keyring};
+use gaggle_ops::hosts::write_file;
+use gaggle_ops::media_folder::MediaFolder;
+pub(crate) use gaggle_ops::topology_file::TopologyFile;
+use gaggle_ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY, SYSTEM_TOPOLOGY, may_use_package, shown};
 
 /// The file that `gaggle init` writes without the package, relative to the user's data folder.
 const MANAGED_TOPOLOGY: &str = "cluster/topology.toml";
@@ -35,22 +35,40 @@ pub(crate) struct Context {
     pub(crate) command_line: fn() -> clap::Command,
 }
 
-impl TopologyFile {
+/// What commands check in a topology file, and say about it.
+pub(crate) trait TopologyFileExt {
     /// The cluster, and this file.
-    pub(crate) fn cluster(&self) -> String {
+    fn cluster(&self) -> String;
+
+    /// Refuses a host that the file does not have.
+    fn check_host(&self, id: HostId) -> Result<(), Failure>;
+
+    /// Refuses a process that the file does not have.
+    fn check_process(&self, id: ProcessId) -> Result<(), Failure>;
+
+    /// Refuses to make files as root that the package's processes could not use.
+    fn check_user(&self) -> Result<(), Failure>;
+
+    /// The address of the page, if one of the hosts that count serves it.
+    fn page_url(&self, counts: impl Fn(HostId) -> bool) -> Option<String>;
+
+    /// The processes whose keys are known by now.
+    fn known_processes(&self) -> Result<Vec<ProcessRow>, Failure>;
+}
+
+impl TopologyFileExt for TopologyFile {
+    fn cluster(&self) -> String {
         format!("{} ({})", self.topology.cluster, self.shown())
     }
 
-    /// Refuses a host that the file does not have.
-    pub(crate) fn check_host(&self, id: HostId) -> Result<(), Failure> {
+    fn check_host(&self, id: HostId) -> Result<(), Failure> {
         self.topology.host(id).map(|_| ()).ok_or_else(|| {
             let known: Vec<String> = self.topology.hosts.iter().map(|host| host.id.to_string()).collect();
             Failure::usage(format!("the topology has no host {id}")).hint(format!("its hosts are {}", known.join(", ")))
         })
     }
 
-    /// Refuses a process that the file does not have.
-    pub(crate) fn check_process(&self, id: ProcessId) -> Result<(), Failure> {
+    fn check_process(&self, id: ProcessId) -> Result<(), Failure> {
         self.topology.process(id).map(|_| ()).ok_or_else(|| {
             let known: Vec<String> = self.topology.processes().map(|process| process.id.to_string()).collect();
             Failure::usage(format!("the topology has no process {id}"))
@@ -58,8 +76,7 @@ impl TopologyFile {
         })
     }
 
-    /// Refuses to make files as root that the package's processes could not use.
-    pub(crate) fn check_user(&self) -> Result<(), Failure> {
+    fn check_user(&self) -> Result<(), Failure> {
         if !self.is_of_package() || !geteuid().is_root() {
             return Ok(());
         }
@@ -69,8 +86,7 @@ impl TopologyFile {
         ))
     }
 
-    /// The address of the page, if one of the hosts that count serves it.
-    pub(crate) fn page_url(&self, counts: impl Fn(HostId) -> bool) -> Option<String> {
+    fn page_url(&self, counts: impl Fn(HostId) -> bool) -> Option<String> {
         let mut processes = self.topology.processes().filter(|process| counts(process.host));
         let addr = processes.find_map(|process| process.http)?;
         let web = &self.topology.web;
@@ -78,8 +94,7 @@ impl TopologyFile {
         Some(web.url.as_ref().map_or_else(|| format!("{scheme}://{addr}"), |url| url.clone()))
     }
 
-    /// The processes whose keys are known by now.
-    pub(crate) fn known_processes(&self) -> Result<Vec<ProcessRow>, Failure> {
+    fn known_processes(&self) -> Result<Vec<ProcessRow>, Failure> {
         let keyring = Keyring::load(&self.certs()).map_err(|error| Failure::identity(error.to_string()))?;
         let row = |process: &ProcessSpec| {
             let key = keyring.key(process.id)?;

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::cli::escape::escape;
-use crate::cli::short_id::short_id;
-use crate::cli::when;
-use crate::client::v2::{PollView, PostView};
-use crate::ops::clock::rfc3339;
+use crate::escape::escape;
+use crate::short_id::short_id;
+use crate::when;
+use gaggle_client::v2::{PollView, PostView};
+use gaggle_ops::clock::rfc3339;
 
 /// A post's escaped text, followed by the post that it quotes and by its poll, with one line for each option.
 pub(crate) fn after_text(mut text: String, post: &PostView) -> String {

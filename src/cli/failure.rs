@@ -4,12 +4,12 @@ use std::io::ErrorKind;
 
 use serde_json::json;
 
-use crate::cli::escape::escape;
-use crate::cli::short_id::with_short_ids;
-use crate::client::{ClientError, IdentityError, NoRandomness};
-use crate::error::Reason;
-use crate::error::{ErrorCode, Refusal};
-use crate::id::RequestId;
+use crate::escape::escape;
+use crate::short_id::with_short_ids;
+use gaggle_base::error::Reason;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::RequestId;
+use gaggle_client::{ClientError, IdentityError, NoRandomness};
 
 /// The kinds of failures that are not a server's refusal, with their names in `--json` and their exit statuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,15 +6,15 @@ use std::io::Read;
 
 use tokio::sync::mpsc;
 
-use crate::cli::failure::Failure;
-use crate::client::text::{TextError, compose};
-use crate::convert::text::{InvalidLine, Lines};
-use crate::id::PostText;
+use crate::failure::Failure;
+use gaggle_base::convert::text::{InvalidLine, Lines};
+use gaggle_base::id::PostText;
+use gaggle_client::text::{TextError, compose};
 
 /// Lines that wait to be taken.
 const LINES_WAITING_MAX: usize = 256;
 /// Bytes of a line that are kept: more than any post may have, or any line of an export with its cursor.
-const LINE_BYTES_MAX: usize = 64 * crate::limits::POST_CHARS_MAX;
+const LINE_BYTES_MAX: usize = 64 * gaggle_base::limits::POST_CHARS_MAX;
 
 /// What to do about a text that is too long.
 const SHORTEN: &str = "the limit is 1,000 characters";
@@ -79,11 +79,12 @@ pub(crate) fn post_texts(
         TextError::Blank => Failure::usage("the post is empty").hint("add some text"),
         TextError::TooLong(count) => Failure::usage(format!("the text has {count} characters")).hint(SHORTEN),
         TextError::TooLarge(bytes) => Failure::usage(format!("the text has {bytes} bytes"))
-            .hint(format!("{SHORTEN} and {} bytes", crate::limits::TEXT_BYTES_MAX)),
+            .hint(format!("{SHORTEN} and {} bytes", gaggle_base::limits::TEXT_BYTES_MAX)),
         TextError::WarningTooLong => Failure::usage("the content warning is too long").hint("shorten it"),
         TextError::ControlCharacter => {
             Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
         }
+        _ => Failure::usage("the text is invalid"),
     })
 }
 

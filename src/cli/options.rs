@@ -8,12 +8,12 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tracing_subscriber::EnvFilter;
 
-use crate::cli::arguments::typed_path;
-use crate::cli::failure::Failure;
-use crate::cli::output::Output;
-use crate::client::v2::{Client, Visibility};
-use crate::id::{HostId, RequestId, UserName};
-use crate::topology::AckLevel;
+use crate::arguments::typed_path;
+use crate::failure::Failure;
+use crate::output::Output;
+use gaggle_base::id::{HostId, RequestId, UserName};
+use gaggle_base::topology::AckLevel;
+use gaggle_client::v2::{Client, Visibility};
 
 /// The flags of all verbs.
 #[derive(Debug, Clone, Args)]

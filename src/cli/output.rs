@@ -5,19 +5,19 @@ use std::io::{ErrorKind, IsTerminal, Write};
 
 use serde_json::{Value, json};
 
-use crate::cli::attachments;
-use crate::cli::embeds;
-use crate::cli::escape::{escape, escape_lines, json_line};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::short_id::short_id;
-use crate::cli::when::{self, Reading};
-use crate::cli::wrap::{columns, painted_rows};
-use crate::client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
-use crate::convert;
-use crate::limits;
-pub(crate) use crate::ops::clock::rfc3339;
-use crate::ops::clock::timestamp;
-use crate::time::Wall;
+use crate::attachments;
+use crate::embeds;
+use crate::escape::{escape, escape_lines, json_line};
+use crate::failure::{Failure, Kind};
+use crate::short_id::short_id;
+use crate::when::{self, Reading};
+use crate::wrap::{columns, painted_rows};
+use gaggle_base::convert;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
+pub(crate) use gaggle_ops::clock::rfc3339;
+use gaggle_ops::clock::timestamp;
 
 /// Who reads standard output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -301,7 +301,7 @@ impl Output {
             (Visibility::Unlisted, _) => (Paint::Dim, "unlisted".to_owned()),
             (Visibility::Private, _) => (Paint::Attention, "followers only".to_owned()),
             (Visibility::Direct, "") => (Paint::Attention, "direct, no recipients".to_owned()),
-            (Visibility::Direct, names) => (Paint::Attention, format!("direct to {names}")),
+            (_, names) => (Paint::Attention, format!("direct to {names}")),
         };
         format!(" {}", self.paint(paint, &format!("[{mark}]")))
     }
@@ -346,6 +346,7 @@ impl Output {
             NotificationKind::Boost => "boosted your post",
             NotificationKind::Poll => "has a poll that ended",
             NotificationKind::Quote => "quoted your post",
+            _ => "notified you",
         };
         let about = |post: &PostView| {
             let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
@@ -488,9 +489,10 @@ pub(crate) fn is_journal() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Presentation, Timestamp};
-    use crate::id::{Origin, Seq, VersionVector};
-    use crate::time::Hlc;
+    use gaggle_base::build;
+    use gaggle_base::id::{Origin, Seq, VersionVector};
+    use gaggle_base::time::Hlc;
+    use gaggle_client::{Presentation, Timestamp};
 
     fn vector() -> VersionVector {
         [(Origin { host: "lenss3".parse().unwrap(), incarnation: 7 }, Seq(9))].into_iter().collect()
@@ -500,15 +502,17 @@ mod tests {
     fn posts_have_the_shape_of_the_contract() {
         let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 7 };
         let made = Hlc::at(Wall(1_700_000_000_000_001));
-        let post = PostView {
-            id: "x/1".parse().unwrap(),
-            author: "ann".into(),
-            timestamp: Timestamp { hlc: Hlc::at(Wall(1_800_000_000_000_000)), origin },
-            seq: Seq(9),
-            text: "hi \u{202e}".into(),
+        let post = build!(PostView {
             cursor: vector(),
-            details: PostDetails { created: made, ..Default::default() },
-        };
+            details: build!(PostDetails { created: made, ..Default::default() }),
+            ..PostView::from_parts(
+                "x/1".parse().unwrap(),
+                "ann".into(),
+                Timestamp { hlc: Hlc::at(Wall(1_800_000_000_000_000)), origin },
+                Seq(9),
+                "hi \u{202e}".into()
+            )
+        });
         let line = Output::for_programs().post(&post);
         let value: Value = serde_json::from_str(&line).unwrap();
         assert_eq!(
@@ -520,14 +524,18 @@ mod tests {
         let plain = Output::plain();
         let time = seconds_text(made.wall());
         assert_eq!(plain.post(&post), format!("{time}  x/1  ann: hi \\u{{202e}}"));
-        let details = PostDetails { created: made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() };
+        let details =
+            build!(PostDetails { created: made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() });
         let id = "06h8710l2lpbhar1054tetukp4".parse().unwrap();
-        let post = PostView { id, text: "one\ntwo".into(), details, ..post };
+        let post = build!(PostView { id, text: "one\ntwo".into(), details, ..post });
         let shown = plain.post(&post);
         assert_eq!(shown, format!("{time}  etukp4  ann: one\n    two  [edited, 1 like, 2 replies]"));
         let presentation =
             Some(Box::new(Presentation { warning: Some("the end".parse().unwrap()), ..Default::default() }));
-        let post = PostView { details: PostDetails { created: made, presentation, ..Default::default() }, ..post };
+        let post = build!(PostView {
+            details: build!(PostDetails { created: made, presentation, ..Default::default() }),
+            ..post
+        });
         assert_eq!(
             plain.post(&post),
             format!("{time}  etukp4  ann: the end  [content warning: open with 'gaggle thread etukp4']")
@@ -535,7 +543,7 @@ mod tests {
         assert_eq!(post_json(&post)["warning"], "the end");
         assert_eq!(plain.opened().post(&post), format!("{time}  etukp4  ann: the end\n    one\n    two"));
         let terminal = Output::new(Reader::Plain, Times::Short);
-        let long = PostView { text: "a\n".repeat(99), details: PostDetails::default(), ..post };
+        let long = build!(PostView { text: "a\n".repeat(99), details: PostDetails::default(), ..post });
         assert!(terminal.post(&long).ends_with("a\n    a  [long post: open with 'gaggle thread etukp4']"));
         assert_eq!(terminal.post(&long).lines().count(), LINES_MAX);
         assert_eq!(terminal.opened().post(&long).lines().count(), 99);

@@ -9,13 +9,13 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use crate::cli::failure::Failure;
-use crate::cli::profile;
-use crate::cli::short_id::{harmless, is_made_up, short_id};
-use crate::client::PostId;
-use crate::client::v2::PostView;
-use crate::id::RequestId;
-use crate::time::Hlc;
+use crate::failure::Failure;
+use crate::profile;
+use crate::short_id::{harmless, is_made_up, short_id};
+use gaggle_base::id::RequestId;
+use gaggle_base::time::Hlc;
+use gaggle_client::PostId;
+use gaggle_client::v2::PostView;
 
 /// Lines of a file that are kept at least.
 const KEPT: usize = 1_000;
@@ -193,7 +193,8 @@ pub(crate) fn meant(path: &Path, request: &str) -> Option<PostId> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::UserId;
+    use gaggle_base::build;
+    use gaggle_base::id::UserId;
 
     fn post(author: u8, id: &str) -> KnownPost {
         let id = PostId { author: UserId([author; 16]), request: id.parse().unwrap() };
@@ -309,17 +310,21 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("posts");
         assert_eq!(kept(&path), []);
-        let shown = |number: u32| PostView {
-            id: format!("a-rather-long-id-that-somebody-chose-{number}").parse().unwrap(),
-            author: "ann".into(),
-            timestamp: crate::client::Timestamp {
-                hlc: crate::time::Hlc(1),
-                origin: crate::id::Origin { host: "h".parse().unwrap(), incarnation: 1 },
-            },
-            seq: crate::id::Seq(1),
-            text: "hi \nthere".into(),
-            cursor: Default::default(),
-            details: Default::default(),
+        let shown = |number: u32| {
+            build!(PostView {
+                cursor: Default::default(),
+                details: Default::default(),
+                ..PostView::from_parts(
+                    format!("a-rather-long-id-that-somebody-chose-{number}").parse().unwrap(),
+                    "ann".into(),
+                    gaggle_client::Timestamp {
+                        hlc: gaggle_base::time::Hlc(1),
+                        origin: gaggle_base::id::Origin { host: "h".parse().unwrap(), incarnation: 1 },
+                    },
+                    gaggle_base::id::Seq(1),
+                    "hi \nthere".into()
+                )
+            })
         };
         for page in 0..10 {
             keep(&path, &(page * 1_000..(page + 1) * 1_000).map(shown).collect::<Vec<_>>());

@@ -5,7 +5,7 @@
 //! - `profile.toml`: the name, the cluster, and its processes at the last login;
 //! - `token`: what the person has seen, so that the next command shows no less. Commands of one person may run at the same
 //!   time: they merge it under `lock`, and replace the file as a whole;
-//! - `posts` and `last`: the posts that were shown last, and which ones `last` meant (see [`posts`](crate::cli::posts));
+//! - `posts` and `last`: the posts that were shown last, and which ones `last` meant (see [`posts`](crate::posts));
 //! - `history`: the prompt's.
 //!
 //! Beside the folders, `current` names the profile that is used unless `--as` says otherwise.
@@ -17,12 +17,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::cli::arguments::typed_path;
-use crate::cli::failure::Failure;
-use crate::convert;
-use crate::convert::text::read_file;
-use crate::id::{ProcessId, SessionToken, UserName};
-use crate::limits::CONFIGURATION_BYTES_MAX;
+use crate::arguments::typed_path;
+use crate::failure::Failure;
+use gaggle_base::convert;
+use gaggle_base::convert::text::read_file;
+use gaggle_base::id::{ProcessId, SessionToken, UserName};
+use gaggle_base::limits::CONFIGURATION_BYTES_MAX;
 
 /// All profiles of this machine's user.
 #[derive(Debug, Clone)]
@@ -71,11 +71,11 @@ pub(crate) struct ProcessRow {
     /// The process.
     pub(crate) id: ProcessId,
     /// Its host.
-    pub(crate) host: crate::id::HostId,
+    pub(crate) host: gaggle_base::id::HostId,
     /// Its address.
     pub(crate) addr: std::net::SocketAddr,
     /// Its role.
-    pub(crate) role: crate::topology::Role,
+    pub(crate) role: gaggle_base::topology::Role,
     /// Its public key, in hexadecimal.
     pub(crate) key: String,
 }
@@ -315,8 +315,8 @@ impl Profile {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::{Origin, Seq};
-    use crate::time::Hlc;
+    use gaggle_base::id::{Origin, Seq};
+    use gaggle_base::time::Hlc;
 
     fn begin(profiles: &Profiles, name: &str) -> Profile {
         let file = ProfileFile {
@@ -328,7 +328,7 @@ mod tests {
                 id: "M1".parse().unwrap(),
                 host: "lenss1".parse().unwrap(),
                 addr: "127.0.0.1:6001".parse().unwrap(),
-                role: crate::topology::Role::Master,
+                role: gaggle_base::topology::Role::Master,
                 key: "00".repeat(32),
             }],
         };

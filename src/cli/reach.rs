@@ -11,9 +11,9 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::cli::context::Target;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::Output;
+use crate::context::Target;
+use crate::failure::{Failure, Kind};
+use crate::output::Output;
 
 /// A cluster that runs has answered by then.
 const FIRST_WAIT: Duration = Duration::from_millis(100);

@@ -1,22 +1,22 @@
-//! The ways in which a verb runs. Each verb's `run` names the one that it needs.
+//! The ways in which a command runs. Each command's `run` names the one that it needs.
 
-use std::pin::pin;
+use std::pin::{Pin, pin};
 
 use tokio::runtime::Builder;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::session::{Credentials, Session};
-use crate::cli::tasks::interrupted;
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::session::{Credentials, Session};
+use crate::tasks::interrupted;
 
-/// A verb. Its fields are its arguments; its help and an example are attributes for clap.
+/// A command. Its fields are its arguments; its help and an example are attributes for clap.
 pub(crate) trait Verb: clap::Args {
     /// Runs it. A failure is printed by the caller, and decides the exit status.
     fn run(self, context: &Context) -> Result<(), Failure>;
 }
 
-/// A verb for people with a name. The prompt and CHAT run it, too, in the session that they have, if it has a line in
-/// [`commands`](crate::cli::verbs). There, the names of its arguments mean something: `id` is filled in for a retry, `name` and
+/// A command for users who are logged in. The prompt and CHAT run it, too, in the session that they have, if it has a line in
+/// [`commands`](crate::verbs). There, the names of its arguments mean something: `id` is filled in for a retry, `name` and
 /// `post` are completed if they come first, and a last one that allows hyphens reaches to the end of the line.
 pub(crate) trait PersonVerb: clap::Args + Send {
     /// Runs it. It prints to the [`Session::output`].
@@ -29,38 +29,39 @@ impl<V: PersonVerb> Verb for V {
     }
 }
 
-/// Runs a verb on one thread, so that writes go out in the order in which they were begun.
-pub(crate) fn on_one_thread(verb: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
-    block_on(&mut Builder::new_current_thread(), verb)
+/// Runs a command on one thread, so that writes go out in the order in which they were begun.
+pub(crate) fn on_one_thread(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    block_on(&mut Builder::new_current_thread(), pin!(command))
 }
 
-/// Runs a verb that makes load.
-pub(crate) fn on_all_cores(verb: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
-    block_on(&mut Builder::new_multi_thread(), verb)
+/// Runs a command that makes load.
+pub(crate) fn on_all_cores(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    block_on(&mut Builder::new_multi_thread(), pin!(command))
 }
 
-fn block_on(builder: &mut Builder, verb: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+/// Takes a trait object, so that the runtime is compiled once and not for every command.
+fn block_on(builder: &mut Builder, command: Pin<&mut dyn Future<Output = Result<(), Failure>>>) -> Result<(), Failure> {
     let runtime = builder.enable_all().build();
     let runtime = runtime.map_err(|error| Failure::failed(format!("cannot start: {error}")))?;
-    let result = runtime.block_on(verb);
+    let result = runtime.block_on(command);
     // Do not wait for a thread that still reads a terminal or a pipe.
     runtime.shutdown_background();
     result
 }
 
-/// Drops a verb at an interruption. A verb that must clean up waits for [`interrupted`] itself.
-pub(crate) async fn interruptible<T>(verb: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+/// Drops a command at an interruption. A command that must clean up waits for [`interrupted`] itself.
+pub(crate) async fn interruptible<T>(command: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let interrupt = interrupted();
     tokio::select! {
-        result = verb => result,
+        result = command => result,
         () = interrupt => Err(Failure::interrupted()),
     }
 }
 
-/// Runs a verb for the person of the current profile, and prints what happens to the connection.
+/// Runs a command for the user of the current profile, and prints what happens to the connection.
 pub(crate) fn as_person(
     context: &Context,
-    verb: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
+    command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     as_person_quietly(context, async |session| {
         // One profile among several may have been chosen long ago.
@@ -68,31 +69,31 @@ pub(crate) fn as_person(
             session.tell_source_at_write();
         }
         let notices = session.print_notices();
-        let result = verb(session).await;
+        let result = command(session).await;
         notices.abort();
         result
     })
 }
 
-/// Runs a verb for those who run the cluster.
+/// Runs a command for operators.
 pub(crate) fn as_operator(
     context: &Context,
-    verb: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
+    command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     on_one_thread(interruptible(async {
         let target = context.target()?;
         let session = Session::open(context, &target, Credentials::Key(target.operator()?)).await?;
         session.print_notices();
-        let result = verb(&session).await;
+        let result = command(&session).await;
         session.close().await;
         result
     }))
 }
 
-/// As [`as_person`], for a verb that prints notices itself.
+/// As [`as_person`], for a command that prints notices itself.
 pub(crate) fn as_person_quietly(
     context: &Context,
-    verb: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
+    command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     on_one_thread(async {
         let mut interrupt = pin!(interrupted());
@@ -105,17 +106,17 @@ pub(crate) fn as_person_quietly(
         };
         let saving = session.save_token_regularly();
         let result = tokio::select! {
-            result = verb(&session) => result,
+            result = command(&session) => result,
             () = &mut interrupt => Err(interrupted_writes(&session)),
         };
         saving.abort();
-        // What was seen is kept, however the verb ends.
+        // What was seen is kept, however the command ends.
         session.close().await;
         result
     })
 }
 
-/// An interrupted write may have had its effect: the person needs its id to find out.
+/// An interrupted write may have had its effect: the user needs its id to find out.
 fn interrupted_writes(session: &Session) -> Failure {
     let Some((first, retry, count)) = session.unanswered() else { return Failure::interrupted() };
     let message = match count {

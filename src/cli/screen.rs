@@ -1,9 +1,9 @@
 //! Draws a view again and again at the top of a terminal. It never has more rows than the terminal, or its top would
 //! scroll away, and it is overwritten without being cleared, or it would flicker.
 
-use crate::cli::failure::Failure;
-use crate::cli::output::Output;
-use crate::cli::wrap::{cut, painted_rows, size};
+use crate::failure::Failure;
+use crate::output::Output;
+use crate::wrap::{cut, painted_rows, size};
 
 /// Moves the cursor to the first row and column.
 const HOME: &str = "\u{1b}[H";

@@ -13,25 +13,25 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::cli::context::{Context, Target};
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind, Retry};
-use crate::cli::output::{Output, Paint};
-use crate::cli::posts::{self, KnownPost};
-use crate::cli::profile::Profile;
-use crate::cli::reach;
-use crate::cli::short_id::short_id;
-use crate::cli::tasks::spawn;
-use crate::cli::when::Reading;
-use crate::client::v2::{
+use crate::context::{Context, Target};
+use crate::escape::escape;
+use crate::failure::{Failure, Kind, Retry};
+use crate::output::{Output, Paint};
+use crate::posts::{self, KnownPost};
+use crate::profile::Profile;
+use crate::reach;
+use crate::short_id::short_id;
+use crate::tasks::spawn;
+use crate::when::Reading;
+use gaggle_base::convert::{self, to_usize};
+use gaggle_base::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, UserName, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_base::topology::AckLevel;
+use gaggle_client::v2::{
     Action, Client, Collection, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline, TimelinePage,
 };
-use crate::client::{self, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
-use crate::convert::{self, to_usize};
-use crate::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, UserName, VersionVector};
-use crate::limits;
-use crate::time::Wall;
-use crate::topology::AckLevel;
+use gaggle_client::{self as client, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
 
 /// How long closing may take: servers notice the end by themselves, too.
 const GOODBYE_WAIT: Duration = Duration::from_millis(300);
@@ -343,7 +343,7 @@ impl Session {
             self.name_account();
         }
         let is_post = matches!(op, Operation::Post(_));
-        let deleted = if let Operation::Revision(Revision { post, change }) = &op
+        let deleted = if let Operation::Revision(Revision { post, change, .. }) = &op
             && change.is_delete()
         {
             Some(post.clone())
@@ -412,7 +412,7 @@ impl Session {
     pub(crate) async fn names(&self, accounts: Related) -> Result<Vec<String>, Failure> {
         let (mut names, mut before) = (Vec::new(), None);
         loop {
-            let query = Query::Related { accounts: accounts.clone(), before, limit: u32::MAX };
+            let query = Query::new_related(accounts.clone(), before, u32::MAX);
             let page = self.0.client.profiles(query).await?;
             let Some(last) = page.last() else { break };
             before = Some(last.user);
@@ -464,7 +464,7 @@ impl Session {
             StreamEvent::Deleted { post, .. } => {
                 self.was_shown(post).then(|| self.0.output.deleted(post.request.as_str()))
             }
-            StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => None,
+            StreamEvent::Gone { .. } | StreamEvent::Notification { .. } | _ => None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::id::RequestId;
+use gaggle_base::id::RequestId;
 
 /// Characters of a short id: among 1,000 posts, two end alike in one case of 500.
 const SHORT_ID_CHARS: usize = 6;

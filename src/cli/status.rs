@@ -6,13 +6,13 @@
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use crate::cli::escape::escape;
-use crate::cli::output::{Output, Paint, rfc3339, seconds_text};
-use crate::cli::table::table_within;
-use crate::cli::wrap::columns;
-use crate::client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
-use crate::id::{Digest, ProcessId, VersionVector};
-use crate::time::{Hlc, Wall};
+use crate::escape::escape;
+use crate::output::{Output, Paint, rfc3339, seconds_text};
+use crate::table::table_within;
+use crate::wrap::columns;
+use gaggle_base::id::{Digest, ProcessId, VersionVector};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
 
 /// Characters of a digest that people compare.
 const DIGEST_CHARS: usize = 8;
@@ -207,9 +207,10 @@ fn process_row(host: &HostStatus, process: &ProcessStatus) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Duty, HostHealth, HostReport};
-    use crate::id::{Epoch, Origin, ProcessId, Seq};
-    use crate::topology::Role;
+    use gaggle_base::build;
+    use gaggle_base::id::{Epoch, Origin, ProcessId, Seq};
+    use gaggle_base::topology::Role;
+    use gaggle_client::{Duty, HostHealth, HostReport};
 
     fn host(name: &str, process: &str) -> HostStatus {
         let origin = Origin { host: "a".parse().unwrap(), incarnation: 1 };
@@ -251,7 +252,7 @@ mod tests {
     fn the_json_has_the_shape_of_the_contract() {
         let mut status = cluster();
         status.hosts.truncate(1);
-        let trimmed_before = Hlc::at(crate::time::Wall(1_700_000_000_000_000));
+        let trimmed_before = Hlc::at(gaggle_base::time::Wall(1_700_000_000_000_000));
         let host = status.hosts[0].name;
         let health = HostHealth { disk_free: 9, commit_us: 800, ..HostHealth::default() };
         let report = HostReport { host, at: Hlc(1), wire: 2, trimmed_before, differing: vec![], health };
@@ -274,8 +275,13 @@ mod tests {
         let (process, host, alarm) =
             (status.hosts[1].processes[0].id, status.hosts[1].name, Alarm::new("a_b", "p", "n"));
         let (problem, certificate_expires) = (Some(alarm.clone()), Some(1_700_000_000));
-        let gateway = GatewayStatus { process, host, problem, is_listening: true, connections: 3, certificate_expires };
-        let mut health = ClusterHealth { gateways: vec![gateway], ..ClusterHealth::default() };
+        let gateway = build!(GatewayStatus {
+            problem,
+            is_listening: true,
+            certificate_expires,
+            ..GatewayStatus::from_parts(process, host, 3)
+        });
+        let mut health = build!(ClusterHealth { gateways: vec![gateway], ..ClusterHealth::default() });
         let alarm_json = json!({"code": "a_b", "problem": "p", "next_step": "n"});
         let json = health_json(&status, &health);
         assert_eq!(

@@ -3,7 +3,7 @@
 use comfy_table::{Cell, CellAlignment, Table, presets};
 use serde_json::Value;
 
-use crate::cli::output::bytes_text;
+use crate::output::bytes_text;
 
 /// Makes a row of each object, and a column of each field that fits into one.
 fn table(rows: &[Value]) -> String {

@@ -3,7 +3,7 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
-use crate::cli::failure::Failure;
+use crate::failure::Failure;
 
 /// Runs something beside the verb.
 #[expect(clippy::disallowed_methods, reason = "what a verb starts ends with its runtime, when the verb is done")]

@@ -11,14 +11,14 @@ use futures_util::{StreamExt, stream};
 use serde_json::{Value as Json, json};
 use tokio_util::io::ReaderStream;
 
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::session::Session;
-use crate::client::v2::{Attachment, MediaId, Operation};
-use crate::client::{AckLevel, random_bytes, read_code, token_key};
-use crate::error::ErrorCode;
-use crate::files::http_client::{HttpClient, HttpClientBuilder};
-use crate::id::UserId;
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::session::Session;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Attachment, MediaId, Operation};
+use gaggle_client::{AckLevel, random_bytes, read_code, token_key};
+use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder};
 
 /// How long the login code is valid.
 const CODE_LIFETIME: Duration = Duration::from_secs(120);

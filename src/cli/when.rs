@@ -3,7 +3,7 @@
 use jiff::civil::{DateTime, Time};
 use jiff::{Span, Timestamp, ToSpan, Zoned};
 
-use crate::time::Wall;
+use gaggle_base::time::Wall;
 
 /// The time now.
 pub(crate) fn now() -> Wall {

@@ -109,7 +109,7 @@ fn first_row_or_link(text: &str, columns: usize) -> (usize, Option<usize>) {
     (end, (end + 1 < text.len()).then_some(end + 1))
 }
 
-/// The rows of a text that was painted by [`Output::paint`](crate::cli::output::Output::paint).
+/// The rows of a text that was painted by [`Output::paint`](crate::output::Output::paint).
 pub(crate) fn painted_rows(text: &str, columns: usize) -> Vec<String> {
     let painted = Painted::read(text);
     let mut rows = Vec::new();

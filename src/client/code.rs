@@ -1,7 +1,7 @@
 //! Codes that people read out and type: those of `gaggle device add`, and invites.
 
-use crate::client::error::ClientError;
-use crate::id::PostText;
+use crate::error::ClientError;
+use gaggle_base::id::PostText;
 
 /// Characters between two dashes.
 const GROUP: usize = 4;

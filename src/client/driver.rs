@@ -15,18 +15,18 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
-use crate::client::error::ClientError;
-use crate::client::messages::{Command, Event, FeedBatch, FeedPermit, Shared};
-use crate::client::options::{ClientOptions, ServerAddr};
-use crate::client::session::{
+use crate::error::ClientError;
+use crate::messages::{Command, Event, FeedBatch, FeedPermit, Shared};
+use crate::options::{ClientOptions, ServerAddr};
+use crate::session::{
     CallId, ConnId, FeedKey, Input, Login, Output, Outputs, Session, SessionConfig, StreamId, Trouble, TroubleKind,
 };
-use crate::client::streams::{self, Connection, Dialing};
-use crate::id::ProcessId;
-use crate::limits;
-use crate::net::{ClientEndpoint, CloseCode, FrameSender, Identity, Link, SendError};
-use crate::time::{Now, micros};
-use crate::wire::client::{ClientFrame, Response, ServerFrame};
+use crate::streams::{self, Connection, Dialing};
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_base::time::{Now, micros};
+use gaggle_engine::wire::client::{ClientFrame, Response, ServerFrame};
+use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, Link, SendError};
 
 /// Events handled between two looks at the clock and the timer.
 const EVENTS_AT_ONCE: usize = 256;
@@ -197,12 +197,12 @@ impl Driver {
     fn now(&self) -> Now {
         let micros = micros(self.start.elapsed());
         // The session reads no wall clock: its timestamps come from the servers.
-        Now { mono: crate::time::Instant::from_micros(micros), ..Now::default() }
+        Now { mono: gaggle_base::time::Instant::from_micros(micros), ..Now::default() }
     }
 
-    fn instant(&self, at: Instant) -> crate::time::Instant {
+    fn instant(&self, at: Instant) -> gaggle_base::time::Instant {
         let since = at.saturating_duration_since(self.start);
-        crate::time::Instant::from_micros(micros(since))
+        gaggle_base::time::Instant::from_micros(micros(since))
     }
 
     fn input(&mut self, input: Input, permit: Option<FeedPermit>) {

@@ -1,7 +1,7 @@
 //! Why a call failed, sorted by whose fault it is.
 
-use crate::error::Refusal;
-use crate::id::{ProcessId, RequestId};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::{ProcessId, RequestId};
 
 /// Why a call failed. Each variant says whose fault it is and what to do.
 ///

@@ -3,12 +3,12 @@
 use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::error::ClientError;
-use crate::client::handle::Client;
-use crate::client::session::Notice;
-use crate::client::v2::{Stream, StreamEvent};
-use crate::id::VersionVector;
-use crate::service::query::{FeedItem, LiveList};
+use crate::error::ClientError;
+use crate::handle::Client;
+use crate::session::Notice;
+use crate::v2::{Stream, StreamEvent};
+use gaggle_base::id::VersionVector;
+use gaggle_engine::service::query::{FeedItem, LiveList};
 
 /// A stream of the changes to a list. Dropping it closes it.
 #[derive(Debug)]
@@ -16,7 +16,7 @@ pub struct Feed(Stream);
 
 impl Client {
     /// Opens the stream of a list from a cursor on. It has no deadline and survives every failover. Beyond
-    /// [`CLIENT_FEEDS_MAX`](crate::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
+    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
     pub async fn follow(&self, list: LiveList, since: VersionVector) -> Feed {
         Feed(self.unrestricted().subscribe(list.into(), since).await)
     }
@@ -42,7 +42,7 @@ impl Feed {
         }
     }
 
-    /// Where the feed stands: another feed of the list, or [`TimelineRequest::since`](crate::client::TimelineRequest::since), goes on
+    /// Where the feed stands: another feed of the list, or [`TimelineRequest::since`](crate::TimelineRequest::since), goes on
     /// from here.
     pub fn cursor(&self) -> &VersionVector {
         self.0.cursor()

@@ -9,16 +9,16 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use crate::client::driver;
-use crate::client::error::ClientError;
-use crate::client::messages::{Command, Shared};
-use crate::client::options::{ClientOptions, ServerAddr};
-use crate::client::session::{Ask, CallId};
-use crate::convert;
-use crate::id::{HostId, ProcessId, PublicKey, SessionToken};
-use crate::limits;
-use crate::time::{Wall, micros};
-use crate::wire::client::{RequestBody, Response};
+use crate::driver;
+use crate::error::ClientError;
+use crate::messages::{Command, Shared};
+use crate::options::{ClientOptions, ServerAddr};
+use crate::session::{Ask, CallId};
+use gaggle_base::convert;
+use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
+use gaggle_base::limits;
+use gaggle_base::time::{Wall, micros};
+use gaggle_engine::wire::client::{RequestBody, Response};
 
 /// Calls under way at once; one more waits. Below what a server takes on one connection, so that the session's own
 /// requests (probes, assignments, repeated writes) always have room.

@@ -6,14 +6,14 @@ use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::error::ClientError;
-use crate::client::options::ServerAddr;
-use crate::client::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
-use crate::id::{HostId, ProcessId, SessionToken, VersionVector};
-use crate::net::{FrameSender, Link};
-use crate::social::model::response::StreamEvent;
-use crate::time::Wall;
-use crate::wire::client::{Response, StreamRequest};
+use crate::error::ClientError;
+use crate::options::ServerAddr;
+use crate::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
+use gaggle_base::id::{HostId, ProcessId, SessionToken, VersionVector};
+use gaggle_base::time::Wall;
+use gaggle_engine::social::model::response::StreamEvent;
+use gaggle_engine::wire::client::{Response, StreamRequest};
+use gaggle_net::{FrameSender, Link};
 
 /// Notices kept for a slow reader; older ones are dropped.
 const NOTICES_MAX: usize = 64;

@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::client::error::ClientError;
-use crate::id::{HostId, ProcessId, PublicKey, SessionToken};
-use crate::net::{ClientEndpoint, Identity, Keyring, parse_topology};
-use crate::topology::{expand_paths, read_text};
+use crate::error::ClientError;
+use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
+use gaggle_base::topology::{expand_paths, read_text};
+use gaggle_net::{ClientEndpoint, Identity, Keyring, parse_topology};
 
 /// How long a call waits for its answer unless told otherwise.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -34,19 +34,27 @@ pub enum Standby {
     Next,
 }
 
-/// What [`Client::connect`](crate::client::Client::connect) needs to know: the servers, and optionally everything else.
+/// What [`Client::connect`](crate::Client::connect) needs to know: the servers, and optionally everything else.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
-    pub(crate) servers: Vec<ServerAddr>,
-    pub(crate) identity: Option<Identity>,
-    pub(crate) director: Option<ProcessId>,
-    pub(crate) via: Option<HostId>,
+    #[doc(hidden)]
+    pub servers: Vec<ServerAddr>,
+    #[doc(hidden)]
+    pub identity: Option<Identity>,
+    #[doc(hidden)]
+    pub director: Option<ProcessId>,
+    #[doc(hidden)]
+    pub via: Option<HostId>,
     pub(crate) near: Option<HostId>,
-    pub(crate) token: SessionToken,
-    pub(crate) timeout: Duration,
+    #[doc(hidden)]
+    pub token: SessionToken,
+    #[doc(hidden)]
+    pub timeout: Duration,
     pub(crate) standby: Standby,
-    pub(crate) endpoint: Option<ClientEndpoint>,
-    pub(crate) topology: Option<PathBuf>,
+    #[doc(hidden)]
+    pub endpoint: Option<ClientEndpoint>,
+    #[doc(hidden)]
+    pub topology: Option<PathBuf>,
 }
 
 impl ClientOptions {
@@ -103,7 +111,7 @@ impl ClientOptions {
         self
     }
 
-    /// What this person has seen in earlier sessions: the [`token`](crate::client::Client::token) of the last client.
+    /// What this person has seen in earlier sessions: the [`token`](crate::Client::token) of the last client.
     /// The new session then shows no less.
     #[must_use]
     pub fn token(mut self, token: SessionToken) -> Self {
@@ -140,7 +148,7 @@ impl ClientOptions {
         self
     }
 
-    /// The [`director`](crate::client::Client::director) of an earlier client, which is asked first.
+    /// The [`director`](crate::Client::director) of an earlier client, which is asked first.
     #[must_use]
     pub fn director(mut self, director: impl Into<Option<ProcessId>>) -> Self {
         self.director = director.into();

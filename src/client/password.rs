@@ -1,21 +1,21 @@
 //! Passwords. What a person types never reaches the cluster: a memory-hard function makes of it what adds a device
-//! ([`WriteOp::add_device_by_password`](crate::client::WriteOp::add_device_by_password)), and only a hash of that is stored. So a
+//! ([`WriteOp::add_device_by_password`](crate::WriteOp::add_device_by_password)), and only a hash of that is stored. So a
 //! stolen disk does not tell the password, and who has the disk has to spend this function's time and memory on each guess.
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use data_encoding::HEXLOWER;
 
-use crate::client::error::ClientError;
-use crate::convert::text::BYTE_ORDER_MARK;
-use crate::id::{PostText, UserName};
+use crate::error::ClientError;
+use gaggle_base::convert::text::BYTE_ORDER_MARK;
+use gaggle_base::id::{PostText, UserName};
 
 /// The fewest characters of a password.
 pub const PASSWORD_CHARS_MIN: usize = 8;
 /// The most characters of a new password.
-pub(crate) const PASSWORD_CHARS_MAX: usize = 1_024;
+pub const PASSWORD_CHARS_MAX: usize = 1_024;
 
 /// What may be stored for a typed password, the likeliest first: an earlier `gaggle password < FILE` kept the byte order mark.
-pub(crate) fn password_spellings(typed: &str) -> Vec<String> {
+pub fn password_spellings(typed: &str) -> Vec<String> {
     vec![typed.to_owned(), format!("{BYTE_ORDER_MARK}{typed}")]
 }
 

@@ -3,16 +3,16 @@
 use std::marker::PhantomData;
 use std::pin::Pin;
 
-use crate::client::error::ClientError;
-use crate::client::handle::Client;
-use crate::client::v2::{self, PageOf, PostView};
-use crate::id::{ProcessId, UserId, VersionVector};
-use crate::service::device::Device;
-use crate::service::entry::Timestamp;
-use crate::service::export::{ExportCursor, Exported};
-use crate::service::query::{Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, ShownPost};
-use crate::time::Wall;
-use crate::wire::client::{ClusterStatus, RequestBody, Response};
+use crate::error::ClientError;
+use crate::handle::Client;
+use crate::v2::{self, PageOf, PostView};
+use gaggle_base::id::{ProcessId, UserId, VersionVector};
+use gaggle_base::time::Wall;
+use gaggle_engine::service::device::Device;
+use gaggle_engine::service::entry::Timestamp;
+use gaggle_engine::service::export::{ExportCursor, Exported};
+use gaggle_engine::service::query::{Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, ShownPost};
+use gaggle_engine::wire::client::{ClusterStatus, RequestBody, Response};
 
 /// The caller's account.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl TimelineRequest<'_> {
         Self(self.0.posts(posts.into()), self.1)
     }
 
-    /// At most so many posts, up to [`TIMELINE_POSTS_MAX`](crate::limits::TIMELINE_POSTS_MAX).
+    /// At most so many posts, up to [`TIMELINE_POSTS_MAX`](gaggle_base::limits::TIMELINE_POSTS_MAX).
     pub fn limit(self, limit: u32) -> Self {
         Self(self.0.limit(limit), self.1)
     }
@@ -130,7 +130,7 @@ impl Client {
         self.ask(Question::People { text, after }, take).await
     }
 
-    /// Up to [`ANSWER_NOTIFICATIONS_MAX`](crate::limits::ANSWER_NOTIFICATIONS_MAX) notifications before a timestamp, the
+    /// Up to [`ANSWER_NOTIFICATIONS_MAX`](gaggle_base::limits::ANSWER_NOTIFICATIONS_MAX) notifications before a timestamp, the
     /// newest first, and the cursor from which a feed of them continues.
     pub async fn notifications(
         &self,

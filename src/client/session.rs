@@ -37,23 +37,24 @@ mod tests;
 
 use std::time::Duration;
 
-use crate::client::error::ClientError;
-use crate::client::session::calls::{Calls, Route, Targets, is_answer};
-use crate::client::session::cluster::Cluster;
-use crate::client::session::connections::{CallKey, Purpose, Silence};
-use crate::client::session::context::Context;
-use crate::client::session::directors::{Directors, Polled};
-use crate::client::session::feeds::Feeds;
-use crate::client::session::seen::{Gaps, Seen};
-use crate::client::session::server::Server;
-use crate::error::{Advice, ErrorCode, Refusal};
-use crate::id::{EntryId, HostId, ProcessId, SessionToken};
-use crate::time::{Instant, Now};
-use crate::wire::client::{Assignment, FeedFrame, RequestBody, Response, ServerFrame};
+use crate::error::ClientError;
+use crate::session::calls::{Calls, Route, Targets, is_answer};
+use crate::session::cluster::Cluster;
+use crate::session::connections::{CallKey, Purpose, Silence};
+use crate::session::context::Context;
+use crate::session::directors::{Directors, Polled};
+use crate::session::feeds::Feeds;
+use crate::session::seen::{Gaps, Seen};
+use crate::session::server::Server;
+use gaggle_base::error::{Advice, ErrorCode, Refusal};
+use gaggle_base::id::{EntryId, HostId, ProcessId, SessionToken};
+use gaggle_base::time::{Instant, Now};
+use gaggle_engine::wire::client::{Assignment, FeedFrame, RequestBody, Response, ServerFrame};
 
 pub use io::Notice;
+pub(crate) use io::Output;
 pub(crate) use io::{
-    Ask, CallId, ConnId, FeedKey, Input, Login, Output, Outputs, SessionConfig, StreamId, Trouble, TroubleKind,
+    Ask, CallId, ConnId, FeedKey, Input, Login, Outputs, SessionConfig, StreamId, Trouble, TroubleKind,
 };
 
 /// How long a call of the session's own may take, such as a lost write that is repeated.

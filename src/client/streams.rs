@@ -8,15 +8,15 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::client::messages::{Event, FeedBatch};
-use crate::client::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
+use crate::messages::{Event, FeedBatch};
+use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
 
-use crate::id::PublicKey;
-use crate::limits;
-use crate::net::{
+use gaggle_base::id::PublicKey;
+use gaggle_base::limits;
+use gaggle_engine::wire::client::{ClientFrame, FeedFrame, ServerFrame};
+use gaggle_net::{
     ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, Link, ReadError,
 };
-use crate::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 
 /// Frames that wait to be written: all that may be under way, twice over, for requests are asked again.
 const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;

@@ -11,16 +11,16 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::*;
-use crate::id::{EntryId, Epoch, Origin, Seq, UserId};
-use crate::limits;
-use crate::net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
-use crate::service::admission::Accepted;
-use crate::service::query::{Answer, FeedItem, LiveList, Question};
-use crate::time::{DAY, Hlc, Wall, micros};
-use crate::wire::Versions;
-use crate::wire::client::{
+use gaggle_base::id::{EntryId, Epoch, Origin, Seq, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_engine::service::admission::Accepted;
+use gaggle_engine::service::query::{Answer, FeedItem, LiveList, Question};
+use gaggle_engine::wire::Versions;
+use gaggle_engine::wire::client::{
     AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,
 };
+use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const SLOW: Duration = Duration::from_millis(100);
@@ -359,7 +359,7 @@ async fn a_feed_goes_on_when_all_keys_were_replaced() {
     let (file, certs) = (folder.path().join("t.toml"), folder.path().join("certs"));
     let text = "cluster = \"c\"\ncerts = \"certs\"\n[[host]]\nname = \"h\"\n".to_owned();
     std::fs::write(&file, text + &process(&first) + &process(&second)).unwrap();
-    crate::net::certs::publish(&certs, first.id, &first.addr.key).unwrap();
+    gaggle_net::certs::publish(&certs, first.id, &first.addr.key).unwrap();
     assign(&world, &first, &[&first, &second], 1);
     let options = ClientOptions::from_topology(&file).unwrap().identity(Identity::generate().unwrap());
     let client = Client::connect(options).await.unwrap();
@@ -370,7 +370,7 @@ async fn a_feed_goes_on_when_all_keys_were_replaced() {
     assign(&world, &second, &[&first, &second], 2);
     first.end();
     std::fs::remove_file(certs.join("A.pub")).unwrap();
-    crate::net::certs::publish(&certs, second.id, &second.addr.key).unwrap();
+    gaggle_net::certs::publish(&certs, second.id, &second.addr.key).unwrap();
     world.posts.store(2, Ordering::Relaxed);
     assert_eq!(next_seq(&mut feed).await, Seq(2));
     second.end();

@@ -1,13 +1,13 @@
 //! Version 1 writes. Their posts are always public or unlisted, whatever the account's default is.
 
-use crate::client::error::ClientError;
-use crate::client::handle::Client;
-use crate::client::v2::write::take_written;
-use crate::client::v2::{self, Operation, Scope, WriteRequest};
-use crate::error::ErrorCode;
-use crate::id::{RequestId, UserId};
-use crate::service::admission::WriteOp;
-use crate::wire::client::{RequestBody, Written};
+use crate::error::ClientError;
+use crate::handle::Client;
+use crate::v2::write::take_written;
+use crate::v2::{self, Operation, Scope, WriteRequest};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_engine::service::admission::WriteOp;
+use gaggle_engine::wire::client::{RequestBody, Written};
 
 impl Client {
     /// Registers the identity under this name, or confirms that it has it. Each identity needs this once.

@@ -41,7 +41,7 @@ pub(super) fn program() -> PathBuf {
 }
 
 /// Runs as the child if the arguments say so. It processes the input in the current folder, and prints the result.
-pub(crate) fn run_if_child(arguments: &[OsString]) -> Option<ExitCode> {
+pub fn run_if_child(arguments: &[OsString]) -> Option<ExitCode> {
     IS_OWN_PROGRAM.get_or_init(|| ());
     let [_, first, task] = arguments else { return None };
     let task: Task = serde_json::from_str(task.to_str().filter(|_| first == ARGUMENT)?).ok()?;

@@ -12,7 +12,7 @@ pub(super) const HEIF: ImageFormat = ImageFormat::Avif;
 
 /// The media types that apps may send. HEIC and AVIF need `ffmpeg`, so they are left out, and apps convert them
 /// themselves. Apps do not convert audio, so all its types are listed.
-pub(crate) const ACCEPTED_TYPES: &[&str] = &[
+pub const ACCEPTED_TYPES: &[&str] = &[
     "image/jpeg",
     "image/png",
     "image/gif",

@@ -26,7 +26,7 @@ const RESULT_BYTES_MAX: u64 = 16 << 10;
 
 /// A file that is being received. Dropping the job removes its folder.
 #[derive(Debug)]
-pub(crate) struct Job {
+pub struct Job {
     /// It precedes the folder, so that it is closed first: closing a file that is unlinked already would free it.
     input: BufWriter<File>,
     folder: Folder,
@@ -38,30 +38,30 @@ pub(crate) struct Job {
 
 /// The files that a job produced. Dropping it removes them.
 #[derive(Debug)]
-pub(crate) struct Finished {
+pub struct Finished {
     folder: Folder,
-    pub(crate) processed: Processed,
+    pub processed: Processed,
 }
 
 impl Finished {
-    pub(crate) fn output(&self) -> PathBuf {
+    pub fn output(&self) -> PathBuf {
         self.folder.0.join(OUTPUT)
     }
 
-    pub(crate) fn preview(&self) -> PathBuf {
+    pub fn preview(&self) -> PathBuf {
         self.folder.0.join(PREVIEW)
     }
 }
 
 impl Job {
     /// Starts a job in an empty folder.
-    pub(crate) async fn new(folder: TempDir, purpose: Purpose, limits: Limits) -> Result<Self, MediaError> {
+    pub async fn new(folder: TempDir, purpose: Purpose, limits: Limits) -> Result<Self, MediaError> {
         let input = BufWriter::with_capacity(BUFFER_BYTES, File::create(folder.path().join(INPUT)).await?);
         Ok(Self { folder: Folder(folder.keep()), input, head: Vec::new(), bytes: 0, purpose, limits })
     }
 
     /// Appends to the file. Fails as soon as its type is known to be unsupported, or it exceeds the limit of its type.
-    pub(crate) async fn write(&mut self, chunk: &[u8]) -> Result<(), MediaError> {
+    pub async fn write(&mut self, chunk: &[u8]) -> Result<(), MediaError> {
         self.head.extend(chunk.iter().take(HEAD_BYTES - self.head.len()));
         self.bytes += chunk.len() as u64;
         if self.head.len() == HEAD_BYTES {
@@ -71,12 +71,12 @@ impl Job {
     }
 
     /// Whether the file is a picture, which is processed quickly.
-    pub(crate) fn is_picture(&self) -> bool {
+    pub fn is_picture(&self) -> bool {
         matches!(detect(&self.head, self.purpose), Ok(Container::Picture(_)))
     }
 
     /// Processes the file in a child process.
-    pub(crate) async fn run(mut self) -> Result<Finished, MediaError> {
+    pub async fn run(mut self) -> Result<Finished, MediaError> {
         detect(&self.head, self.purpose)?;
         self.input.flush().await?;
         let cpu = if self.is_picture() { PICTURE_CPU } else { VIDEO_CPU };

@@ -13,7 +13,7 @@ pub(super) const PREVIEW: &str = "preview";
 
 /// What a file is for, which decides its size and whether it may move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// An attachment of a post: a picture, a video or audio.
     Attachment,
     /// A still picture that replaces the preview of a video or of audio.
@@ -30,18 +30,18 @@ pub(crate) enum Purpose {
 
 /// The limits on one input file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Limits {
+pub struct Limits {
     /// The most bytes in a picture.
-    pub(crate) picture_bytes: u64,
+    pub picture_bytes: u64,
     /// The most pixels in a picture.
-    pub(crate) picture_pixels: u64,
+    pub picture_pixels: u64,
     /// The most bytes in a video or audio file.
-    pub(crate) video_bytes: u64,
+    pub video_bytes: u64,
 }
 
 /// The format of a file that processing wrote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Format {
+pub enum Format {
     Jpeg,
     Png,
     Gif,
@@ -56,15 +56,15 @@ impl Format {
     const ALL: [Self; 8] = [Self::Jpeg, Self::Png, Self::Gif, Self::WebP, Self::Mp4, Self::WebM, Self::Mp3, Self::M4a];
 
     /// The format with this media type.
-    pub(crate) fn of(content_type: &str) -> Option<Self> {
+    pub fn of(content_type: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|format| format.content_type() == content_type)
     }
 
-    pub(crate) fn content_type(self) -> &'static str {
+    pub fn content_type(self) -> &'static str {
         self.names().0
     }
 
-    pub(crate) fn extension(self) -> &'static str {
+    pub fn extension(self) -> &'static str {
         self.names().1
     }
 
@@ -84,26 +84,26 @@ impl Format {
 
 /// A file that processing wrote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Rendition {
-    pub(crate) format: Format,
+pub struct Rendition {
+    pub format: Format,
     /// The width and height as displayed; zero for audio.
-    pub(crate) size: (u32, u32),
+    pub size: (u32, u32),
 }
 
 /// The result of processing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Processed {
-    pub(crate) output: Rendition,
+pub struct Processed {
+    pub output: Rendition,
     /// `None` if the output serves as its own preview, or if no frame of a video could be decoded.
-    pub(crate) preview: Option<Rendition>,
-    pub(crate) blurhash: Option<String>,
+    pub preview: Option<Rendition>,
+    pub blurhash: Option<String>,
     /// The length of a video or of audio, if its container states it.
-    pub(crate) duration_ms: Option<u32>,
+    pub duration_ms: Option<u32>,
 }
 
 /// Why a file was not processed. Each message is a sentence for the user, without the final full stop.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub(crate) enum MediaError {
+pub enum MediaError {
     /// The file exceeds a limit.
     #[error("{0}")]
     TooLarge(String),

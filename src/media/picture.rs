@@ -24,7 +24,7 @@ const PREVIEW_PIXELS: u64 = 400_000;
 const BLURHASH_PIXELS: u64 = 1_024;
 const AVATAR_SIDE: u32 = 400;
 /// The width and height of the site's icon. A smaller picture is enlarged, because the web UI's manifest states this size.
-pub(crate) const ICON_SIDE: u32 = 512;
+pub const ICON_SIDE: u32 = 512;
 const EMOJI_PIXELS: u64 = 128 * 128;
 /// An animation is not scaled down, and a page may show dozens of emoji.
 const ANIMATED_EMOJI_BYTES_MAX: usize = 256_000;

@@ -12,7 +12,7 @@ use super::stream::{Codec, Streams};
 use super::{mp3, mp4, picture, webm};
 
 /// The most pixels in a frame of a video: 4K, in either of its widths.
-pub(crate) const VIDEO_PIXELS_MAX: u64 = 4_096 * 2_304;
+pub const VIDEO_PIXELS_MAX: u64 = 4_096 * 2_304;
 
 /// The bytes of the output that are synced at once.
 const SYNC_BYTES: usize = 512 << 10;

@@ -12,16 +12,16 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::budget::Budget;
-use crate::id::PublicKey;
-use crate::net::close::CloseCode;
-use crate::net::link::{Alpn, Link};
-use crate::net::memory::{Meter, Pool};
-use crate::net::places::Places;
-use crate::net::{tls, transport};
-use crate::time::Instant;
-use crate::wire::files::ALPN_FILES;
-use crate::{convert, limits};
+use crate::close::CloseCode;
+use crate::link::{Alpn, Link};
+use crate::memory::{Meter, Pool};
+use crate::places::Places;
+use crate::{tls, transport};
+use gaggle_base::budget::Budget;
+use gaggle_base::id::PublicKey;
+use gaggle_base::time::Instant;
+use gaggle_base::{convert, limits};
+use gaggle_engine::wire::files::ALPN_FILES;
 
 /// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
 /// longer than a second is refused, so that the client tries elsewhere.

@@ -11,9 +11,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use crate::convert::text::read_file;
-use crate::id::{ProcessId, PublicKey};
-use crate::net::identity::write_new;
+use crate::identity::write_new;
+use gaggle_base::convert::text::read_file;
+use gaggle_base::id::{ProcessId, PublicKey};
 
 /// Shortest time between two reads of the folder.
 const REREAD_AFTER: Duration = Duration::from_millis(200);
@@ -97,7 +97,8 @@ pub struct Keyring {
 
 impl Keyring {
     /// Where the private key of a process is, on its own machine.
-    pub(crate) fn private_key(folder: &Path, id: ProcessId) -> PathBuf {
+    #[doc(hidden)]
+    pub fn private_key(folder: &Path, id: ProcessId) -> PathBuf {
         folder.join("private").join(format!("{id}.key"))
     }
 

@@ -14,19 +14,19 @@ use tokio::sync::{Mutex, Notify, mpsc};
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::id::PublicKey;
-use crate::limits;
-use crate::net::accept::{accept_all, proved_key};
-use crate::net::close::{CloseCode, CloseReason};
-use crate::net::datagrams::SingleDatagrams;
-use crate::net::identity::Identity;
-use crate::net::link::{Alpn, Link};
-use crate::net::memory::Meter;
-use crate::net::pulses::{PulseReaders, PulseSender};
-use crate::net::socket::{self, BindError};
-use crate::net::{tls, transport};
-use crate::wire::files::ALPN_FILES;
-use crate::wire::heartbeat::Pulse;
+use crate::accept::{accept_all, proved_key};
+use crate::close::{CloseCode, CloseReason};
+use crate::datagrams::SingleDatagrams;
+use crate::identity::Identity;
+use crate::link::{Alpn, Link};
+use crate::memory::Meter;
+use crate::pulses::{PulseReaders, PulseSender};
+use crate::socket::{self, BindError};
+use crate::{tls, transport};
+use gaggle_base::id::PublicKey;
+use gaggle_base::limits;
+use gaggle_engine::wire::files::ALPN_FILES;
+use gaggle_engine::wire::heartbeat::Pulse;
 
 /// Established connections that wait for [`NodeEndpoint::accept`].
 const ACCEPTED_WAITING_MAX: usize = 256;
@@ -154,12 +154,14 @@ impl NodeEndpoint {
     }
 
     /// The sender of pulses for a connection that this endpoint has opened.
-    pub(crate) fn pulse_sender(&self, link: &Link) -> Option<PulseSender> {
+    #[doc(hidden)]
+    pub fn pulse_sender(&self, link: &Link) -> Option<PulseSender> {
         PulseSender::new(Arc::clone(&self.socket), link.connection())
     }
 
     /// The pulses of a connection that this endpoint has accepted.
-    pub(crate) fn pulses(&self, link: &Link) -> Option<mpsc::Receiver<Pulse>> {
+    #[doc(hidden)]
+    pub fn pulses(&self, link: &Link) -> Option<mpsc::Receiver<Pulse>> {
         self.pulses.subscribe(link.connection())
     }
 
@@ -209,12 +211,8 @@ impl ClientEndpoint {
     }
 
     /// Connects to a process for the file protocol, with the key of a process.
-    pub(crate) async fn dial_files(
-        &self,
-        addr: SocketAddr,
-        pinned: PublicKey,
-        own: &Identity,
-    ) -> Result<Link, DialError> {
+    #[doc(hidden)]
+    pub async fn dial_files(&self, addr: SocketAddr, pinned: PublicKey, own: &Identity) -> Result<Link, DialError> {
         let here = |why: String| DialError::Local { addr, why };
         let key = own.certified().map_err(|error| here(error.to_string()))?;
         let crypto = tls::dialing_as(ALPN_FILES, Some(pinned), Some(key)).map_err(here)?;
@@ -273,7 +271,8 @@ async fn dial(
     Ok(Link::new(Meter::new(connection), alpn, peer_key))
 }
 
-pub(crate) async fn connect(
+#[doc(hidden)]
+pub async fn connect(
     endpoint: &Endpoint,
     addr: SocketAddr,
     crypto: quinn::crypto::rustls::QuicClientConfig,

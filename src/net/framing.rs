@@ -10,9 +10,9 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::limits;
-use crate::net::close::CloseReason;
-use crate::wire::frame::{self, FrameError, PREFIX_BYTES};
+use crate::close::CloseReason;
+use gaggle_base::limits;
+use gaggle_engine::wire::frame::{self, FrameError, PREFIX_BYTES};
 
 /// Bytes read at a time. Memory is allocated as bytes arrive, not as the length prefix claims.
 const READ_BYTES: usize = 16 << 10;
@@ -28,7 +28,7 @@ const _: () = assert!(limits::FRAME_BYTES_MAX + PREFIX_BYTES < WAITING_BYTES_MAX
 /// Why no frame was read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The other side sent something else: close with [`crate::net::CloseCode::BadFrame`].
+    /// The other side sent something else: close with [`crate::CloseCode::BadFrame`].
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The stream ended or was reset in the middle of a frame, or before a required one.
@@ -59,7 +59,7 @@ pub enum SendError {
 /// Why bytes were not written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
-    /// The other side reads nothing: close with [`crate::net::CloseCode::TooSlow`].
+    /// The other side reads nothing: close with [`crate::CloseCode::TooSlow`].
     #[error("the peer has read nothing for {0:?}")]
     Timeout(Duration),
     /// The sender gave the stream up.
@@ -109,7 +109,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// As [`Self::read_in_parts`], with another decoder.
-    pub(crate) async fn read_with<T>(
+    #[doc(hidden)]
+    pub async fn read_with<T>(
         &mut self,
         decode: Decoder<T>,
         mut on_part: impl FnMut(),

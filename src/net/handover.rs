@@ -24,7 +24,7 @@ const DRAIN_WAIT: Duration = Duration::from_secs(10);
 
 /// The state that the gateway's thread and the restart share.
 #[derive(Debug, Default)]
-pub(crate) struct Handover {
+pub struct Handover {
     /// The predecessor's socket, until the gateway takes it.
     inherited: Mutex<Option<TcpListener>>,
     /// A duplicate of the gateway's socket.
@@ -37,14 +37,14 @@ pub(crate) struct Handover {
 
 impl Handover {
     /// The handover of this process, which runs at most one gateway.
-    pub(crate) fn get() -> &'static Self {
+    pub fn get() -> &'static Self {
         static HANDOVER: LazyLock<Handover> = LazyLock::new(Handover::default);
         &HANDOVER
     }
 
     /// Unpacks what a predecessor left on the standard input, if anything. The socket is kept only if it has the gateway's
     /// address.
-    pub(crate) fn receive(&self, gateway: Option<SocketAddr>) -> io::Result<()> {
+    pub fn receive(&self, gateway: Option<SocketAddr>) -> io::Result<()> {
         let Some([lock, listener]) = unpack(io::stdin()) else { return Ok(()) };
         *locked(&self.inherited) =
             Some(TcpListener::from(listener)).filter(|listener| listener.local_addr().ok() == gateway);
@@ -52,38 +52,38 @@ impl Handover {
     }
 
     /// The predecessor's socket, if there is one.
-    pub(crate) fn take(&self) -> Option<TcpListener> {
+    pub fn take(&self) -> Option<TcpListener> {
         locked(&self.inherited).take()
     }
 
     /// Keeps the gateway's socket open until the successor has it.
-    pub(crate) fn keep(&self, listener: &TcpListener) {
+    pub fn keep(&self, listener: &TcpListener) {
         *locked(&self.kept) = listener.try_clone().ok();
     }
 
     /// Closes the kept socket, because the gateway has failed.
-    pub(crate) fn release(&self) {
+    pub fn release(&self) {
         *locked(&self.kept) = None;
         self.set_drained();
     }
 
     /// Reports that the gateway begins to accept connections.
-    pub(crate) fn set_serving(&self) {
+    pub fn set_serving(&self) {
         self.is_serving.store(true, Ordering::SeqCst);
     }
 
     /// Returns when the gateway must stop accepting connections.
-    pub(crate) async fn restarting(&self) {
+    pub async fn restarting(&self) {
         self.restarting.cancelled().await;
     }
 
     /// Reports that the gateway has finished its requests.
-    pub(crate) fn set_drained(&self) {
+    pub fn set_drained(&self) {
         self.drained.cancel();
     }
 
     /// Asks the gateway, if there is one, to finish its requests, and waits for that.
-    pub(crate) async fn drain(&self) {
+    pub async fn drain(&self) {
         self.restarting.cancel();
         if self.is_serving.load(Ordering::SeqCst) {
             let _ = tokio::time::timeout(DRAIN_WAIT, self.drained.cancelled()).await;
@@ -91,7 +91,7 @@ impl Handover {
     }
 
     /// The successor's standard input: the lock, packed with the socket if there is one.
-    pub(crate) fn successor_input(&self, lock: File) -> OwnedFd {
+    pub fn successor_input(&self, lock: File) -> OwnedFd {
         locked(&self.kept).take().and_then(|listener| pack(&lock, &listener).ok()).unwrap_or_else(|| lock.into())
     }
 }

@@ -16,10 +16,10 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::CertifiedKey;
 
-use crate::convert::text::read_pem;
-use crate::id::PublicKey;
-use crate::net::random::random_bytes;
-use crate::net::tls::SERVER_NAME;
+use crate::random::random_bytes;
+use crate::tls::SERVER_NAME;
+use gaggle_base::convert::text::read_pem;
+use gaggle_base::id::PublicKey;
 
 /// The bytes before the 32 secret bytes of an Ed25519 key in PKCS#8 (RFC 8410). This is version 1, which every program
 /// can read.
@@ -130,7 +130,8 @@ impl Identity {
     }
 
     /// The key with these secret bytes.
-    pub(crate) fn from_secret(secret: &[u8; 32]) -> Result<Self, IdentityError> {
+    #[doc(hidden)]
+    pub fn from_secret(secret: &[u8; 32]) -> Result<Self, IdentityError> {
         Self::from_pkcs8([&PKCS8_PREFIX[..], &secret[..]].concat().into()).map_err(IdentityError::Crypto)
     }
 

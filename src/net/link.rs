@@ -8,13 +8,13 @@ use quinn::crypto::rustls::HandshakeData;
 use quinn::{RecvStream, SendDatagramError, SendStream};
 use tokio::time::{sleep, timeout};
 
-use crate::id::PublicKey;
-use crate::net::close::{CloseCode, CloseReason};
-use crate::net::memory::{Meter, MeteredStream, Usage};
-use crate::net::places::Place;
-use crate::wire::files::ALPN_FILES;
-use crate::wire::{ALPN_CLIENT, ALPN_PEER};
-use crate::{convert, limits};
+use crate::close::{CloseCode, CloseReason};
+use crate::memory::{Meter, MeteredStream, Usage};
+use crate::places::Place;
+use gaggle_base::id::PublicKey;
+use gaggle_base::{convert, limits};
+use gaggle_engine::wire::files::ALPN_FILES;
+use gaggle_engine::wire::{ALPN_CLIENT, ALPN_PEER};
 
 /// The protocol that was agreed on in the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,7 +104,8 @@ impl Link {
     }
 
     /// Whether this connection between processes speaks the file protocol.
-    pub(crate) fn carries_files(&self) -> bool {
+    #[doc(hidden)]
+    pub fn carries_files(&self) -> bool {
         let data = self.meter.connection.handshake_data().and_then(|data| data.downcast::<HandshakeData>().ok());
         data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN_FILES))
     }
@@ -121,18 +122,21 @@ impl Link {
     }
 
     /// Whom a client is counted for: the address of its handshake. A later one may be forged.
-    pub(crate) fn network(&self) -> IpAddr {
+    #[doc(hidden)]
+    pub fn network(&self) -> IpAddr {
         self.place.as_ref().map_or_else(|| convert::network(self.remote_addr().ip()), |place| *place.user())
     }
 
     /// Waits after the end, for as long as QUIC keeps a connection with this round trip. The other side can make that hours, by
     /// acknowledging late, so its place must last as long.
-    pub(crate) async fn drained(&self) {
+    #[doc(hidden)]
+    pub async fn drained(&self) {
         sleep(self.meter.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
     }
 
     /// Returns, with the reason, when the other side makes quinn keep memory for too long, or without a limit.
-    pub(crate) async fn wastes_memory(&self) -> &'static str {
+    #[doc(hidden)]
+    pub async fn wastes_memory(&self) -> &'static str {
         let mut before = (0, 0);
         loop {
             sleep(CHECK_INTERVAL).await;
@@ -149,28 +153,33 @@ impl Link {
     }
 
     /// What the connection is charged for.
-    pub(crate) fn usage(&self) -> Arc<Usage> {
+    #[doc(hidden)]
+    pub fn usage(&self) -> Arc<Usage> {
         Arc::clone(&self.meter.usage)
     }
 
     /// Credits what is read from a stream of this connection. Frames of other streams stay charged.
-    pub(crate) fn metered(&self, stream: RecvStream) -> MeteredStream {
+    #[doc(hidden)]
+    pub fn metered(&self, stream: RecvStream) -> MeteredStream {
         MeteredStream { stream, usage: self.usage() }
     }
 
     /// Has at most so many bytes on their way to the other side: each connection keeps them until they have arrived.
-    pub(crate) fn limit_sent(&self, bytes: u64) {
+    #[doc(hidden)]
+    pub fn limit_sent(&self, bytes: u64) {
         self.meter.connection.set_send_window(bytes);
     }
 
     /// Lets a process of the cluster send more at a time than anybody else may, and stops charging it for memory.
-    pub(crate) fn widen(&self) {
+    #[doc(hidden)]
+    pub fn widen(&self) {
         self.meter.usage.on_process();
         self.meter.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
     }
 
     /// Lets the other side open so many bidirectional streams.
-    pub(crate) fn allow_streams(&self, count: usize) {
+    #[doc(hidden)]
+    pub fn allow_streams(&self, count: usize) {
         self.meter.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());
     }
 

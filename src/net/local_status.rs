@@ -10,8 +10,9 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 
-use crate::id::ProcessId;
-use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
+use gaggle_base::build;
+use gaggle_base::id::ProcessId;
+use gaggle_engine::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
 
 /// A gateway that has not confirmed its state for this long has stopped working.
 const GATEWAY_SILENCE: Duration = Duration::from_secs(5);
@@ -25,14 +26,14 @@ type HealthQuery = oneshot::Sender<ClusterHealth>;
 
 /// What this operating system process reports, and a way to ask its node what the others report.
 #[derive(Debug, Default)]
-pub(crate) struct LocalStatus {
+pub struct LocalStatus {
     parts: watch::Sender<Parts>,
     node: OnceLock<mpsc::Sender<HealthQuery>>,
 }
 
 /// The parts of the report, each set by its owner.
 #[derive(Debug, Default)]
-pub(crate) struct Parts {
+pub struct Parts {
     gateway: Option<(Instant, GatewayReport)>,
     alarms: BTreeMap<&'static str, Vec<Alarm>>,
     gauges: BTreeMap<&'static str, u64>,
@@ -41,37 +42,37 @@ pub(crate) struct Parts {
 
 impl LocalStatus {
     /// The status of this process, which runs at most one node.
-    pub(crate) fn get() -> &'static Self {
+    pub fn get() -> &'static Self {
         static STATUS: LazyLock<LocalStatus> = LazyLock::new(LocalStatus::default);
         &STATUS
     }
 
     /// Sets or confirms the gateway's state. The gateway must do so at least once a second.
-    pub(crate) fn set_gateway(&self, report: GatewayReport) {
+    pub fn set_gateway(&self, report: GatewayReport) {
         self.parts.send_if_modified(|parts| {
             parts.gateway.replace((Instant::now(), report.clone())).is_none_or(|(_, old)| old != report)
         });
     }
 
     /// Replaces the alarms from one source. They appear in every host's status.
-    pub(crate) fn set_alarms(&self, source: &'static str, alarms: Vec<Alarm>) {
+    pub fn set_alarms(&self, source: &'static str, alarms: Vec<Alarm>) {
         self.parts.send_if_modified(|parts| parts.alarms.insert(source, alarms.clone()).unwrap_or_default() != alarms);
     }
 
     /// Sets a measurement. It appears in every host's status and metrics.
     #[allow(dead_code, reason = "media is its first user")]
-    pub(crate) fn set_gauge(&self, name: &'static str, value: u64) {
+    pub fn set_gauge(&self, name: &'static str, value: u64) {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
     }
 
     /// Replaces the peers of the gateway's connections to the floating address.
-    pub(crate) fn set_floating_clients(&self, clients: &[SocketAddr]) {
+    pub fn set_floating_clients(&self, clients: &[SocketAddr]) {
         self.parts
             .send_if_modified(|parts| std::mem::replace(&mut parts.floating_clients, clients.to_vec()) != clients);
     }
 
     /// What this process's node knows about all processes; `None` if it is not running or does not respond.
-    pub(crate) async fn cluster(&self) -> Option<ClusterHealth> {
+    pub async fn cluster(&self) -> Option<ClusterHealth> {
         let (query, response) = oneshot::channel();
         let ask = async {
             self.node.get()?.send(query).await.ok()?;
@@ -81,7 +82,7 @@ impl LocalStatus {
     }
 
     /// Connects the node, which receives the changes and the queries.
-    pub(crate) fn attach(&self) -> (watch::Receiver<Parts>, mpsc::Receiver<HealthQuery>) {
+    pub fn attach(&self) -> (watch::Receiver<Parts>, mpsc::Receiver<HealthQuery>) {
         let (sender, queries) = mpsc::channel(QUERIES_MAX);
         self.node.get_or_init(|| sender);
         (self.parts.subscribe(), queries)
@@ -90,22 +91,22 @@ impl LocalStatus {
 
 impl Parts {
     /// The report as of now.
-    pub(crate) fn report(&self, process: ProcessId) -> ProcessReport {
+    pub fn report(&self, process: ProcessId) -> ProcessReport {
         let stuck = || GatewayReport::closed(Alarm::new("stuck", "it has stopped responding", "restart its process"));
         let current = |(at, report): &(Instant, GatewayReport)| {
             if at.elapsed() < GATEWAY_SILENCE { report.clone() } else { stuck() }
         };
-        ProcessReport {
-            process,
+        build!(ProcessReport {
             gateway: self.gateway.as_ref().map(current),
             alarms: self.alarms.values().flatten().cloned().collect(),
-            gauges: self.gauges.iter().map(|(name, value)| Gauge { name: (*name).to_owned(), value: *value }).collect(),
+            gauges: self.gauges.iter().map(|(name, value)| Gauge::from_parts((*name).to_owned(), *value)).collect(),
             floating_clients: self.floating_clients.clone(),
-        }
+            ..ProcessReport::from_parts(process)
+        })
     }
 
     /// When the report changes by itself, unless the gateway confirms its state before.
-    pub(crate) fn expiry(&self) -> Option<Instant> {
+    pub fn expiry(&self) -> Option<Instant> {
         self.gateway.as_ref().map(|(at, _)| *at + GATEWAY_SILENCE)
     }
 }

@@ -17,8 +17,8 @@ use std::task::{Context, Poll, ready};
 use quinn::{Connection, RecvStream, TransportConfig};
 use tokio::io::{AsyncRead, ReadBuf};
 
-use crate::net::close::CloseCode;
-use crate::net::datagrams::DATAGRAM_BYTES_MAX;
+use crate::close::CloseCode;
+use crate::datagrams::DATAGRAM_BYTES_MAX;
 
 /// What an idle connection costs. It is charged until the connection proves an account or a process key.
 const CONNECTION_BYTES: usize = 80 << 10;
@@ -35,7 +35,7 @@ const FULL_BYTES: usize = 160 << 20;
 
 /// What is known about the memory of one connection.
 #[derive(Debug, Default)]
-pub(crate) struct Usage {
+pub struct Usage {
     /// Data frames that have arrived, at the last check.
     received: AtomicUsize,
     /// Data frames that were read.
@@ -46,7 +46,7 @@ pub(crate) struct Usage {
 
 impl Usage {
     /// The connection's key belongs to an account, so it leaves the pool that anonymous connections share.
-    pub(crate) fn on_account(&self) {
+    pub fn on_account(&self) {
         self.has_account.store(true, Relaxed);
     }
 
@@ -99,7 +99,7 @@ impl Drop for Meter {
 
 /// A stream whose reads are credited to its connection.
 #[derive(Debug)]
-pub(crate) struct MeteredStream {
+pub struct MeteredStream {
     pub(super) stream: RecvStream,
     pub(super) usage: Arc<Usage>,
 }

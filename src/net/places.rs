@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::budget::Counts;
+use gaggle_base::budget::Counts;
 
 /// Who has how many places. A place is free again when it is dropped.
 #[derive(Debug)]

@@ -21,8 +21,8 @@ use quinn::{AsyncUdpSocket, Connection};
 use ring::hmac;
 use tokio::sync::mpsc;
 
-use crate::convert;
-use crate::wire::heartbeat::Pulse;
+use gaggle_base::convert;
+use gaggle_engine::wire::heartbeat::Pulse;
 
 /// A datagram of up to this length is a pulse, and a longer one is QUIC's.
 pub(super) const PULSE_BYTES_MAX: usize = 20;
@@ -84,7 +84,7 @@ impl ReplayWindow {
 
 /// Sends the pulses of one connection.
 #[derive(Debug)]
-pub(crate) struct PulseSender {
+pub struct PulseSender {
     socket: Arc<dyn AsyncUdpSocket>,
     connection: Connection,
     key: Key,
@@ -96,7 +96,7 @@ impl PulseSender {
     }
 
     /// Sends a pulse without waiting. It is lost if the socket's buffer is full.
-    pub(crate) fn send(&self, pulse: Pulse) -> io::Result<()> {
+    pub fn send(&self, pulse: Pulse) -> io::Result<()> {
         let (destination, contents) = (self.connection.remote_address(), &self.key.seal(pulse));
         self.socket.try_send(&Transmit { destination, ecn: None, contents, segment_size: None, src_ip: None })
     }
@@ -147,7 +147,7 @@ mod tests {
     }
 
     fn sealed(secret: u8, number: u64) -> Vec<u8> {
-        key(secret).seal(Pulse { number, is_quiet: false })
+        key(secret).seal(Pulse::from_parts(number))
     }
 
     fn numbers(pulses: &mut mpsc::Receiver<Pulse>) -> Vec<u64> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::topology::{Settings, Topology, TopologyError};
+use gaggle_base::topology::{Settings, Topology, TopologyError};
 
 /// The age at which a result is refreshed.
 const REFRESH_AGE: Duration = Duration::from_secs(1);
@@ -26,13 +26,13 @@ struct Cached {
 }
 
 /// Parses the text of a topology file and resolves its DNS names. `file_name` appears in the error only.
-pub(crate) fn parse_topology(text: &str, file_name: &str) -> Result<(Topology, Settings), TopologyError> {
+pub fn parse_topology(text: &str, file_name: &str) -> Result<(Topology, Settings), TopologyError> {
     let (topology, settings) = Topology::parse_with_settings(text, file_name)?;
     Ok((settings.resolved(&topology, lookup), settings))
 }
 
 /// The last known addresses of a DNS name; none if it has never resolved.
-pub(crate) fn lookup(name: &str) -> Vec<IpAddr> {
+pub fn lookup(name: &str) -> Vec<IpAddr> {
     static CACHE: Cache = Cache(Mutex::new(BTreeMap::new()));
     CACHE.get(name, REFRESH_AGE, |name| {
         (name, 0).to_socket_addrs().into_iter().flatten().map(|addr| addr.ip()).collect()

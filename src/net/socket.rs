@@ -10,7 +10,7 @@ use std::sync::Arc;
 use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, Runtime, ServerConfig, TokioRuntime};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
-use crate::limits;
+use gaggle_base::limits;
 
 /// Why an endpoint cannot be opened.
 #[derive(Debug, thiserror::Error)]
@@ -44,7 +44,7 @@ pub enum BindError {
 
 /// Opens a socket with buffers of [`limits::SOCKET_BUFFER_BYTES`]. The kernel may grant less (`net.core.rmem_max`),
 /// which costs only throughput.
-pub(crate) fn bind(addr: SocketAddr) -> Result<Arc<dyn AsyncUdpSocket>, BindError> {
+pub fn bind(addr: SocketAddr) -> Result<Arc<dyn AsyncUdpSocket>, BindError> {
     open(addr).and_then(wrap).map_err(|source| {
         if source.kind() == io::ErrorKind::AddrInUse {
             BindError::InUse { addr }

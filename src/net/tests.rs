@@ -20,10 +20,11 @@ use tokio::time::timeout;
 use super::accept::{Decision, Load, Source, decide};
 use super::endpoint::connect;
 use super::*;
-use crate::id::{ProcessId, PublicKey};
-use crate::limits;
-use crate::wire::frame::{self, FrameError};
-use crate::wire::heartbeat::Pulse;
+use gaggle_base::build;
+use gaggle_base::id::{ProcessId, PublicKey};
+use gaggle_base::limits;
+use gaggle_engine::wire::frame::{self, FrameError};
+use gaggle_engine::wire::heartbeat::Pulse;
 
 const SOON: Duration = Duration::from_secs(5);
 
@@ -230,7 +231,8 @@ async fn pulses_arrive_with_their_own_connection() {
     let mut ends = Vec::new();
     for number in [1, 2] {
         let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
-        let (pulse, pulses) = (Pulse { number, is_quiet: true }, b.pulses(&taken).unwrap());
+        let (pulse, pulses) =
+            (build!(Pulse { is_quiet: true, ..Pulse::from_parts(number) }), b.pulses(&taken).unwrap());
         ends.push((a.pulse_sender(&dialed).unwrap(), pulse, pulses, taken));
     }
     for (sender, pulse, pulses, _) in &mut ends {

@@ -17,10 +17,10 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerIncompatible, SignatureScheme};
 use webpki::EndEntityCert;
 
-use crate::id::PublicKey;
-use crate::net::link::Alpn;
-use crate::wire::files::ALPN_FILES;
-use crate::wire::{ALPN_CLIENT, ALPN_PEER};
+use crate::link::Alpn;
+use gaggle_base::id::PublicKey;
+use gaggle_engine::wire::files::ALPN_FILES;
+use gaggle_engine::wire::{ALPN_CLIENT, ALPN_PEER};
 
 /// The server name that TLS requires. It has no meaning here.
 pub(crate) const SERVER_NAME: &str = "gaggle.invalid";

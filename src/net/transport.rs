@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quinn::{AckFrequencyConfig, IdleTimeout, TransportConfig, VarInt};
 
-use crate::limits;
+use gaggle_base::limits;
 
 /// The assumed round trip until one is measured. With the default of 333 ms, a lost first packet costs a second. If the
 /// other side is further away, a packet is sent twice, which does no harm.

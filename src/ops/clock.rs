@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall};
 
 /// The monotonic clock.
 #[expect(clippy::disallowed_methods, reason = "measures and waits in real time, outside the state machines")]
-pub(crate) fn now() -> Instant {
+pub fn now() -> Instant {
     Instant::now()
 }
 
@@ -17,7 +17,7 @@ pub(super) fn unix_time() -> Duration {
 }
 
 /// Formats a time as RFC 3339 in UTC, with microseconds.
-pub(crate) fn rfc3339(wall: Wall) -> String {
+pub fn rfc3339(wall: Wall) -> String {
     format!("{:.6}", timestamp(wall))
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn parse_rfc3339(text: &str) -> Option<Wall> {
 }
 
 /// Converts a time for formatting. A time after the year 9999 comes from a broken clock, and is clamped.
-pub(crate) fn timestamp(wall: Wall) -> jiff::Timestamp {
+pub fn timestamp(wall: Wall) -> jiff::Timestamp {
     i64::try_from(wall.0)
         .ok()
         .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok())

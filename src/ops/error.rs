@@ -1,10 +1,10 @@
 //! The error type of the operator tools.
 
-use crate::client::{ClientError, NoRandomness};
+use gaggle_client::{ClientError, NoRandomness};
 
 /// What kind of thing went wrong. It decides the exit status of a command.
 #[derive(Debug)]
-pub(crate) enum Cause {
+pub enum Cause {
     /// The machine, a database or a child process failed.
     Failed,
     /// An argument or an input file is invalid.
@@ -20,14 +20,14 @@ pub(crate) enum Cause {
 /// Why a tool failed, and what the operator can do about it.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct Error {
-    pub(crate) cause: Cause,
+pub struct Error {
+    pub cause: Cause,
     /// What happened.
-    pub(crate) message: String,
+    pub message: String,
     /// What to do next.
-    pub(crate) hint: Option<String>,
+    pub hint: Option<String>,
     /// The line of the input that caused it, counted from 1.
-    pub(crate) line: Option<u64>,
+    pub line: Option<u64>,
 }
 
 impl Error {

@@ -3,13 +3,13 @@
 
 use std::os::unix::fs::MetadataExt;
 
-use crate::client::{ClusterStatus, HostStatus};
-use crate::id::HostId;
-use crate::ops::clock::unix_time;
-use crate::ops::topology_file::{TopologyFile, shown};
-use crate::runtime::LocalNode;
-use crate::topology::HostSpec;
-use crate::web::Certificate;
+use crate::clock::unix_time;
+use crate::topology_file::{TopologyFile, shown};
+use gaggle_base::id::HostId;
+use gaggle_base::topology::HostSpec;
+use gaggle_client::{ClusterStatus, HostStatus};
+use gaggle_node::runtime::LocalNode;
+use gaggle_web::Certificate;
 
 /// What to do about an unusable TLS certificate.
 pub(super) const RENEW: &str = "install a valid certificate and key, readable by the user that runs the processes";
@@ -19,13 +19,13 @@ const REJECTED_WITHIN_SECONDS: u64 = 3;
 
 impl TopologyFile {
     /// The alarms about this machine's files.
-    pub(crate) fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
+    pub fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
         self.recheck(status).0
     }
 
     /// Reads the file again, because `up` and `status --watch` outlive changes to it. Returns the alarms, and the current file
     /// if the processes have applied it.
-    pub(crate) fn recheck(&self, status: &ClusterStatus) -> (Vec<String>, Option<Self>) {
+    pub fn recheck(&self, status: &ClusterStatus) -> (Vec<String>, Option<Self>) {
         let file = match Self::read(&self.path) {
             Ok(file) => file,
             Err(error) => return (vec![format!("{error}: fix the file, or no process can restart")], None),
@@ -68,7 +68,7 @@ impl TopologyFile {
     }
 
     /// A warning for each retention limit in `[posts]`.
-    pub(crate) fn retention_warnings(&self) -> Vec<String> {
+    pub fn retention_warnings(&self) -> Vec<String> {
         let kept = self.topology.posts;
         let age = kept.max_age.map(|age| match age.as_secs() / 3_600 {
             1 => "older than an hour".to_owned(),

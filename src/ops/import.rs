@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::client::ClientError;
-use crate::client::v2::{Client, Collection, Operation, Record, RecordKey};
-use crate::error::{ErrorCode, Refusal};
-use crate::id::UserId;
-use crate::limits;
-use crate::ops::error::Error;
-use crate::ops::export::line::{Line, Request, name_by_id};
-use crate::ops::export::respell::respelled;
-use crate::ops::media_folder::{MediaFolder, Pushed};
-use crate::ops::reporter::Reporter;
+use crate::error::Error;
+use crate::export::line::{Line, Request, name_by_id};
+use crate::export::respell::respelled;
+use crate::media_folder::{MediaFolder, Pushed};
+use crate::reporter::Reporter;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_client::ClientError;
+use gaggle_client::v2::{Client, Collection, Operation, Record, RecordKey};
 
 /// Lines in flight: enough to share syncs, and fewer than one connection may have pending.
 const IN_FLIGHT_MAX: usize = 256;
@@ -32,27 +32,27 @@ const ORDERED: [[Collection; 2]; 2] =
 
 /// The result of an import that ran to the end of its valid input.
 #[derive(Debug, Default)]
-pub(crate) struct Summary {
+pub struct Summary {
     /// Lines that are in the cluster, from this import or an earlier one.
-    pub(crate) imported: u64,
+    pub imported: u64,
     /// Imported lines that fewer hosts acknowledged than the cluster asks for.
-    pub(crate) under_replicated: u64,
+    pub under_replicated: u64,
     /// Lines without effect, because their target is gone or already in that state.
-    pub(crate) unchanged: u64,
+    pub unchanged: u64,
     /// Media files that the lines refer to and that were not given.
-    pub(crate) absent_files: u64,
+    pub absent_files: u64,
     /// Media files that fewer hosts stored than the cluster asks for.
-    pub(crate) under_replicated_files: u64,
-    pub(crate) kept_times: KeptTimes,
+    pub under_replicated_files: u64,
+    pub kept_times: KeptTimes,
     /// Why the last skipped line was skipped.
-    pub(crate) skipped: Option<ErrorCode>,
+    pub skipped: Option<ErrorCode>,
     /// The invalid line that ended the import early. All lines before it were processed.
-    pub(crate) invalid: Option<Error>,
+    pub invalid: Option<Error>,
 }
 
 /// Which lines keep their times. That depends on the cluster version.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum KeptTimes {
+pub enum KeptTimes {
     /// No response has shown it yet.
     #[default]
     Unknown,
@@ -77,22 +77,19 @@ struct InFlight {
 }
 
 /// Imports lines through an operator's client.
-pub(crate) struct Importer<'a> {
-    pub(crate) client: &'a Client,
+pub struct Importer<'a> {
+    pub client: &'a Client,
     /// The number of hosts in the cluster.
-    pub(crate) hosts: u32,
+    pub hosts: u32,
     /// The media files of the export.
-    pub(crate) media: Option<MediaFolder>,
-    pub(crate) reporter: &'a dyn Reporter,
+    pub media: Option<MediaFolder>,
+    pub reporter: &'a dyn Reporter,
 }
 
 impl Importer<'_> {
     /// Imports the numbered lines that `next_line` yields, which must be cancel-safe. Run this on a single-threaded runtime,
     /// where requests are sent in the order in which they are spawned.
-    pub(crate) async fn run(
-        &self,
-        mut next_line: impl AsyncFnMut() -> Option<(u64, String)>,
-    ) -> Result<Summary, Error> {
+    pub async fn run(&self, mut next_line: impl AsyncFnMut() -> Option<(u64, String)>) -> Result<Summary, Error> {
         let (mut summary, mut in_flight, mut names) = (Summary::default(), VecDeque::new(), BTreeSet::new());
         let (mut is_input_open, mut next) = (true, None::<(u64, Request)>);
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
@@ -282,8 +279,8 @@ async fn write(client: Client, request: Request, hosts: u32) -> Result<Outcome, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::v2::Value;
-    use crate::id::PublicKey;
+    use gaggle_base::id::PublicKey;
+    use gaggle_client::v2::Value;
 
     #[test]
     fn a_follow_keeps_its_order_with_the_lock_and_the_approvals_of_its_target() {

@@ -12,8 +12,8 @@ use std::path::Path;
 
 use if_addrs::IfAddr;
 
-use crate::id::HostId;
-use crate::topology::{Settings, Topology};
+use gaggle_base::id::HostId;
+use gaggle_base::topology::{Settings, Topology};
 
 /// Seconds between advertisements. A takeover needs three missed ones and a skew, about 0.5 s. That is before TCP's second
 /// retransmission (0.6 s) and its first repeated SYN (1 s).
@@ -28,7 +28,7 @@ struct Interface {
 }
 
 /// The text of `keepalived.conf` for `host`, which must be this machine.
-pub(crate) fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<String> {
+pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<String> {
     let floating = settings.floating_address.ok_or_else(|| io::Error::other("no floating address is configured"))?;
     let mut processes = topology.processes().filter(|process| process.host == host);
     let Some((process, gateway)) = processes.find_map(|process| Some((process, process.http?))) else {
@@ -58,7 +58,7 @@ pub(crate) fn configuration(topology: &Topology, settings: &Settings, host: Host
 }
 
 /// The lines that tell the operator how to use the configuration in `file`. Empty without a floating address.
-pub(crate) fn next_steps(topology: &Topology, settings: &Settings, file: &Path) -> Vec<String> {
+pub fn next_steps(topology: &Topology, settings: &Settings, file: &Path) -> Vec<String> {
     let Some(floating) = settings.floating_address else { return Vec::new() };
     let quoted = file.display().to_string().replace('\'', r"'\''");
     let mut lines = vec![

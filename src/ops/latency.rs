@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-use crate::ops::error::Error;
+use crate::error::Error;
 
 /// Longer latencies are recorded as this many microseconds.
 const MICROS_MAX: u64 = 120_000_000;
 
 /// A histogram of latencies, with three significant digits.
 #[derive(Debug, Clone)]
-pub(crate) struct Latencies(Histogram<u64>);
+pub struct Latencies(Histogram<u64>);
 
 impl Latencies {
     pub(crate) fn new() -> Result<Self, Error> {
@@ -19,7 +19,7 @@ impl Latencies {
         histogram.map(Self).map_err(|error| Error::failed(format!("cannot create a histogram: {error}")))
     }
 
-    pub(crate) fn record(&mut self, time: Duration) {
+    pub fn record(&mut self, time: Duration) {
         self.0.saturating_record(u64::try_from(time.as_micros()).unwrap_or(MICROS_MAX).max(1));
     }
 
@@ -28,17 +28,17 @@ impl Latencies {
         let _ = self.0.add(&other.0);
     }
 
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.0.len()
     }
 
     /// The latency at a quantile between 0 and 1, in microseconds.
-    pub(crate) fn micros(&self, quantile: f64) -> u64 {
+    pub fn micros(&self, quantile: f64) -> u64 {
         self.0.value_at_quantile(quantile)
     }
 
     /// The latency at a quantile between 0 and 1, in milliseconds with one decimal.
-    pub(crate) fn millis(&self, quantile: f64) -> f64 {
+    pub fn millis(&self, quantile: f64) -> f64 {
         let time = Duration::from_micros(self.micros(quantile));
         (time.as_secs_f64() * 10_000.0).round() / 10.0
     }

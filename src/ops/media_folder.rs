@@ -5,11 +5,11 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 
-use crate::client::Identity;
-use crate::client::v2::FileRef;
-use crate::files::{Content, FileError, Peers, disk};
-use crate::ops::error::Error;
-use crate::ops::topology_file::TopologyFile;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_client::Identity;
+use gaggle_client::v2::FileRef;
+use gaggle_node::files::{Content, FileError, Peers, disk};
 
 /// What became of a file that an import needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(super) enum Pushed {
 }
 
 /// A folder of media files, and the cluster that they come from or go to.
-pub(crate) struct MediaFolder {
+pub struct MediaFolder {
     path: PathBuf,
     peers: Peers,
     /// The copies that an imported file needs.
@@ -32,7 +32,7 @@ pub(crate) struct MediaFolder {
 
 impl MediaFolder {
     /// Needs the private key of one of the cluster's processes.
-    pub(crate) fn new(file: &TopologyFile, path: PathBuf) -> Result<Self, Error> {
+    pub fn new(file: &TopologyFile, path: PathBuf) -> Result<Self, Error> {
         let usable = |(id, public)| {
             let key = file.private_key(id);
             Identity::load(&key).is_ok_and(|own| own.public_key() == public).then_some(key)
@@ -56,7 +56,7 @@ impl MediaFolder {
     }
 
     /// Fetches a file unless the folder has it. Returns `false` if no reachable host has it.
-    pub(crate) async fn save(&self, file: &FileRef) -> Result<bool, Error> {
+    pub async fn save(&self, file: &FileRef) -> Result<bool, Error> {
         let (content, failed) = (Content::from(file), |error: io::Error| self.error(error));
         DirBuilder::new().recursive(true).mode(0o700).create(&self.path).map_err(failed)?;
         if self.open(content).map_err(failed)?.is_some_and(|(_, is_intact)| is_intact) {

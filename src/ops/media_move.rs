@@ -4,26 +4,26 @@ use std::io::{self, ErrorKind};
 
 use futures_util::{StreamExt, stream};
 
-use crate::files::{FileError, Storage};
-use crate::ops::error::Error;
-use crate::ops::reporter::Reporter;
-use crate::ops::topology_file::TopologyFile;
-use crate::runtime::hosts_here;
+use crate::error::Error;
+use crate::reporter::Reporter;
+use crate::topology_file::TopologyFile;
+use gaggle_node::files::{FileError, Storage};
+use gaggle_node::runtime::hosts_here;
 
 /// Files that are moved at once.
 const IN_FLIGHT_MAX: usize = 4;
 
 /// What has left the disks.
 #[derive(Debug, Default)]
-pub(crate) struct Moved {
-    pub(crate) files: u64,
-    pub(crate) bytes: u64,
+pub struct Moved {
+    pub files: u64,
+    pub bytes: u64,
     /// The damaged files that stay, because the bucket has no good copy yet.
-    pub(crate) damaged: u64,
+    pub damaged: u64,
 }
 
 /// Moves the files of every host that has its data on this machine.
-pub(crate) async fn move_to_bucket(file: &TopologyFile, reporter: &dyn Reporter) -> Result<Moved, Error> {
+pub async fn move_to_bucket(file: &TopologyFile, reporter: &dyn Reporter) -> Result<Moved, Error> {
     let Some(bucket) = &file.settings.bucket else {
         let hint = "set `s3` under [media] on every machine, run `gaggle restart`, then run this again";
         return Err(Error::invalid(format!("{} names no bucket", file.shown())).hint(hint));

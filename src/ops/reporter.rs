@@ -1,7 +1,7 @@
 //! How a running tool informs its caller.
 
 /// Receives the messages of a running tool. They are not part of its result.
-pub(crate) trait Reporter: Sync {
+pub trait Reporter: Sync {
     /// Reports an event. `code` is a stable identifier for programs.
     fn notice(&self, code: &str, message: &str);
 

@@ -4,15 +4,15 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use crate::client::v2::FileRef;
-use crate::files::disk;
-use crate::ops::error::Error;
-use crate::ops::media_folder::{MediaFolder, Pushed};
-use crate::ops::reporter::Reporter;
-use crate::ops::topology_file::TopologyFile;
+use crate::error::Error;
+use crate::media_folder::{MediaFolder, Pushed};
+use crate::reporter::Reporter;
+use crate::topology_file::TopologyFile;
+use gaggle_client::v2::FileRef;
+use gaggle_node::files::disk;
 
 /// Stores a temporary file in the cluster, and renames it on the way. A record must refer to it within the grace period.
-pub(crate) async fn store(
+pub async fn store(
     topology: &TopologyFile,
     path: &Path,
     content_type: &str,
@@ -21,7 +21,7 @@ pub(crate) async fn store(
     let failed = |error| Error::failed(format!("{}: {error}", path.display()));
     let content = File::open(path).and_then(|file| disk::content_of(&file)).map_err(failed)?;
     fs::rename(path, path.with_file_name(content.hash.to_string())).map_err(failed)?;
-    let file = FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() };
+    let file = FileRef::from_parts(content.hash, content.bytes, content_type.to_owned());
     match MediaFolder::new(topology, path.with_file_name(""))?.push(&file).await? {
         Pushed::Replicated => {}
         Pushed::UnderReplicated => {

@@ -10,14 +10,14 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
-use crate::client::{Client, ClientOptions, ClusterStatus, Life, Standby};
-use crate::id::ProcessId;
-use crate::ops::clock::now;
-use crate::ops::error::{Cause, Error};
-use crate::ops::reporter::Reporter;
-use crate::ops::topology_file::TopologyFile;
-use crate::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
-use crate::topology::Topology;
+use crate::clock::now;
+use crate::error::{Cause, Error};
+use crate::reporter::Reporter;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::Topology;
+use gaggle_client::{Client, ClientOptions, ClusterStatus, Life, Standby};
+use gaggle_node::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
 
 /// Below the kernel's ephemeral range, so that no client takes the port of a process that was just killed.
 const PORTS: std::ops::Range<u16> = 20_000..30_000;
@@ -32,7 +32,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// `interrupt` cancels the work. It must already be listening, so that no signal can leave a process behind. The cluster's
 /// folder is kept for inspection if the work fails or `is_good` rejects its result.
-pub(crate) async fn run<T, E: From<Error>>(
+pub async fn run<T, E: From<Error>>(
     model: &Topology,
     interrupt: impl Future<Output = ()>,
     reporter: &dyn Reporter,
@@ -58,7 +58,7 @@ pub(crate) async fn run<T, E: From<Error>>(
 }
 
 /// A running temporary cluster.
-pub(crate) struct Cluster {
+pub struct Cluster {
     supervisor: Supervisor,
     events: mpsc::Receiver<ChildEvent>,
     /// The processes that are ready, with their pids.
@@ -91,7 +91,7 @@ impl Cluster {
     }
 
     /// The cluster's topology file.
-    pub(crate) fn file(&self) -> &TopologyFile {
+    pub fn file(&self) -> &TopologyFile {
         &self.file
     }
 

@@ -6,18 +6,18 @@ use std::net::{IpAddr, UdpSocket};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-use crate::client::{Identity, Keyring, PublicKey};
-use crate::id::{HostId, ProcessId};
-use crate::ops::error::Error;
-use crate::runtime::{HostPlace, Occupied, occupied, parse_topology};
-use crate::topology::{HostSpec, ProcessSpec, Settings, Topology, expand_paths, read_text};
+use crate::error::Error;
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology, expand_paths, read_text};
+use gaggle_client::{Identity, Keyring, PublicKey};
+use gaggle_node::runtime::{HostPlace, Occupied, occupied, parse_topology};
 
 /// The file that commands use by default, relative to the working directory.
-pub(crate) const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
+pub const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
 /// The file that the Debian package uses.
-pub(crate) const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
+pub const SYSTEM_TOPOLOGY: &str = "/etc/gaggle/topology.toml";
 /// The file that `gaggle init` writes if the package is installed.
-pub(crate) const SYSTEM_MANAGED_TOPOLOGY: &str = "/var/lib/gaggle/topology.toml";
+pub const SYSTEM_MANAGED_TOPOLOGY: &str = "/var/lib/gaggle/topology.toml";
 /// A systemd unit that exists only if the package is installed.
 const SYSTEM_TARGET: &str = "/usr/lib/systemd/system/gaggle.target";
 /// The package's folder for keys and data. Its owner is the user that runs the processes.
@@ -25,15 +25,15 @@ pub(super) const SYSTEM_HOME: &str = "/var/lib/gaggle";
 
 /// A parsed topology and the path that it was read from.
 #[derive(Debug, Clone)]
-pub(crate) struct TopologyFile {
-    pub(crate) path: PathBuf,
-    pub(crate) topology: Topology,
-    pub(crate) settings: Settings,
+pub struct TopologyFile {
+    pub path: PathBuf,
+    pub topology: Topology,
+    pub settings: Settings,
 }
 
 impl TopologyFile {
     /// Reads and validates a file.
-    pub(crate) fn read(path: &Path) -> Result<Self, Error> {
+    pub fn read(path: &Path) -> Result<Self, Error> {
         let full = path.display();
         let text = read_text(path).map_err(|error| {
             Error::invalid(format!("{full}: {error}")).hint("specify a topology file with --topology FILE")
@@ -46,12 +46,12 @@ impl TopologyFile {
     }
 
     /// The file's path, for messages.
-    pub(crate) fn shown(&self) -> String {
+    pub fn shown(&self) -> String {
         shown(&self.path)
     }
 
     /// The folder that relative paths in the file start from.
-    pub(crate) fn base(&self) -> PathBuf {
+    pub fn base(&self) -> PathBuf {
         match self.path.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
             Some(_) | None => PathBuf::from("."),
@@ -59,17 +59,17 @@ impl TopologyFile {
     }
 
     /// The folder of public keys.
-    pub(crate) fn certs(&self) -> PathBuf {
+    pub fn certs(&self) -> PathBuf {
         self.base().join(&self.topology.certs)
     }
 
     /// The location of a host's data.
-    pub(crate) fn place(&self, host: HostId) -> HostPlace {
+    pub fn place(&self, host: HostId) -> HostPlace {
         HostPlace { topology: self.settings.bound(&self.topology), base: self.base(), host }
     }
 
     /// What keeps a host's processes from starting on this machine, if anything does.
-    pub(crate) fn occupied(&self, host: HostId) -> std::io::Result<Option<Occupied>> {
+    pub fn occupied(&self, host: HostId) -> std::io::Result<Option<Occupied>> {
         occupied(&self.settings.bound(&self.topology), &self.base(), host)
     }
 
@@ -79,7 +79,7 @@ impl TopologyFile {
     }
 
     /// The hosts that belong to this machine.
-    pub(crate) fn hosts_here(&self) -> Vec<HostId> {
+    pub fn hosts_here(&self) -> Vec<HostId> {
         if let Some(this_host) = self.settings.this_host {
             return self.topology.host(this_host).map(|host| host.id).into_iter().collect();
         }
@@ -100,14 +100,14 @@ impl TopologyFile {
     }
 
     /// Whether this is the file that the package's systemd units use.
-    pub(crate) fn is_of_package(&self) -> bool {
+    pub fn is_of_package(&self) -> bool {
         let is_same = |system| self.path.canonicalize().is_ok_and(|own| own == system);
         let is_system = |path: &&str| Path::new(path).canonicalize().is_ok_and(is_same);
         [SYSTEM_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY].iter().any(is_system) && is_package_installed()
     }
 
     /// The shell command that starts these hosts on this machine.
-    pub(crate) fn start_command(&self, hosts: &[HostId]) -> String {
+    pub fn start_command(&self, hosts: &[HostId]) -> String {
         let is_managed = self.settings.this_host.is_some();
         if is_managed && self.is_of_package() {
             return "systemctl enable --now gaggle".to_owned();
@@ -131,7 +131,7 @@ impl TopologyFile {
     }
 
     /// The path of a process's private key, which exists only on that process's machine.
-    pub(crate) fn private_key(&self, id: ProcessId) -> PathBuf {
+    pub fn private_key(&self, id: ProcessId) -> PathBuf {
         Keyring::private_key(&self.certs(), id)
     }
 
@@ -159,7 +159,7 @@ fn is_package_installed() -> bool {
 }
 
 /// Whether this user may set up the package's services: root, or the user that runs them.
-pub(crate) fn may_use_package() -> bool {
+pub fn may_use_package() -> bool {
     let me = rustix::process::geteuid();
     is_package_installed()
         && (me.is_root() || Path::new(SYSTEM_HOME).metadata().is_ok_and(|home| home.uid() == me.as_raw()))
@@ -167,7 +167,7 @@ pub(crate) fn may_use_package() -> bool {
 
 /// Formats a path for messages: relative to the working directory and without `..`, if it is inside that directory.
 /// Services run in the root directory, where paths stay absolute.
-pub(crate) fn shown(path: &Path) -> String {
+pub fn shown(path: &Path) -> String {
     let folder = std::env::current_dir().unwrap_or_default();
     let goes_up = path.components().any(|part| part == Component::ParentDir);
     let direct = path.canonicalize().ok().filter(|direct| goes_up && direct.starts_with(&folder));

@@ -6,7 +6,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
-use crate::client::{ClientError, ErrorCode};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// An error response.
 #[derive(Debug, Clone)]
@@ -206,7 +206,7 @@ impl IntoResponse for ApiError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::Refusal;
+    use gaggle_base::error::Refusal;
 
     /// The web UI retries a 503 forever, and the user's later actions would queue behind it.
     #[test]

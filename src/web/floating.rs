@@ -14,9 +14,9 @@ use socket2::{Domain, Socket, Type};
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::sleep;
 
-use crate::client::LocalStatus;
-use crate::id::ProcessId;
-use crate::limits;
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_client::LocalStatus;
 
 /// The pause between rounds. A connection that is younger than this when its machine dies may not have been reported.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);

@@ -12,21 +12,21 @@ use socket2::SockRef;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
-use crate::client::v2::Client;
-use crate::client::{
+use crate::acme::{self, AcmeService};
+use crate::readiness::{Readiness, no_primary};
+use crate::server::listener::{Port, bind, bind_problem, limited};
+use crate::server::middleware;
+use crate::server::restart::serve_until_restart;
+use crate::server::state::Gateway;
+use crate::server::tls::{Certificate, CurrentCertificate};
+use crate::{api, dns, floating, jobs, oauth, ui};
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::{Settings, Topology};
+use gaggle_client::v2::Client;
+use gaggle_client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
 };
-use crate::files::Files;
-use crate::id::ProcessId;
-use crate::topology::{Settings, Topology};
-use crate::web::acme::{self, AcmeService};
-use crate::web::readiness::{Readiness, no_primary};
-use crate::web::server::listener::{Port, bind, bind_problem, limited};
-use crate::web::server::middleware;
-use crate::web::server::restart::serve_until_restart;
-use crate::web::server::state::Gateway;
-use crate::web::server::tls::{Certificate, CurrentCertificate};
-use crate::web::{api, dns, floating, jobs, oauth, ui};
+use gaggle_node::files::Files;
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -51,14 +51,14 @@ pub struct DoorOptions {
 /// certificate cannot be used.
 pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
     // The caller may have built the topology without this file.
-    let settings = crate::topology::load(&options.file).map(|(_, settings)| settings).unwrap_or_default();
+    let settings = gaggle_base::topology::load(&options.file).map(|(_, settings)| settings).unwrap_or_default();
     let opened = open(options, &settings, addr).map_err(|(error, _)| error)?;
     runtime()?.block_on(serve(options, &settings, opened))
 }
 
 /// Like [`run`], but reports why the gateway cannot start and retries: another program may have the address, and the
 /// certificate may be still to come.
-pub(crate) fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
+pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
     runtime()?.block_on(async {
         // Services that run on the gateway's thread even while it cannot serve HTTP start here.
         let mut services = JoinSet::new();

@@ -5,9 +5,9 @@
 
 use data_encoding::HEXLOWER;
 
-use crate::client::v2::{PostId, PostRef};
-use crate::id::UserId;
-use crate::time::{Hlc, Wall};
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::v2::{PostId, PostRef};
 
 /// The bytes of a user id that an account id holds: enough to be unique, and few enough for apps that store 64 bits.
 const USER_BYTES: usize = 7;

@@ -12,9 +12,10 @@ use axum::routing::get;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::client::v2::Client;
-use crate::client::{Alarm, GatewayReport, LocalStatus};
-use crate::web::server::tls::{CurrentCertificate, unix_now};
+use crate::server::tls::{CurrentCertificate, unix_now};
+use gaggle_base::build;
+use gaggle_client::v2::Client;
+use gaggle_client::{Alarm, GatewayReport, LocalStatus};
 
 /// The pause between checks while the gateway is ready, and while it is not.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -62,12 +63,13 @@ impl Readiness {
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
             // First, so that whoever sees `ready` in the status gets the same at `/readyz`.
             self.0.send_replace(problem.clone());
-            LocalStatus::get().set_gateway(GatewayReport {
+            LocalStatus::get().set_gateway(build!(GatewayReport {
                 problem,
                 is_listening: true,
                 connections: u32::try_from(connections()).unwrap_or(u32::MAX),
                 certificate_expires: validity.map(|validity| validity.until),
-            });
+                ..GatewayReport::default()
+            }));
             tokio::time::sleep(pause).await;
         }
     }

@@ -6,10 +6,10 @@
 
 use data_encoding::{BASE32_NOPAD, BASE64URL_NOPAD};
 
-use crate::client::{random_bytes, read_code, token_key};
-use crate::id::{PublicKey, UserId};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::scopes::Scopes;
+use crate::error::{ApiError, ApiResult};
+use crate::scopes::Scopes;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_client::{random_bytes, read_code, token_key};
 
 /// The prefix that marks the token of a sign-up.
 const SIGN_UP_PREFIX: &str = "p.~";

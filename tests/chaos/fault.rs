@@ -12,10 +12,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::sleep;
 
 use crate::delay::{self, Delay};
-use crate::harness::status::Host;
-use crate::harness::{Cluster, HOSTS, Status, Ups};
 use crate::network::{CLIENTS, Drops, Network};
-use crate::{clock, network, sandbox};
+use crate::{network, sandbox};
+use gaggle_testkit::processes::clock;
+use gaggle_testkit::processes::status::Host;
+use gaggle_testkit::processes::{Cluster, HOSTS, Status, Ups};
 
 /// How long a process is stopped, and how long a disk stays full after `status` has said so.
 const SHORT: Duration = Duration::from_secs(1);

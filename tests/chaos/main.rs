@@ -13,14 +13,9 @@
 
 #![expect(clippy::unwrap_used, reason = "test code: what fails here fails the test")]
 #![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]
-#![expect(clippy::panic, reason = "test code: what fails here fails the test")]
 
-mod clock;
 mod delay;
 mod fault;
-#[path = "../it/harness/mod.rs"]
-#[allow(dead_code, unused_imports, reason = "shared with tests/it, which uses the rest")]
-mod harness;
 mod network;
 mod reader;
 mod sandbox;
@@ -35,7 +30,7 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use tokio::time::{Instant, sleep};
 
 use fault::{Fault, Laboratory};
-use harness::{History, Load};
+use gaggle_testkit::processes::{History, Load};
 use reader::Readers;
 
 /// People who post.

@@ -11,8 +11,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use crate::delay::{self, Delay, DelayDevice};
-use crate::harness::HOSTS;
 use crate::sandbox::run;
+use gaggle_testkit::processes::HOSTS;
 
 /// The end of a link for clients, beside the places of the hosts in [`HOSTS`].
 pub(crate) const CLIENTS: usize = HOSTS.len();

@@ -11,8 +11,8 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::harness::load::{author_name, is_missing_something, wait_shown};
-use crate::harness::{Cluster, HOSTS, History, Person};
+use gaggle_testkit::processes::load::{author_name, is_missing_something, wait_shown};
+use gaggle_testkit::processes::{Cluster, HOSTS, History, Person};
 
 const READERS: usize = 2;
 /// Between two looks.

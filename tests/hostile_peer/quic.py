@@ -30,7 +30,7 @@ TRANSPORT = {2: "CONNECTION_REFUSED", 3: "FLOW_CONTROL_ERROR", 4: "STREAM_LIMIT_
              7: "FRAME_ENCODING_ERROR", 9: "CONNECTION_ID_LIMIT_ERROR", 10: "PROTOCOL_VIOLATION", 14: "KEY_UPDATE_ERROR"}
 
 
-# Postcard (src/wire): little-endian base-128 numbers, texts and lists with their length before them.
+# Postcard (src/engine/wire): little-endian base-128 numbers, texts and lists with their length before them.
 
 def number(value):
     out = bytearray()

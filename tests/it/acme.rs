@@ -6,10 +6,10 @@ use gaggle::client::v2::{Client, Collection, Operation, Query, QueryResponse, Re
 use gaggle::client::{ClientError, ErrorCode, Identity};
 use gaggle::id::UserId;
 
-use crate::harness::https::{Reply, get, get_tls};
-use crate::harness::pebble::Pebble;
-use crate::harness::site::{NAME, Site, eventually, states};
-use crate::harness::skip;
+use gaggle_testkit::processes::https::{Reply, get, get_tls};
+use gaggle_testkit::processes::pebble::Pebble;
+use gaggle_testkit::processes::site::{NAME, Site, eventually, states};
+use gaggle_testkit::processes::skip;
 
 const YEAR: u64 = 365 * 24 * 3_600;
 const NO_PEBBLE: &str = "it needs pebble and pebble-challtestsrv";

@@ -7,12 +7,8 @@ use gaggle::client::Identity;
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::cluster::signal;
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli, skip};
-
-#[path = "../chaos/clock.rs"]
-#[expect(dead_code, reason = "the other tests with wrong clocks need more")]
-mod clock;
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli, clock, skip};
 
 /// Waits until each host says this when it is asked, and nothing else.
 async fn wait_everywhere(cluster: &Cluster, begins: &str) {

@@ -4,8 +4,8 @@
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, Ups};
 
 const ACCOUNT: &str = "id username acct url uri display_name note avatar avatar_static avatar_description header header_static \
                        header_description locked fields emojis bot group discoverable indexable created_at last_status_at statuses_count \

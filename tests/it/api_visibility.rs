@@ -7,10 +7,10 @@ use std::thread;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::harness::app::text;
-use crate::harness::cli::GAGGLE;
-use crate::harness::keeper::Up;
-use crate::harness::{App, Cluster, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::binary;
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE, Ups};
 
 const UPDATE: &str = "/api/v1/accounts/update_credentials";
 /// The streams that need no login, and those that do.
@@ -482,8 +482,8 @@ fn check_released_features(ann: &App, bob: &App) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_gateway_works_with_old_processes() {
     let cluster = Cluster::prepare(Ups::One);
-    let limited = ["env", "GAGGLE_WIRE=3", GAGGLE].map(String::from).to_vec();
-    let (old, new) = (std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]), [GAGGLE.to_owned()]);
+    let limited = ["env", "GAGGLE_WIRE=3", binary()].map(String::from).to_vec();
+    let (old, new) = (std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]), [binary().to_owned()]);
     let _nodes = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"].map(|id| {
         Up::node(if id == "M1" { &new } else { &old }, &cluster.topology(), id, cluster.path(&format!("{id}.log")))
     });

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, LOOK, Load, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::{Cluster, LOOK, Load, PATIENCE, Status, Ups};
 
 const PEOPLE: usize = 8;
 const HOST: &str = "lenss3";

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 use ureq::Agent;
 
 use self::driver::Driver;
-use crate::harness::cluster::signal;
-use crate::harness::status::Host;
-use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::status::Host;
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 
 mod admin;
 mod axe;

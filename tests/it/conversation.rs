@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::cli::Ended;
-use crate::harness::{Cluster, LOOK, PATIENCE, Ups, cli};
+use gaggle_testkit::processes::cli::Ended;
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Ups, cli};
 
 /// The two people, and where they sit.
 const SEATS: [(&str, &str); 2] = [("ann", "lenss3"), ("bob", "lenss4")];

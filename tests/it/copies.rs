@@ -10,10 +10,10 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::harness::cli;
-use crate::harness::cluster::signal;
-use crate::harness::status::Process;
-use crate::harness::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id, skip};
+use gaggle_testkit::processes::cli;
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::status::Process;
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id, skip};
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use gaggle::id::RequestId;
 use tokio::task::JoinSet;
 
-use crate::harness::load::{check_hosts, post};
-use crate::harness::{Cluster, HOSTS, History, Person, Ups, Watcher};
+use gaggle_testkit::processes::load::{check_hosts, post};
+use gaggle_testkit::processes::{Cluster, HOSTS, History, Person, Ups, Watcher};
 
 /// Who joins whom: a mutual pair, a ring of three, a clique of five.
 fn friendships() -> Vec<(usize, usize)> {

@@ -8,9 +8,9 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::harness::cli::{GAGGLE, run};
-use crate::harness::single::Single;
-use crate::harness::{PATIENCE, Postgres, skip};
+use gaggle_testkit::processes::cli::{binary, run};
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::{PATIENCE, Postgres, skip};
 
 /// A self-signed certificate with only a common name, and a root, an intermediate and leaves without extensions: the kinds that
 /// PostgreSQL's manual makes.
@@ -83,7 +83,8 @@ impl Setup {
     async fn connect(&self, case: &str) -> (bool, String) {
         let (variables, words): (Vec<_>, Vec<_>) = case.split(' ').partition(|word| word.starts_with("PG"));
         let (address, port) = (words.join(" "), self.port().to_string());
-        let [mut psql, mut mirror] = [self.postgres.psql(), GAGGLE.into()].map(|program| self.cluster.program(program));
+        let [mut psql, mut mirror] =
+            [self.postgres.psql(), binary().into()].map(|program| self.cluster.program(program));
         for command in [&mut psql, &mut mirror] {
             command.envs([("PGHOST", "localhost"), ("PGPORT", &*port), ("PGDATABASE", "postgres"), ("PGUSER", "tls")]);
             command.envs(
@@ -132,7 +133,7 @@ async fn a_mirror_connects_when_psql_does() {
 
 async fn warns_of_plaintext(setup: &Setup) {
     let address = format!("postgres://plain@localhost:{}/postgres?sslmode=prefer", setup.port());
-    let mut child = setup.cluster.program(GAGGLE).args(["mirror", &address]).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = setup.cluster.program(binary()).args(["mirror", &address]).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     let warned = async { while !lines.next_line().await.unwrap().unwrap().contains("is not encrypted") {} };
     assert!(timeout(PATIENCE, warned).await.is_ok());

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use gaggle::limits;
 
-use crate::harness::store::{fill, origin};
-use crate::harness::{Cluster, HOSTS, Status, Ups};
+use gaggle_testkit::processes::store::{fill, origin};
+use gaggle_testkit::processes::{Cluster, HOSTS, Status, Ups};
 
 /// Whole blocks of the log.
 const BLOCKS: u64 = 3;

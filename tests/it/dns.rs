@@ -9,8 +9,8 @@ use hickory_server::proto::op::{Message, Query};
 use hickory_server::proto::rr::{Name, RecordType};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::ports::Ports;
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::ports::Ports;
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Ups};
 
 const ADDRESSES: [Ipv4Addr; 3] =
     [Ipv4Addr::new(127, 0, 0, 1), Ipv4Addr::new(127, 0, 0, 2), Ipv4Addr::new(127, 0, 0, 3)];

@@ -8,8 +8,8 @@ use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::harness::cli::{self, GAGGLE};
-use crate::harness::{LOOK, PATIENCE};
+use gaggle_testkit::processes::cli::{self, binary};
+use gaggle_testkit::processes::{LOOK, PATIENCE};
 
 /// The reference topology: only a model, whose ports and folders a drill does not use.
 const TOPOLOGY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/topology/lenss.toml");
@@ -21,7 +21,7 @@ fn drill(folder: &Path, arguments: &[&str]) -> Command {
 
 /// A verb that starts a temporary cluster.
 pub(crate) fn command(folder: &Path, verb: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new(GAGGLE);
+    let mut command = Command::new(binary());
     command.args([verb, "--json", "--topology", TOPOLOGY]).args(arguments);
     command.env("TMPDIR", folder).env("GAGGLE_HOME", folder.join("home")).env_remove("GAGGLE_TOPOLOGY");
     command

@@ -5,9 +5,9 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 use tokio::task::block_in_place;
 
-use crate::harness::https::get;
-use crate::harness::site::{NAME, Site, eventually};
-use crate::harness::{App, Cluster, Ups};
+use gaggle_testkit::processes::https::get;
+use gaggle_testkit::processes::site::{NAME, Site, eventually};
+use gaggle_testkit::processes::{App, Cluster, Ups};
 
 const SETTINGS: &str = "behind_proxy = true\n[people]\nregistration = \"open\"";
 

@@ -5,8 +5,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use gaggle::client::Identity;
 use rustix::process::Signal;
 
-use crate::harness::https::{get_tls, self_signed};
-use crate::harness::site::{NAME, Site, eventually, states};
+use gaggle_testkit::processes::https::{get_tls, self_signed};
+use gaggle_testkit::processes::site::{NAME, Site, eventually, states};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_host_shows_why_a_gateway_does_not_serve() {

@@ -3,7 +3,7 @@
 use gaggle::client::{LiveList, VersionVector};
 use tokio::time::sleep;
 
-use crate::harness::{Cluster, LOOK, Person, Ups};
+use gaggle_testkit::processes::{Cluster, LOOK, Person, Ups};
 
 #[path = "../../examples/greeter.rs"]
 #[expect(dead_code, reason = "its `main` is for `cargo run --example greeter`")]

@@ -5,8 +5,8 @@ use gaggle::id::VersionVector;
 use rustix::process::Signal;
 use tokio::time::Instant;
 
-use crate::harness::cluster::signal;
-use crate::harness::{Cluster, Load, Person, Status, Ups, new_request_id, skip};
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::{Cluster, Load, Person, Status, Ups, new_request_id, skip};
 
 const PEOPLE: usize = 16;
 
@@ -85,7 +85,8 @@ async fn a_host_of_one_up_that_dies_as_a_whole_is_started_again_by_itself() {
     cluster.kill_host("lenss3").await;
     cluster
         .wait("back", |status| {
-            let renewed = |process: &crate::harness::status::Process| !before.contains(&process.pid) && process.up;
+            let renewed =
+                |process: &gaggle_testkit::processes::status::Process| !before.contains(&process.pid) && process.up;
             status.is_healthy() && status.host("lenss3").processes.iter().all(renewed)
         })
         .await;
@@ -241,7 +242,7 @@ async fn the_last_post_is_not_an_older_one_while_its_host_is_down() {
     assert!(refused.status != Some(0) && refused.err.contains("on a host that is down"), "{refused:?}");
     cluster.start_host("lenss3");
     cluster.wait("back", |status| status.is_healthy()).await;
-    let deleted = |ended: crate::harness::cli::Ended| ended.json()["id"].clone();
+    let deleted = |ended: gaggle_testkit::processes::cli::Ended| ended.json()["id"].clone();
     assert_eq!(deleted(cluster.gaggle(&["delete", "last", "--json"]).await), second["id"]);
     assert_eq!(deleted(cluster.gaggle(&["delete", "last", "--json"]).await), first["id"]);
 }

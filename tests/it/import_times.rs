@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::single::Single;
-use crate::harness::site::eventually;
 use crate::released::columns;
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::site::eventually;
 
 /// The time, kind and author of each line of an export, sorted.
 pub(crate) fn events(export: &str) -> Vec<String> {

@@ -8,9 +8,9 @@ use gaggle::client::v2::{Client, Operation};
 use gaggle::client::{ClientOptions, Identity, stretch_password};
 use serde_json::{Value, json};
 
-use crate::harness::app::text;
-use crate::harness::cli::{Ended, GAGGLE, run_with_bytes};
-use crate::harness::single::Single;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::{Ended, binary, run_with_bytes};
+use gaggle_testkit::processes::single::Single;
 
 /// A text of Latin-1 characters in each encoding, with various line ends.
 fn saved_forms(text: &str) -> Vec<Vec<u8>> {
@@ -54,7 +54,7 @@ async fn a_topology_is_read_in_every_encoding_and_from_a_typed_path() {
         fs::write(single.path("home/saved.toml"), bytes).unwrap();
         assert_eq!(single.gaggle(&["config", "check", "--json", "--topology=~/saved.toml"], b"").await.json(), clean);
     }
-    let mut command = single.program(GAGGLE);
+    let mut command = single.program(binary());
     command.args(["config", "check", "--json"]).env("GAGGLE_TOPOLOGY", "~/saved.toml\r");
     assert_eq!(run_with_bytes(&mut command, b"").await.json(), clean);
 
@@ -102,7 +102,7 @@ async fn posts_and_imports_are_the_same_in_every_encoding() {
         assert_eq!(ids, ["b/1", "b/4"]);
     }
     for bytes in [&b"\xef\xbb\xbfcr\xc3\xa8me\r\n\tthree\r"[..], b"cr\xe8me\r\tthree"] {
-        let mut command = single.program(GAGGLE);
+        let mut command = single.program(binary());
         command.args(["post", "--id", "c", "--visibility", "Public"]).arg(OsStr::from_bytes(bytes));
         succeeded(run_with_bytes(&mut command, b"").await);
     }
@@ -152,7 +152,7 @@ async fn a_password_is_the_same_in_every_encoding_and_one_stored_with_a_mark_sti
     {
         let proof = stretch_password("c", &"ann".parse().unwrap(), stored).unwrap();
         client.write(Operation::set_password(proof.as_str()).unwrap()).await.unwrap();
-        let mut command = single.program(GAGGLE);
+        let mut command = single.program(binary());
         command.args(["login", "ann", "--password"]).env("GAGGLE_HOME", format!("~/device-{number}"));
         let ended = run_with_bytes(&mut command, entered.as_bytes()).await;
         assert_eq!(ended.status, Some(status), "{entered:?}: {ended:?}");
@@ -171,9 +171,9 @@ async fn endless_input_is_rejected_with_its_limit() {
         ("import -", "longer than"),
         ("mirror -", "64 KiB"),
     ] {
-        let mut command = single.program(GAGGLE);
+        let mut command = single.program(binary());
         let running = command.args(arguments.split(' ')).stdin(fs::File::open("/dev/zero").unwrap()).output();
-        let output = tokio::time::timeout(crate::harness::PATIENCE, running).await.unwrap().unwrap();
+        let output = tokio::time::timeout(gaggle_testkit::processes::PATIENCE, running).await.unwrap().unwrap();
         assert!(
             output.status.code() == Some(2) && String::from_utf8_lossy(&output.stderr).contains(limit),
             "{output:?}"

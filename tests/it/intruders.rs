@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use ureq::Agent;
 use ureq::http::{Request, Response};
 
-use crate::harness::{Cluster, PATIENCE, Status, Ups, cli};
+use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, cli};
 
 /// How a browser marks what a page of the service sends.
 const OWN_PAGE: (&str, &str) = ("sec-fetch-site", "same-origin");

@@ -3,8 +3,8 @@
 use rustix::process::Signal;
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::harness::cluster::signal;
-use crate::harness::{Cluster, Load, Ups};
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::{Cluster, Load, Ups};
 
 const PEOPLE: usize = 16;
 /// How long a process is stopped: longer than any patience of its peers.

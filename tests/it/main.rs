@@ -28,7 +28,6 @@ mod drill;
 mod first_requests;
 mod gateway_status;
 mod greeter;
-mod harness;
 mod hosts;
 mod import_times;
 mod inputs;

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 
 /// A cluster where a new name needs an invite, and a reader a name.
 async fn start() -> Cluster {
@@ -83,7 +83,7 @@ async fn people_are_invited_suspended_and_let_in_again_at_every_host() {
     let mut command = cluster.command(&["suspend", "ann", "--json"]);
     // Elsewhere there are only the public keys.
     std::fs::rename(cluster.path("certs/private"), cluster.path("certs/elsewhere")).unwrap();
-    let ended = crate::harness::cli::run(&mut command, "").await;
+    let ended = gaggle_testkit::processes::cli::run(&mut command, "").await;
     assert_eq!(ended.status, Some(5), "{ended:?}");
 }
 

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::Instant;
 
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE, Ups};
 
 const STATUSES: &str = "/api/v1/statuses";
 

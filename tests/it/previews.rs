@@ -7,8 +7,8 @@ use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use crate::harness::site::Site;
 use crate::polls::{eventually, path, post, users};
+use gaggle_testkit::processes::site::Site;
 
 /// Waits for the next request, responds with a page in Windows-1252, and returns the request's path.
 fn serve(server: &TcpListener, title: &[u8]) -> String {

@@ -10,7 +10,7 @@ use gaggle::id::UserId;
 use serde_json::Value as Json;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, LOOK, PATIENCE, Postgres, Ups, cli, skip};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Postgres, Ups, cli, skip};
 
 /// The accounts, in the order of their ids. An export from the tables reads records in that order, so each kind of follower
 /// comes once before ann and once after her.

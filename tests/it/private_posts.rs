@@ -10,8 +10,8 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::harness::cli::{self, Ended};
-use crate::harness::{Cluster, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::cli::{self, Ended};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Ups};
 
 const USERS: [(&str, &str); 3] = [("ann", "lenss3"), ("bob", "lenss4"), ("eve", "lenss1")];
 

@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
-use crate::harness::{Cluster, PATIENCE, Person, Status, Ups, cli, skip};
+use gaggle_testkit::processes::{Cluster, PATIENCE, Person, Status, Ups, cli, skip};
 
 /// Runs a command that must fail so: its exit status, its error's name, and a part of its message.
 async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {

@@ -11,10 +11,10 @@ use data_encoding::{BASE64, HEXLOWER};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 use crate::import_times::events;
 use crate::media::download;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 
 const PASSWORD: &str = "correct horse battery";
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gaggle::id::RequestId;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, Watcher, new_request_id};
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, Watcher, new_request_id};
 
 /// How many posts are kept.
 const KEPT: usize = 10;

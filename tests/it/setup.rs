@@ -13,11 +13,11 @@ use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::app::text;
-use crate::harness::cli::{Ended, GAGGLE, run};
-use crate::harness::keeper::Up;
-use crate::harness::ports::Ports;
-use crate::harness::{App, LOOK, PATIENCE, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::{Ended, binary, run};
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::ports::Ports;
+use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
 
 /// A machine at 127.0.0.`number`. No command names a topology file: each finds the one that `init` wrote.
 struct Machine {
@@ -35,7 +35,7 @@ impl Machine {
     }
 
     async fn gaggle(&self, words: &str) -> Ended {
-        let mut command = Command::new(GAGGLE);
+        let mut command = Command::new(binary());
         command.args(words.split(' ')).arg("--json").current_dir(self.home.path());
         run(command.env("GAGGLE_HOME", self.home.path()).env_remove("GAGGLE_TOPOLOGY").env_remove("GAGGLE_AS"), "")
             .await
@@ -255,7 +255,7 @@ async fn a_host_may_have_a_dns_name_and_listen_elsewhere() {
     let (ports, machine) = (Ports::reserve(), Machine::new(1));
     let (port, http) = (ports.get(1), ports.get(8));
     let init = format!("init club --url http://localhost:{http} --address localhost --listen 127.0.0.1 --port {port}");
-    let mut command = Command::new(GAGGLE);
+    let mut command = Command::new(binary());
     let path = machine.path("topology.toml");
     let printed = run(command.args(init.split(' ')).arg("--topology").arg(&path).current_dir("/"), "").await;
     assert!(printed.out.contains(&format!("gaggle up --topology {}", path.display())), "{printed:?}");

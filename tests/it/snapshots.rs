@@ -7,9 +7,9 @@ use gaggle::store::{LmdbStore, Store};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::cluster::signal;
-use crate::harness::store::{fill, open, origin};
-use crate::harness::{Cluster, LOOK, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::store::{fill, open, origin};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 
 /// As many as make a snapshot of some fifty parts.
 const POSTS: u64 = 30_000;

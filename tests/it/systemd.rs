@@ -6,9 +6,9 @@ use std::os::unix::net::UnixDatagram;
 
 use rustix::process::Signal;
 
-use crate::harness::cli::GAGGLE;
-use crate::harness::keeper::Up;
-use crate::harness::{Cluster, PATIENCE, Ups};
+use gaggle_testkit::processes::cli::binary;
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::{Cluster, PATIENCE, Ups};
 
 #[test]
 fn systemd_is_told_that_a_process_is_ready_and_lives_also_after_a_reload() {
@@ -24,7 +24,7 @@ fn systemd_is_told_that_a_process_is_ready_and_lives_also_after_a_reload() {
     let log = cluster.path("W5.log");
     let journal = File::create(&log).and_then(|file| file.metadata()).unwrap();
     let journal = format!("JOURNAL_STREAM={}:{}", journal.dev(), journal.ino());
-    let program = ["env", &format!("NOTIFY_SOCKET={}", path.display()), "WATCHDOG_USEC=90000", &journal, GAGGLE];
+    let program = ["env", &format!("NOTIFY_SOCKET={}", path.display()), "WATCHDOG_USEC=90000", &journal, binary()];
     let node = Up::node(&program.map(str::to_owned), &cluster.topology(), "W5", log.clone());
     assert_eq!([next(), next(), next()], ["READY=1\nWATCHDOG=1", "WATCHDOG=1", "WATCHDOG=1"]);
     node.signal(Signal::USR1);

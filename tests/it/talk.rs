@@ -8,8 +8,8 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::harness::cluster::signal;
-use crate::harness::{Chat, Cluster, PATIENCE, Ups, cli};
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::{Chat, Cluster, PATIENCE, Ups, cli};
 
 fn names(list: &Value, part: &str) -> Vec<String> {
     list[part].as_array().unwrap().iter().map(|name| name.as_str().unwrap().to_owned()).collect()
@@ -24,7 +24,7 @@ async fn a_command_under_nohup_outlives_its_terminal() {
     let cluster = Cluster::start(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     let mut nohup = Command::new("nohup");
-    nohup.args([cli::GAGGLE, "timeline", "--follow"]).env("GAGGLE_HOME", cluster.path("home"));
+    nohup.args([cli::binary(), "timeline", "--follow"]).env("GAGGLE_HOME", cluster.path("home"));
     nohup.arg("--topology").arg(cluster.topology()).stdin(Stdio::null()).stdout(Stdio::piped());
     let mut reader = nohup.stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
     let mut lines = BufReader::new(reader.stdout.take().unwrap()).lines();

@@ -10,8 +10,8 @@ use tokio::process::Child;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::harness::{Chat, Cluster, HOSTS, PATIENCE, Ups, cli};
 use crate::private_posts::Site;
+use gaggle_testkit::processes::{Chat, Cluster, HOSTS, PATIENCE, Ups, cli};
 
 /// A terminal that shows, and answers nothing.
 struct Terminal {

@@ -1,4 +1,4 @@
-//! Text as people write it, through the API and the CLI. The parser's own samples are in `src/social/model/text`.
+//! Text as people write it, through the API and the CLI. The parser's own samples are in `src/engine/social/model/text`.
 
 use gaggle::client::text::length;
 use rand_chacha::ChaCha8Rng;
@@ -6,9 +6,9 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use crate::harness::app::text;
-use crate::harness::site::eventually;
-use crate::harness::{App, Cluster, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::eventually;
+use gaggle_testkit::processes::{App, Cluster, Ups};
 
 const STATUSES: &str = "/api/v1/statuses";
 const UPDATE: &str = "/api/v1/accounts/update_credentials";

@@ -5,8 +5,8 @@ use std::os::unix::fs::MetadataExt;
 
 use tokio::time::{Instant, sleep};
 
-use crate::harness::load::Posting;
-use crate::harness::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, cli};
+use gaggle_testkit::processes::load::Posting;
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, cli};
 
 /// When each process of a host was last started.
 fn starts(cluster: &Cluster, host: &str) -> BTreeMap<String, (i64, i64)> {

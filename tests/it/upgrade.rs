@@ -16,12 +16,12 @@ use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::harness::app::text;
-use crate::harness::cli::GAGGLE;
-use crate::harness::keeper::Up;
-use crate::harness::load::Posting;
-use crate::harness::{App, Cluster, HOSTS, History, LOOK, PATIENCE, Person, Status, Ups};
 use crate::released::{once_upgraded, read};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::binary;
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::load::Posting;
+use gaggle_testkit::processes::{App, Cluster, HOSTS, History, LOOK, PATIENCE, Person, Status, Ups};
 
 const PEOPLE: usize = 8;
 
@@ -31,7 +31,7 @@ const PROCESSES: [&str; 10] = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "
 
 /// The program as an older version, or that version itself.
 fn old_program() -> Vec<String> {
-    let told = ["env".into(), format!("GAGGLE_WIRE={}", gaggle::wire::VERSION_OLDEST), GAGGLE.into()];
+    let told = ["env".into(), format!("GAGGLE_WIRE={}", gaggle::wire::VERSION_OLDEST), binary().into()];
     std::env::var("GAGGLE_IT_OLD").map_or_else(|_| told.to_vec(), |old| vec![old])
 }
 
@@ -137,7 +137,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
         let pid = leaving.pid();
         leaving.signal(Signal::TERM);
         assert_eq!(block_in_place(|| leaving.wait(PATIENCE)), Some(0), "{id}");
-        nodes.insert(id, node(&[GAGGLE.to_owned()], id));
+        nodes.insert(id, node(&[binary().to_owned()], id));
         let replaced = |status: &Status| {
             let process = status.process(id);
             status.is_healthy() && process.up && process.pid != pid

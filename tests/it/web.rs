@@ -9,9 +9,9 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::app::text;
-use crate::harness::cluster::signal;
-use crate::harness::{App, Cluster, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE, Ups};
 
 const APPS: usize = 16;
 

@@ -1,13 +1,13 @@
 //! One host: an election that may be wrong at any time, and the store's fence that makes that harmless (P6).
 //!
-//! The election itself is left out on purpose. `src/core/election.rs` decides who works, never what is true, so here any
+//! The election itself is left out on purpose. `src/engine/core/election.rs` decides who works, never what is true, so here any
 //! process may believe at any time that it has won: every run of the real election is one of these. What the model
 //! keeps is what the truth hangs on, step by step:
 //!
 //! | action | code |
 //! |---|---|
 //! | `Win` | `Election::evaluate` says `Won`, `Serving::take_epoch` gives `Output::TakeEpoch` out |
-//! | `Lock` | the writer thread (`src/runtime/writer.rs`) gets the store's write lock, without a timeout |
+//! | `Lock` | the writer thread (`src/node/runtime/writer.rs`) gets the store's write lock, without a timeout |
 //! | `TakeEpoch` | `commit::take_epoch` in that transaction, and its commit; `Node::on_epoch_taken` |
 //! | `Check`, `Commit` | `commit::commit`: the fence inside the transaction, then the batch with its sync |
 //! | `Answer` | `Primary::on_admission` and `Primary::acknowledge` |

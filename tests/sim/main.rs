@@ -1,10 +1,6 @@
 //! Simulated clusters under faults: every promise, many seeds, each of which replays to the event.
 
-#![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
-
-mod harness;
-
-use harness::{Mutant, Options, Scenario, Tally, run};
+use gaggle_testkit::sim::{Mutant, Options, Scenario, Tally, run};
 
 /// How these tests run a seed. Few have members, who take most of the time.
 fn options(seed: u64) -> Options {

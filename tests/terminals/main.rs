@@ -8,12 +8,8 @@
 //! ```
 
 #![expect(clippy::unwrap_used, reason = "test code: what fails here fails the test")]
-#![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]
 #![expect(clippy::panic, reason = "test code: what fails here fails the test")]
 
-#[path = "../it/harness/mod.rs"]
-#[allow(dead_code, unused_imports, reason = "shared with tests/it, which uses the rest")]
-mod harness;
 mod people;
 mod tmux;
 
@@ -25,7 +21,7 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use harness::{Cluster, LOOK, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 use people::{PEOPLE, People};
 use tmux::Tmux;
 

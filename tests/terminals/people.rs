@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::Draw;
-use crate::harness::PATIENCE;
 use crate::tmux::{Reach, Tmux};
+use gaggle_testkit::processes::PATIENCE;
 
 /// The people, and the columns of their terminals.
 pub(crate) const PEOPLE: [(&str, u16); 5] = [("ann", 80), ("bob", 100), ("carl", 120), ("dora", 80), ("eve", 60)];

@@ -7,8 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use crate::harness::cli::{GAGGLE, run};
-use crate::harness::{Cluster, LOOK, PATIENCE};
+use gaggle_testkit::processes::cli::{binary, run};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE};
 
 /// Ends the server when this program is gone, however it went.
 const KEEPER: &str = r#"trap '' INT TERM HUP; read -r _; tmux -S "$0" kill-server 2>&-"#;
@@ -42,7 +42,8 @@ impl<'a> Tmux<'a> {
     pub(crate) async fn open(&self, name: &str, columns: u16) {
         let columns = columns.to_string();
         let settings = ["set", "-g", "history-limit", HISTORY, ";", "set", "-g", "remain-on-exit", "on", ";"];
-        let session = ["new-session", "-d", "-s", name, "-x", &columns, "-y", "24", "--", GAGGLE, "chat", "--as", name];
+        let session =
+            ["new-session", "-d", "-s", name, "-x", &columns, "-y", "24", "--", binary(), "chat", "--as", name];
         self.tmux(&[&["start-server", ";"], &settings[..], &session].concat()).await;
     }
 

@@ -1,4 +1,4 @@
-//! No folder under `src` has an import cycle among its modules.
+//! No folder under `src` has an import cycle among its modules. Cargo forbids one among the crates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ const PARENT: &str = "mod";
 
 /// The module of a folder that a file belongs to. Tests belong to none, because they may import anything.
 fn module_in(folder: &str, path: &str) -> Option<String> {
-    if path == format!("{folder}.rs") {
+    if path == format!("{folder}.rs") || path == format!("{folder}/lib.rs") {
         return Some(PARENT.to_owned());
     }
     let inner = path.strip_prefix(folder)?.strip_prefix('/')?;
@@ -20,7 +20,7 @@ fn module_in(folder: &str, path: &str) -> Option<String> {
 /// The modules of a folder that a file imports, apart from the file's own test module.
 fn modules_imported(folder: &str, path: &str, code: &str, modules: &BTreeSet<String>) -> BTreeSet<String> {
     let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    let absolute = format!("{}::", folder.replacen("src", "crate", 1).replace('/', "::"));
+    let absolute = folder.split('/').skip(2).fold("crate::".to_owned(), |path, module| path + module + "::");
     let named = |prefix: &str| words_after(code, prefix).into_iter().map(|(_, word)| word);
     if module_in(folder, path).is_some_and(|module| module == PARENT) {
         let is_used = |module: &&String| !words_after(code, &format!("{module}::")).is_empty();
@@ -75,16 +75,17 @@ fn no_folder_has_an_import_cycle() {
     let sources: Vec<(String, String)> = files(&root(), "src", ".rs").into_iter().map(read).collect();
     let folders: BTreeSet<&str> =
         sources.iter().flat_map(|(path, _)| path.match_indices('/').map(|(at, _)| &path[..at])).collect();
-    assert!(folders.contains("src") && folders.contains("src/social/viewer"), "{folders:?}");
-    let findings: Vec<String> = folders.iter().filter_map(|folder| find_cycle(folder, &sources)).collect();
+    assert!(folders.contains("src") && folders.contains("src/engine/social/viewer"), "{folders:?}");
+    let findings: Vec<String> =
+        folders.iter().filter(|folder| **folder != "src").filter_map(|folder| find_cycle(folder, &sources)).collect();
     assert!(findings.is_empty(), "\n{}\n", findings.join("\n"));
 }
 
 #[test]
 fn import_cycles_are_found() {
     let check = |sources: &[(&str, &str)]| {
-        let sources = sources.iter().map(|(path, code)| (format!("src/core{path}"), (*code).to_owned()));
-        find_cycle("src/core", &sources.collect::<Vec<_>>()).unwrap_or_default()
+        let sources = sources.iter().map(|(path, code)| (format!("src/engine/core{path}"), (*code).to_owned()));
+        find_cycle("src/engine/core", &sources.collect::<Vec<_>>()).unwrap_or_default()
     };
     let parent = "mod a;\nmod b;\nuse a::go;";
     assert_eq!(

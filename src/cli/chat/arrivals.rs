@@ -1,15 +1,15 @@
 //! What arrives for CHAT and the prompt: answers, and what the feed of the timeline tells.
 
-use crate::cli::chat::completion::POSTS_MAX;
-use crate::cli::chat::{Bell, Chat, Effect, Place, Until};
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{Paint, at_place, day_text, minutes_text, told_deleted};
-use crate::cli::posts::KnownPost;
-use crate::cli::short_id::short_id;
-use crate::client::PostId;
-use crate::client::v2::{NotificationKind, PostView, StreamEvent};
-use crate::id::RequestId;
+use crate::chat::completion::POSTS_MAX;
+use crate::chat::{Bell, Chat, Effect, Place, Until};
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::output::{Paint, at_place, day_text, minutes_text, told_deleted};
+use crate::posts::KnownPost;
+use crate::short_id::short_id;
+use gaggle_base::id::RequestId;
+use gaggle_client::PostId;
+use gaggle_client::v2::{NotificationKind, PostView, StreamEvent};
 
 /// People of whom the live area may tell that they posted.
 const LATELY_MAX: usize = 20;
@@ -83,6 +83,7 @@ impl Chat {
                     vec![Effect::Print(at_place(self.prefix(), line))]
                 }
             },
+            _ => Vec::new(),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
-use crate::cli::output::{Output, Paint};
+use crate::output::{Output, Paint};
 
 /// Posts whose ids are offered.
 pub(super) const POSTS_MAX: usize = 100;

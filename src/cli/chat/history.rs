@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::cli::chat::editor::Way;
-use crate::cli::posts;
+use crate::chat::editor::Way;
+use crate::posts;
 
 /// Texts that are kept. The file may have twice as many before the oldest leave it.
 const KEPT: usize = 1_000;

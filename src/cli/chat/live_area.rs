@@ -30,9 +30,9 @@ use tokio::io::unix::AsyncFd;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
-use crate::cli::chat::view::View;
-use crate::cli::failure::Kind;
-use crate::cli::wrap::{cut, painted_rows, size};
+use crate::chat::view::View;
+use crate::failure::Kind;
+use crate::wrap::{cut, painted_rows, size};
 
 /// The size of a terminal has settled when it has not changed for so long. While somebody drags its border, what we know of the
 /// size is old: tmux tells it every 250 ms.

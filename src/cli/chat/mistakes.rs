@@ -1,7 +1,7 @@
 //! Recognises lines typed in chat that were probably not meant to be published.
 
-use crate::cli::failure::Failure;
-use crate::cli::input::option_in;
+use crate::failure::Failure;
+use crate::input::option_in;
 
 /// Whether a line is more likely a command without its slash than a post.
 pub(crate) fn needs_confirmation(line: &str) -> bool {

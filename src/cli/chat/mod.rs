@@ -2,7 +2,7 @@
 //!
 //! Posts and answers go into the terminal's own scrollback. Below them is a live area of a few rows: what is typed, and a line
 //! about the place. [`Chat`] decides: it takes keys, and in [`arrivals`] posts and answers, and returns [`Effect`]s. [`view`] says
-//! what the live area shows, and [`live_area`] draws it. [`prompt`](crate::cli::verbs::prompt) connects them with the session.
+//! what the live area shows, and [`live_area`] draws it. [`prompt`](crate::verbs::prompt) connects them with the session.
 
 mod arrivals;
 mod completion;
@@ -21,17 +21,17 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 pub(crate) use completion::{CommandHelp, Names};
 pub(crate) use history::History;
 
-use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::Failure;
-use crate::cli::input::post_text;
-use crate::cli::output::{Output, Paint};
-use crate::cli::session::notice_text;
-use crate::client::{HostId, Notice, PostId, ProcessId};
-use crate::convert;
-use crate::id::{PostText, RequestId, UserId};
-use crate::time::{Hlc, Wall};
+use crate::escape::{escape, escape_lines};
+use crate::failure::Failure;
+use crate::input::post_text;
+use crate::output::{Output, Paint};
+use crate::session::notice_text;
 use completion::{Completion, Known};
 use editor::{Editor, Way};
+use gaggle_base::convert;
+use gaggle_base::id::{PostText, RequestId, UserId};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::{HostId, Notice, PostId, ProcessId};
 use mistakes::{is_private, needs_confirmation, not_a_post, recipient};
 
 /// What the help of CHAT ends with.

@@ -4,13 +4,14 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::view::View;
 use super::*;
-use crate::cli::failure::Kind;
-use crate::cli::output::minutes_text;
-use crate::cli::posts::KnownPost;
-use crate::client::Timestamp;
-use crate::client::v2::{Notification, NotificationKind, PostDetails, PostView, StreamEvent};
-use crate::id::{Origin, Seq};
-use crate::time::Hlc;
+use crate::failure::Kind;
+use crate::output::minutes_text;
+use crate::posts::KnownPost;
+use gaggle_base::build;
+use gaggle_base::id::{Origin, Seq};
+use gaggle_base::time::Hlc;
+use gaggle_client::Timestamp;
+use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, StreamEvent};
 
 const NOON: Wall = Wall(1_797_508_800_000_000);
 const LATER: Wall = Wall(NOON.0 + 1_000_000);
@@ -44,15 +45,17 @@ fn say(chat: &mut Chat, text: &str) -> Vec<Effect> {
 
 fn post(id: &str, author: &str, text: &str) -> PostView {
     let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 1 };
-    PostView {
-        id: id.parse().unwrap(),
-        author: author.into(),
-        timestamp: Timestamp { hlc: Hlc::at(NOON), origin },
-        seq: Seq(1),
-        text: text.into(),
+    build!(PostView {
         cursor: Default::default(),
-        details: PostDetails { user: if author == "ann" { ANN } else { BOB }, ..PostDetails::default() },
-    }
+        details: build!(PostDetails { user: if author == "ann" { ANN } else { BOB }, ..PostDetails::default() }),
+        ..PostView::from_parts(
+            id.parse().unwrap(),
+            author.into(),
+            Timestamp { hlc: Hlc::at(NOON), origin },
+            Seq(1),
+            text.into()
+        )
+    })
 }
 
 /// The rows of the live area, and its cursor.
@@ -337,7 +340,7 @@ fn what_concerns_the_person_stands_out_and_rings() {
 fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
     let mut chat = chat(Place::Chat);
     let mut bobs = post("id-a", "bob", "hi");
-    let cursor = crate::id::VersionVector::new();
+    let cursor = gaggle_base::id::VersionVector::new();
     let edited = StreamEvent::Edited(bobs.clone());
     assert_eq!(chat.handle_item(&edited), [], "it was not shown");
     let own = StreamEvent::Edited(post("id-b", "ann", "hello"));
@@ -348,11 +351,10 @@ fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
     let line = Effect::Print(format!("{at}  id-a  bob: hi  [edited]"));
     assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [line]);
     assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [], "this text was shown");
-    let deleted = StreamEvent::Deleted { post: bobs.post_id(), created: bobs.timestamp.hlc, cursor: cursor.clone() };
+    let deleted = StreamEvent::new_deleted(bobs.post_id(), bobs.timestamp.hlc, cursor.clone());
     assert_eq!(chat.handle_item(&deleted), [Effect::Print("id-a was deleted or hidden".into())]);
-    let notification =
-        Notification { kind: NotificationKind::Follow, by: "carl".into(), timestamp: bobs.timestamp, post: None };
-    let joined = StreamEvent::Notification { notification, cursor };
+    let notification = Notification::from_parts(NotificationKind::Follow, "carl".into(), bobs.timestamp);
+    let joined = StreamEvent::new_notification(notification, cursor);
     assert_eq!(chat.handle_item(&joined), [Effect::Print(format!("{at}  carl followed you"))]);
 }
 
@@ -361,7 +363,7 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
     let mut chat = chat(Place::Chat);
     let deleted = |name: &str| {
         let post = post(name, "ann", "hello");
-        StreamEvent::Deleted { post: post.post_id(), created: post.timestamp.hlc, cursor: post.cursor }
+        StreamEvent::new_deleted(post.post_id(), post.timestamp.hlc, post.cursor)
     };
     for name in ["id-a", "id-b", "id-c"] {
         chat.handle_post(&post(name, "ann", "hello"));
@@ -384,7 +386,7 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
 fn a_warning_names_the_command_as_people_type_it_in_chat() {
     let mut post = post("id-a", "bob", "It was the butler");
     let warning = Some("the end".parse().unwrap());
-    post.details.presentation = Some(Box::new(crate::client::Presentation { warning, ..Default::default() }));
+    post.details.presentation = Some(Box::new(gaggle_client::Presentation { warning, ..Default::default() }));
     let Some(Effect::Print(line)) = chat(Place::Chat).handle_post(&post).pop() else { panic!("nothing is shown") };
     assert!(line.ends_with("bob: the end  [content warning: open with '/thread id-a']"), "{line}");
 }

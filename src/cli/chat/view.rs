@@ -2,13 +2,13 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use crate::cli::chat::completion::Completion;
-use crate::cli::chat::{Chat, Place};
-use crate::cli::escape::escape;
-use crate::cli::output::{Output, Paint, minutes_text};
-use crate::cli::wrap::{cut, painted_rows, width, wrapped_row};
-use crate::limits;
-use crate::time::Wall;
+use crate::chat::completion::Completion;
+use crate::chat::{Chat, Place};
+use crate::escape::escape;
+use crate::output::{Output, Paint, minutes_text};
+use crate::wrap::{cut, painted_rows, width, wrapped_row};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
 
 /// A post is shown as being on its way after so long: usually the feed is faster.
 const PENDING_AFTER_MICROS: u64 = 250_000;
@@ -116,7 +116,7 @@ impl Chat {
             Some((host, process)) => format!("{process} on {host}"),
             None => "reconnecting".to_owned(),
         };
-        let count = crate::client::text::length(self.input.text());
+        let count = gaggle_client::text::length(self.input.text());
         if count >= COUNT_FROM {
             right = format!("{count} of {} characters  {right}", limits::POST_CHARS_MAX);
         }

@@ -1,14 +1,14 @@
 //! Which cluster is meant.
 
 use super::*;
-use crate::cli::profile::ProfileFile;
+use crate::profile::ProfileFile;
 
 fn row(id: &str) -> ProcessRow {
     ProcessRow {
         id: id.parse().unwrap(),
         host: "a".parse().unwrap(),
         addr: "127.0.0.1:7009".parse().unwrap(),
-        role: crate::topology::Role::Worker,
+        role: gaggle_base::topology::Role::Worker,
         key: "00".repeat(32),
     }
 }

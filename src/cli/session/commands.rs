@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 
 use super::{Acknowledged, Session};
-use crate::cli::failure::{Failure, Kind, Retry};
-use crate::client::v2::admin_model::Event;
-use crate::client::v2::{Action, Operation, Outcome};
-use crate::client::{ClientError, Written};
-use crate::id::RequestId;
-use crate::topology::AckLevel;
+use crate::failure::{Failure, Kind, Retry};
+use gaggle_base::id::RequestId;
+use gaggle_base::topology::AckLevel;
+use gaggle_client::v2::admin_model::Event;
+use gaggle_client::v2::{Action, Operation, Outcome};
+use gaggle_client::{ClientError, Written};
 
 impl Session {
     /// Sends a command. It has no acknowledgement if it changed nothing.

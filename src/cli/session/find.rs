@@ -3,16 +3,16 @@
 use std::sync::atomic::Ordering;
 
 use super::Session;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::prefix;
-use crate::cli::posts::{self, KnownPost};
-use crate::cli::profile::Profile;
-use crate::cli::short_id::short_id;
-use crate::client::PostId;
-use crate::client::v2::{Collection, Timeline};
-use crate::error::{ErrorCode, WHY_MISSING};
-use crate::id::RequestId;
-use crate::time::Hlc;
+use crate::failure::{Failure, Kind};
+use crate::output::prefix;
+use crate::posts::{self, KnownPost};
+use crate::profile::Profile;
+use crate::short_id::short_id;
+use gaggle_base::error::{ErrorCode, WHY_MISSING};
+use gaggle_base::id::RequestId;
+use gaggle_base::time::Hlc;
+use gaggle_client::PostId;
+use gaggle_client::v2::{Collection, Timeline};
 
 impl Session {
     /// The post that a person means in this request. A retry means the same one, even if `last` has moved meanwhile.

@@ -3,12 +3,13 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::{Verb, as_operator};
-use crate::cli::session::Session;
-use crate::client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
-use crate::client::v2::{Role, TimeRange};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::{Verb, as_operator};
+use crate::session::Session;
+use gaggle_base::build;
+use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use gaggle_client::v2::{Role, TimeRange};
 
 /// Grant, revoke and list the admin and moderator roles (operators only)
 #[derive(Debug, Args)]
@@ -67,8 +68,8 @@ async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), 
 }
 
 async fn list(session: &Session) -> Result<(), Failure> {
-    let filter = AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() };
-    let (output, mut range) = (session.output(), TimeRange { limit: u32::MAX, ..TimeRange::default() });
+    let filter = build!(AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() });
+    let (output, mut range) = (session.output(), build!(TimeRange { limit: u32::MAX, ..TimeRange::default() }));
     loop {
         let query = AdminQuery::Accounts(filter.clone(), range);
         let page: Listing<AccountView> = session.client().admin_query(query).await?;

@@ -8,18 +8,18 @@ use serde_json::{Map, Value, json};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{bytes_text, rfc3339, seconds_text};
-use crate::cli::runner::{Verb, on_one_thread};
-use crate::cli::session::{Credentials, Session};
-use crate::cli::tasks::interrupted;
-use crate::id::HostId;
-use crate::ops::export::check_has_all_data;
-use crate::runtime::backup::{BackupContents, create, restore, verify};
-use crate::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
-use crate::topology::BucketConfig;
+use crate::context::{Context, TopologyFile, TopologyFileExt as _};
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::output::{bytes_text, rfc3339, seconds_text};
+use crate::runner::{Verb, on_one_thread};
+use crate::session::{Credentials, Session};
+use crate::tasks::interrupted;
+use gaggle_base::id::HostId;
+use gaggle_base::topology::BucketConfig;
+use gaggle_node::runtime::backup::{BackupContents, create, restore, verify};
+use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
+use gaggle_ops::export::check_has_all_data;
 
 /// How long a running cluster may take to say how its hosts are.
 const STATUS_WAIT: Duration = Duration::from_secs(3);
@@ -214,7 +214,7 @@ impl Work {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::topology::Topology;
+    use gaggle_base::topology::Topology;
 
     #[test]
     fn a_host_is_left_out_only_where_one_is_here() {

@@ -5,20 +5,20 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
-use crate::cli::cluster::with_cluster;
-use crate::cli::context::{Context, Target};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::options::{ack_level, seconds};
-use crate::cli::output::{Output, read_or_not};
-use crate::cli::runner::{Verb, interruptible, on_all_cores, on_one_thread};
-use crate::cli::session;
-use crate::cli::table::table_within;
-use crate::cli::wrap::columns;
-use crate::client::ClientEndpoint;
-use crate::ops::bench::{self, Plan, Report, Subject, Usage, Workload, per_second};
-use crate::ops::latency::Latencies;
-use crate::ops::temporary_cluster::Cluster;
-use crate::topology::AckLevel;
+use crate::cluster::with_cluster;
+use crate::context::{Context, Target};
+use crate::failure::{Failure, Kind};
+use crate::options::{ack_level, seconds};
+use crate::output::{Output, read_or_not};
+use crate::runner::{Verb, interruptible, on_all_cores, on_one_thread};
+use crate::session;
+use crate::table::table_within;
+use crate::wrap::columns;
+use gaggle_base::topology::AckLevel;
+use gaggle_client::ClientEndpoint;
+use gaggle_ops::bench::{self, Plan, Report, Subject, Usage, Workload, per_second};
+use gaggle_ops::latency::Latencies;
+use gaggle_ops::temporary_cluster::Cluster;
 
 const HELP: &str = "By default the benchmark starts a temporary copy of the topology on free ports of 127.0.0.1. With --here it uses the running cluster, needs the private key of one of its processes, and leaves its accounts and posts behind. It exits with status 8 if an acknowledged post is not stored.\n\nExamples:\n  gaggle bench retwis --clients 64 --seconds 10\n  gaggle bench post --rate 2000\n  gaggle bench post --here --topology topology/lenss.toml";
 
@@ -165,8 +165,8 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::client::ClientError;
-    use crate::ops::bench::Measurements;
+    use gaggle_client::ClientError;
+    use gaggle_ops::bench::Measurements;
 
     #[derive(Parser)]
     struct Arguments {

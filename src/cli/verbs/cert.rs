@@ -3,13 +3,13 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::runner::{Verb, as_operator};
-use crate::ops::clock::rfc3339;
-use crate::time::Wall;
-use crate::web::{Issuance, shown_time};
+use crate::context::Context;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::runner::{Verb, as_operator};
+use gaggle_base::time::Wall;
+use gaggle_ops::clock::rfc3339;
+use gaggle_web::{Issuance, shown_time};
 
 const RENEW_HELP: &str = "Run it on a machine of the cluster. It skips the pause after a failed order, but counts against the CA's rate limits. Gateways present the new certificate within seconds.\n\nExample:\n  gaggle cert renew";
 

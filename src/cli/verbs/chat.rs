@@ -9,20 +9,20 @@ use clap::Args;
 use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 
-use crate::cli::chat::mistakes::{needs_confirmation, not_a_post, recipient};
-use crate::cli::chat::{Bell, CommandHelp, Place, Said};
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::input::{self, Line, post_text};
-use crate::cli::output::{Output, captured, read_or_not};
-use crate::cli::runner::{Verb, as_person};
-use crate::cli::session::Session;
-use crate::cli::tasks::print_aside;
-use crate::cli::verbs::post::WAITING_MAX;
-use crate::cli::verbs::{commands, prompt};
-use crate::client::v2::{Operation, StreamEvent, StreamKind, Timeline};
-use crate::id::RequestId;
-use crate::limits;
+use crate::chat::mistakes::{needs_confirmation, not_a_post, recipient};
+use crate::chat::{Bell, CommandHelp, Place, Said};
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::input::{self, Line, post_text};
+use crate::output::{Output, captured, read_or_not};
+use crate::runner::{Verb, as_person};
+use crate::session::Session;
+use crate::tasks::print_aside;
+use crate::verbs::post::WAITING_MAX;
+use crate::verbs::{commands, prompt};
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_client::v2::{Operation, StreamEvent, StreamKind, Timeline};
 
 /// After the end of the input, how long the feed may take to show the last own posts.
 const LAST_POSTS_WAIT: Duration = Duration::from_secs(3);

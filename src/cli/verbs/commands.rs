@@ -5,18 +5,18 @@ use std::pin::Pin;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command};
 
-use crate::cli::chat::{CommandHelp, Names};
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::input::{is_option, option_in};
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::switches::Un;
-use crate::cli::verbs::{
+use crate::chat::{CommandHelp, Names};
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::input::{is_option, option_in};
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::switches::Un;
+use crate::verbs::{
     delete, dm, edit, followers, join, leave, list, notifications, post, profile, reply, search, switches, thread,
     timeline, whoami,
 };
-use crate::id::RequestId;
+use gaggle_base::id::RequestId;
 
 /// All of them, in the order of HELP.
 const ALL: &[Entry] = &[
@@ -315,7 +315,7 @@ mod tests {
             "reply --visibility followers last 'for  you'",
         ] {
             let matches = parsed(line).unwrap().matches;
-            assert_eq!(matches.get_one("visibility"), Some(&crate::client::v2::Visibility::Private), "{line}");
+            assert_eq!(matches.get_one("visibility"), Some(&gaggle_client::v2::Visibility::Private), "{line}");
             assert_eq!(matches.get_one::<String>("text").unwrap(), "for  you");
         }
         for mistake in ["hi --visibility direct", "--visibilty direct hi", "--private hi", "--visibility friends hi"] {

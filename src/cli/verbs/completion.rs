@@ -4,10 +4,10 @@ use clap::Args;
 use clap_complete::Shell;
 use clap_complete::env::Shells;
 
-use crate::cli::complete::VARIABLE;
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
+use crate::complete::VARIABLE;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::Verb;
 
 /// Print a shell completion script
 #[derive(Debug, Args)]

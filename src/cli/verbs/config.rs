@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
+use crate::context::{Context, TopologyFile};
+use crate::failure::Failure;
+use crate::runner::Verb;
 
 /// Validate a topology file
 #[derive(Debug, Args)]

@@ -3,18 +3,18 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::Failure;
-use crate::cli::options::RequestOptions;
-use crate::cli::output::told_deleted;
-use crate::cli::output::{Paint, prefix};
-use crate::cli::posts;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::short_id::short_id;
-use crate::client::PostId;
-use crate::client::v2::{Operation, PostDetails, PostView, Timeline};
-use crate::limits;
+use crate::escape::{escape, escape_lines};
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::output::told_deleted;
+use crate::output::{Paint, prefix};
+use crate::posts;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::short_id::short_id;
+use gaggle_base::limits;
+use gaggle_client::PostId;
+use gaggle_client::v2::{Operation, PostDetails, PostView, Timeline};
 
 /// Delete one of your posts permanently
 #[derive(Debug, Args)]

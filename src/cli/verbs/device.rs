@@ -8,18 +8,18 @@ use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{rfc3339, seconds_text};
-use crate::cli::runner::{Verb, as_person};
-use crate::cli::session::{Acknowledged, Session};
-use crate::cli::wrap::columns;
-use crate::client::v2::Operation;
-use crate::client::{AckLevel, random_bytes};
-use crate::error::ErrorCode;
-use crate::id::UserId;
-use crate::time::Wall;
+use crate::context::{Context, TopologyFileExt as _};
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::output::{rfc3339, seconds_text};
+use crate::runner::{Verb, as_person};
+use crate::session::{Acknowledged, Session};
+use crate::wrap::columns;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
+use gaggle_client::v2::Operation;
+use gaggle_client::{AckLevel, random_bytes};
 
 /// How long a code is valid.
 const CODE: Duration = Duration::from_secs(600);

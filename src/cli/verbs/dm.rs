@@ -3,21 +3,21 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::input::post_text;
-use crate::cli::options::RequestOptions;
-use crate::cli::output::{Paint, post_json, prefix};
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::post;
-use crate::cli::when::Reading;
-use crate::client::PageOf;
-use crate::client::text::Syntax;
-use crate::client::v2::{Conversation, ConversationId, Operation, Timeline};
-use crate::convert::to_usize;
-use crate::id::RequestId;
-use crate::limits;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::input::post_text;
+use crate::options::RequestOptions;
+use crate::output::{Paint, post_json, prefix};
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::post;
+use crate::when::Reading;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_client::PageOf;
+use gaggle_client::text::Syntax;
+use gaggle_client::v2::{Conversation, ConversationId, Operation, Timeline};
 
 /// Send or read direct messages
 #[derive(Debug, Args)]

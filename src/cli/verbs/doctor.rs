@@ -3,12 +3,12 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{Output, Paint, read_or_not};
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::ops::doctor::{Finding, diagnose};
+use crate::context::Context;
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::output::{Output, Paint, read_or_not};
+use crate::runner::{Verb, interruptible, on_one_thread};
+use gaggle_ops::doctor::{Finding, diagnose};
 
 /// Diagnose this machine and its connection to the cluster
 #[derive(Debug, Args)]

@@ -3,11 +3,11 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::runner::{Verb, as_operator};
-use crate::client::Life;
-use crate::id::ProcessId;
+use crate::context::{Context, TopologyFileExt as _};
+use crate::failure::{Failure, Kind};
+use crate::runner::{Verb, as_operator};
+use gaggle_base::id::ProcessId;
+use gaggle_client::Life;
 
 /// Move a process's duties and clients to other processes
 #[derive(Debug, Args)]

@@ -3,14 +3,14 @@
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
-use crate::cli::cluster::with_cluster;
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::read_or_not;
-use crate::cli::runner::{Verb, on_all_cores};
-use crate::ops::drill::{self, Fault, Plan, Report, Totals};
-use crate::ops::latency::Latencies;
-use crate::ops::temporary_cluster::Cluster;
+use crate::cluster::with_cluster;
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::output::read_or_not;
+use crate::runner::{Verb, on_all_cores};
+use gaggle_ops::drill::{self, Fault, Plan, Report, Totals};
+use gaggle_ops::latency::Latencies;
+use gaggle_ops::temporary_cluster::Cluster;
 
 const HELP: &str = "The drill starts a temporary copy of the topology on free ports of 127.0.0.1, and never touches a running cluster. The faults rotate over the hosts that have clients. It exits with status 8 if a post is lost or duplicated, or a client sees an error.\n\nExamples:\n  gaggle drill kill --times 50 --topology topology/lenss.toml\n  gaggle drill stop --clients 4";
 

@@ -2,12 +2,12 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::input::post_text;
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::client::v2::Operation;
+use crate::failure::Failure;
+use crate::input::post_text;
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use gaggle_client::v2::Operation;
 
 /// Edit one of your posts; earlier versions stay visible until you delete it
 #[derive(Debug, Args)]

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::cli::context::Context;
-use crate::cli::escape::json_line;
-use crate::cli::failure::Failure;
-use crate::cli::output::Output;
-use crate::cli::runner::{Verb, as_operator};
-use crate::client::v2::Scope;
-use crate::convert;
-use crate::ops::export::line::Line;
-use crate::ops::export::{Exporter, Until};
+use crate::context::Context;
+use crate::escape::json_line;
+use crate::failure::Failure;
+use crate::output::Output;
+use crate::runner::{Verb, as_operator};
+use gaggle_base::convert;
+use gaggle_client::v2::Scope;
+use gaggle_ops::export::line::Line;
+use gaggle_ops::export::{Exporter, Until};
 
 /// Export accounts, posts and follows as JSON lines
 #[derive(Debug, Args)]

@@ -3,15 +3,15 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::options::RequestOptions;
-use crate::cli::output::prefix;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::client::ListPart;
-use crate::client::v2::{FollowState, Operation, Related};
-use crate::error::ErrorCode;
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::options::RequestOptions;
+use crate::output::prefix;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use gaggle_base::error::ErrorCode;
+use gaggle_client::ListPart;
+use gaggle_client::v2::{FollowState, Operation, Related};
 
 /// List or answer follow requests
 #[derive(Debug, Args)]

@@ -5,15 +5,15 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::output::{Output, rfc3339};
-use crate::cli::runner::{Verb, as_operator};
-use crate::cli::table::table_within;
-use crate::client::hosts::Member;
-use crate::id::HostId;
-use crate::ops::hosts::admin::{Caution, Hosts, check_managed, short_id};
-use crate::time::{DAY, Wall};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Output, rfc3339};
+use crate::runner::{Verb, as_operator};
+use crate::table::table_within;
+use gaggle_base::id::HostId;
+use gaggle_base::time::{DAY, Wall};
+use gaggle_client::hosts::Member;
+use gaggle_ops::hosts::admin::{Caution, Hosts, check_managed, short_id};
 
 /// The longest life of a token.
 const LIFETIME_DAYS_MAX: u32 = 7;

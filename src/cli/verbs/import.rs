@@ -7,14 +7,14 @@ use clap::Args;
 use serde_json::json;
 
 use super::import_own;
-use crate::archive::{ListKind, Options};
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::input;
-use crate::cli::output::{Output, read_or_not};
-use crate::cli::runner::{Verb, as_operator, as_person};
-use crate::client::v2::Visibility;
-use crate::ops::import::{Importer, KeptTimes, Summary};
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::input;
+use crate::output::{Output, read_or_not};
+use crate::runner::{Verb, as_operator, as_person};
+use gaggle_archive::{ListKind, Options};
+use gaggle_client::v2::Visibility;
+use gaggle_ops::import::{Importer, KeptTimes, Summary};
 
 /// Import your Mastodon or Twitter archive, a CSV list, or a cluster's export
 #[derive(Debug, Args)]

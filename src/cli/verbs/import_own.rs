@@ -6,15 +6,15 @@ use std::path::Path;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use crate::archive::{self, Destination, Error, ListKind, Options, Picture, Report, UploadError};
-use crate::cli::escape::escape;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::Output;
-use crate::cli::session::Session;
-use crate::cli::upload::Uploader;
-use crate::client::v2::Attachment;
-use crate::convert::text::Lines;
-use crate::error::ErrorCode;
+use crate::escape::escape;
+use crate::failure::{Failure, Kind};
+use crate::output::Output;
+use crate::session::Session;
+use crate::upload::Uploader;
+use gaggle_archive::{self as archive, Destination, Error, ListKind, Options, Picture, Report, UploadError};
+use gaggle_base::convert::text::Lines;
+use gaggle_base::error::ErrorCode;
+use gaggle_client::v2::Attachment;
 
 /// The bytes of a line that are read to recognise a file.
 const LINE_BYTES_MAX: usize = 64 << 10;

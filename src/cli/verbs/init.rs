@@ -9,18 +9,18 @@ use rustix::process::{Gid, Uid, getegid, geteuid};
 use rustix::thread::{set_thread_res_gid, set_thread_res_uid};
 use serde_json::json;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::failure::Failure;
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::cli::verbs::device::new_code;
-use crate::client::hosts::Machine;
-use crate::id::HostId;
-use crate::ops::hosts::init::NewMachine;
-use crate::ops::hosts::{Https, NewCluster, Token, write_file};
-use crate::ops::keepalived;
-use crate::ops::topology_file::{SYSTEM_TOPOLOGY, shown};
-use crate::topology::{Web, dns_name, origin};
-use crate::web::delegation;
+use crate::context::{Context, TopologyFile};
+use crate::failure::Failure;
+use crate::runner::{Verb, interruptible, on_one_thread};
+use crate::verbs::device::new_code;
+use gaggle_base::id::HostId;
+use gaggle_base::topology::{Web, dns_name, origin};
+use gaggle_client::hosts::Machine;
+use gaggle_ops::hosts::init::NewMachine;
+use gaggle_ops::hosts::{Https, NewCluster, Token, write_file};
+use gaggle_ops::keepalived;
+use gaggle_ops::topology_file::{SYSTEM_TOPOLOGY, shown};
+use gaggle_web::delegation;
 
 /// The first UDP port of a new cluster's hosts.
 const PORT: u16 = 6101;

@@ -5,20 +5,20 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind, Retry};
-use crate::cli::output::rfc3339;
-use crate::cli::runner::{Verb, as_operator};
-use crate::cli::session::Session;
-use crate::cli::verbs::device::{login_link, new_code};
-use crate::client::read_code;
-use crate::client::v2::Operation;
-use crate::client::v2::access::InviteTerms;
-use crate::client::v2::admin_model::Event;
-use crate::error::ErrorCode;
-use crate::id::{InvalidName, UserId};
-use crate::time::Wall;
-use crate::topology::Registration;
+use crate::context::{Context, TopologyFileExt as _};
+use crate::failure::{Failure, Kind, Retry};
+use crate::output::rfc3339;
+use crate::runner::{Verb, as_operator};
+use crate::session::Session;
+use crate::verbs::device::{login_link, new_code};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{InvalidName, UserId};
+use gaggle_base::time::Wall;
+use gaggle_base::topology::Registration;
+use gaggle_client::read_code;
+use gaggle_client::v2::Operation;
+use gaggle_client::v2::access::InviteTerms;
+use gaggle_client::v2::admin_model::Event;
 
 /// Create an invite, or recover a user's account (operators only)
 #[derive(Debug, Args)]
@@ -30,10 +30,10 @@ pub(crate) struct Invite {
     #[arg(long, value_name = "NAME")]
     back: Option<String>,
     /// Days until the invite or code expires
-    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=crate::limits::INVITE_DAYS_MAX))]
+    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u64).range(1..=gaggle_base::limits::INVITE_DAYS_MAX))]
     days: u64,
     /// How many users may register with the invite
-    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["back", "undo"], value_parser = clap::value_parser!(u32).range(1..=i64::from(crate::limits::INVITE_USES_MAX)))]
+    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["back", "undo"], value_parser = clap::value_parser!(u32).range(1..=i64::from(gaggle_base::limits::INVITE_USES_MAX)))]
     uses: u32,
     /// Revoke this invite; with --back, revoke this login code
     #[arg(long, value_name = "TEXT", conflicts_with = "days")]

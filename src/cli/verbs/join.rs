@@ -3,14 +3,14 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::client::v2::{Collection, FollowState, Operation, RecordKey, Value};
-use crate::id::Hashtag;
-use crate::id::spelling::SIGNS;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use gaggle_base::id::Hashtag;
+use gaggle_base::id::spelling::SIGNS;
+use gaggle_client::v2::{Collection, FollowState, Operation, RecordKey, Value};
 
 /// Follow a user or hashtag; your timeline shows their posts from now on
 #[derive(Debug, Args)]

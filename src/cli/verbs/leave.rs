@@ -2,12 +2,12 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::join::join;
-use crate::client::v2::Value;
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::join::join;
+use gaggle_client::v2::Value;
 
 /// Unfollow a user or hashtag, or withdraw a follow request
 #[derive(Debug, Args)]

@@ -3,13 +3,13 @@
 use clap::Args;
 use serde_json::{Map, json};
 
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::output::Paint;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::client::ListPart;
-use crate::client::v2::{Collection, Related};
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::output::Paint;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use gaggle_client::ListPart;
+use gaggle_client::v2::{Collection, Related};
 
 /// List all users, the users you follow, your followers, and your mutes and blocks
 #[derive(Debug, Args)]

@@ -3,12 +3,12 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::output::prefix;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::client::v2::personal::ListSettings;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::output::prefix;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use gaggle_client::v2::personal::ListSettings;
 
 /// Show or change your lists of followed users
 #[derive(Debug, Args)]

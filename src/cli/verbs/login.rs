@@ -5,16 +5,16 @@ use std::str::FromStr;
 
 use clap::Args;
 
-use crate::cli::context::{Context, Target};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::profile::{Profile, ProfileFile};
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::cli::session::{Account, Credentials, Session};
-use crate::cli::verbs::password::{Password, read};
-use crate::client::v2::Operation;
-use crate::client::{Identity, read_code, stretch_password};
-use crate::error::ErrorCode;
-use crate::id::{InvalidName, UserId, UserName};
+use crate::context::{Context, Target};
+use crate::failure::{Failure, Kind};
+use crate::profile::{Profile, ProfileFile};
+use crate::runner::{Verb, interruptible, on_one_thread};
+use crate::session::{Account, Credentials, Session};
+use crate::verbs::password::{Password, read};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{InvalidName, UserId, UserName};
+use gaggle_client::v2::Operation;
+use gaggle_client::{Identity, read_code, stretch_password};
 
 /// Register an account or log in to one, and make it the current profile
 #[derive(Debug, Args)]

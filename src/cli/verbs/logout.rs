@@ -3,10 +3,10 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
-use crate::id::UserName;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::Verb;
+use gaggle_base::id::UserName;
 
 /// Log out of the current profile; its key stays on this machine
 #[derive(Debug, Args)]

@@ -5,9 +5,9 @@ use std::process::{Command, Stdio};
 
 use clap::Args;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::Verb;
 
 /// Show the man page for gaggle or one of its commands
 #[derive(Debug, Args)]

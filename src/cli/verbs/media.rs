@@ -3,11 +3,11 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::output::bytes_text;
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::ops::media_move::{Moved, move_to_bucket};
+use crate::context::{Context, TopologyFileExt as _};
+use crate::failure::Failure;
+use crate::output::bytes_text;
+use crate::runner::{Verb, interruptible, on_one_thread};
+use gaggle_ops::media_move::{Moved, move_to_bucket};
 
 const MOVE_HELP: &str = "First set `s3` under [media] on every machine, and run `gaggle restart`. A file leaves the disk only after it was read back from the bucket. Hosts may be running.\n\nExample:\n  gaggle media move";
 

@@ -2,11 +2,11 @@
 
 use clap::Args;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::{Verb, as_operator};
-use crate::convert::text;
-use crate::ops::mirror;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::{Verb, as_operator};
+use gaggle_base::convert::text;
+use gaggle_ops::mirror;
 
 /// The longest connection string on standard input.
 const ADDRESS_BYTES_MAX: usize = 64 << 10;

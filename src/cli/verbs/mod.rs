@@ -1,9 +1,9 @@
 //! The verbs, a file each: arguments, help, an example, and `run`, which names the way in which the verb runs
-//! ([`runner`](crate::cli::runner)).
+//! ([`runner`](crate::runner)).
 //!
 //! A new verb is a file here, and its line in [`GROUPS`]. If people use it in a session, too, it has a line in [`commands`]. [`join`] is a
 //! short one to begin with. [`switches`] has several that differ only in what they switch. One that writes takes
-//! [`RequestOptions`](crate::cli::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
+//! [`RequestOptions`](crate::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
 
 mod admin;
 mod backup;
@@ -58,9 +58,9 @@ mod whoami;
 use clap::builder::Styles;
 use clap::{ArgMatches, Command};
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::runner::Verb;
 use switches::Un;
 
 /// All commands, grouped and ordered as in `gaggle --help`.
@@ -299,7 +299,7 @@ pub(crate) fn run(name: &str, matches: &ArgMatches, context: &Context) -> Result
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::ClientError;
+    use gaggle_client::ClientError;
 
     #[test]
     fn nobody_is_told_to_use_a_flag_that_the_verb_does_not_have() {

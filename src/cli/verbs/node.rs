@@ -9,16 +9,16 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::options::LogOptions;
-use crate::cli::output::{is_journal, wants_colours};
-use crate::cli::runner::Verb;
-use crate::client::Handover;
-use crate::id::ProcessId;
-use crate::ops::hosts::agent;
-use crate::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
-use crate::web::{self, DoorOptions};
+use crate::context::{Context, TopologyFile, TopologyFileExt as _};
+use crate::failure::{Failure, Kind};
+use crate::options::LogOptions;
+use crate::output::{is_journal, wants_colours};
+use crate::runner::Verb;
+use gaggle_base::id::ProcessId;
+use gaggle_client::Handover;
+use gaggle_node::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
+use gaggle_ops::hosts::agent;
+use gaggle_web::{self as web, DoorOptions};
 
 /// Open files that a process may need.
 const FILES: u64 = 65_536;
@@ -72,7 +72,10 @@ fn failure(error: RunError) -> Failure {
 }
 
 fn start_log(filter: String) {
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_target(false);
+    let log = tracing_subscriber::fmt()
+        .with_env_filter(crate::log_filter::with_crate_names(&filter))
+        .with_writer(io::stderr)
+        .with_target(false);
     // Starting a log fails only if there is one already.
     let _ = if env::var("GAGGLE_LOG_FORMAT").is_ok_and(|format| format.trim().eq_ignore_ascii_case("json")) {
         log.json().flatten_event(true).try_init()
@@ -146,7 +149,7 @@ mod tests {
     use data_encoding::BASE64;
 
     use super::*;
-    use crate::ops::clock::now;
+    use gaggle_ops::clock::now;
 
     #[test]
     fn a_door_opens_when_its_certificate_is_there() {

@@ -6,16 +6,16 @@ use clap::Args;
 use serde_json::json;
 use tokio::sync::watch;
 
-use crate::cli::failure::{Failure, Retry};
-use crate::cli::output::{Output, prefix, rfc3339, with_audience_and_warning};
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::tasks::print_aside;
-use crate::cli::when::Reading;
-use crate::client::v2::{Action, Notification, StreamEvent, StreamKind};
-use crate::client::{ReadOnes, Timestamp, VersionVector};
-use crate::convert::to_usize;
-use crate::limits;
+use crate::failure::{Failure, Retry};
+use crate::output::{Output, prefix, rfc3339, with_audience_and_warning};
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::tasks::print_aside;
+use crate::when::Reading;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_client::v2::{Action, Notification, StreamEvent, StreamKind};
+use gaggle_client::{ReadOnes, Timestamp, VersionVector};
 
 /// How long after it was shown a notification counts as read: those that come meanwhile are marked together.
 pub(super) const READ_AFTER: Duration = Duration::from_secs(1);
@@ -129,7 +129,7 @@ async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> 
 }
 
 fn print(output: Output, notification: &Notification, reading: Reading) -> Result<(), Failure> {
-    let Notification { kind, by, timestamp, post } = notification;
+    let Notification { kind, by, timestamp, post, .. } = notification;
     let at = timestamp.hlc.wall();
     let text = post.as_ref().map(|post| post.text.as_str()).unwrap_or_default();
     let id = post.as_ref().map(|post| post.id.as_str());

@@ -5,14 +5,14 @@ use std::io::{IsTerminal, stdin};
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::profile::ProfileFile;
-use crate::cli::runner::{Verb, as_person};
-use crate::client::v2::Operation;
-use crate::client::{AckLevel, PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, password_spellings, stretch_password};
-use crate::convert::text::{InvalidLine, Lines};
-use crate::id::{InvalidName, UserName};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::profile::ProfileFile;
+use crate::runner::{Verb, as_person};
+use gaggle_base::convert::text::{InvalidLine, Lines};
+use gaggle_base::id::{InvalidName, UserName};
+use gaggle_client::v2::Operation;
+use gaggle_client::{AckLevel, PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, password_spellings, stretch_password};
 
 /// The longest line that is read as a password. Earlier releases accepted passwords above [`PASSWORD_CHARS_MAX`].
 const LINE_BYTES_MAX: usize = 1 << 20;

@@ -2,12 +2,13 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::post::{self, Audience, Warning};
-use crate::client::v2::{NewPost, Operation, Poll, Timeline};
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::post::{self, Audience, Warning};
+use gaggle_base::build;
+use gaggle_client::v2::{NewPost, Operation, Poll, Timeline};
 
 /// Publish a post with a poll
 #[derive(Debug, Args)]
@@ -44,12 +45,18 @@ fn seconds(text: &str) -> Result<u32, &'static str> {
 
 impl PersonVerb for NewPoll {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let poll =
-            Poll { multiple: self.multiple, hide_totals: self.hide_totals, ..Poll::new(&self.options, self.duration) };
+        let poll = build!(Poll {
+            multiple: self.multiple,
+            hide_totals: self.hide_totals,
+            ..Poll::new(&self.options, self.duration)
+        });
         poll.check().map_err(|problem| Failure::usage(problem.to_owned()))?;
         let (visibility, id) = (self.audience.visibility, self.request.id(session.client()));
-        let op =
-            Operation::Post(NewPost { poll: Some(Box::new(poll)), visibility, ..self.warning.before(&self.text)? });
+        let op = Operation::Post(build!(NewPost {
+            poll: Some(Box::new(poll)),
+            visibility,
+            ..self.warning.before(&self.text)?
+        }));
         let response = session.write(id.clone(), op, None).await?;
         post::print(session.output(), "posted", &id, &response)
     }

@@ -13,22 +13,23 @@ use futures_util::future::{join_all, try_join_all};
 use serde_json::json;
 use tokio::task::JoinHandle;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::input::{self, Line, post_text, post_texts};
-use crate::cli::options::{RequestOptions, ack_level, visibility};
-use crate::cli::output::{Output, read_or_not, rfc3339};
-use crate::cli::runner::{PersonVerb, Verb, as_person};
-use crate::cli::session::{Acknowledged, Session};
-use crate::cli::short_id::short_id;
-use crate::cli::tasks::print_aside;
-use crate::cli::upload::Uploader;
-use crate::client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
-use crate::client::{ErrorCode, PostId, Presentation};
-use crate::convert::text::BYTE_ORDER_MARK;
-use crate::id::RequestId;
-use crate::topology::AckLevel;
-use crate::{convert, limits};
+use crate::context::Context;
+use crate::failure::{Failure, Kind};
+use crate::input::{self, Line, post_text, post_texts};
+use crate::options::{RequestOptions, ack_level, visibility};
+use crate::output::{Output, read_or_not, rfc3339};
+use crate::runner::{PersonVerb, Verb, as_person};
+use crate::session::{Acknowledged, Session};
+use crate::short_id::short_id;
+use crate::tasks::print_aside;
+use crate::upload::Uploader;
+use gaggle_base::build;
+use gaggle_base::convert::text::BYTE_ORDER_MARK;
+use gaggle_base::id::RequestId;
+use gaggle_base::topology::AckLevel;
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
+use gaggle_client::{ErrorCode, PostId, Presentation};
 
 /// Posts that wait for their answers at once: enough to share syncs, and below what one connection may have waiting.
 pub(super) const WAITING_MAX: usize = 256;
@@ -85,7 +86,7 @@ impl Warning {
     fn around(&self, text: &str, attachments: usize) -> Result<NewPost, Failure> {
         let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
         let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
-        Ok(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) })
+        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) }))
     }
 }
 
@@ -103,7 +104,7 @@ pub(crate) struct PostText {
 
 impl PersonVerb for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let post = NewPost { visibility: self.audience.visibility, ..NewPost::new(post_text(&self.text)?) };
+        let post = build!(NewPost { visibility: self.audience.visibility, ..NewPost::new(post_text(&self.text)?) });
         post_one(session, self.request.id(session.client()), Operation::Post(post), None).await
     }
 }
@@ -161,7 +162,7 @@ struct Sent {
 
 impl Post {
     fn operation(&self, text: &str) -> Result<Operation, Failure> {
-        Ok(Operation::Post(NewPost { visibility: self.audience.visibility, ..self.warning.before(text)? }))
+        Ok(Operation::Post(build!(NewPost { visibility: self.audience.visibility, ..self.warning.before(text)? })))
     }
 
     /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
@@ -176,10 +177,10 @@ impl Post {
         } else if self.alt.iter().any(|alt| alt.chars().count() > chars_max) {
             format!("an alt text can have at most {chars_max} characters")
         } else {
-            return Ok(NewPost {
+            return Ok(build!(NewPost {
                 visibility: self.audience.visibility,
                 ..self.warning.around(&self.text, self.attach.len())?
-            });
+            }));
         };
         Err(Failure::usage(problem))
     }
@@ -198,7 +199,7 @@ impl Post {
             attachment.description = Some(convert::plain(alt.trim())).filter(|alt| !alt.is_empty());
         }
         let uploads: Vec<_> = attachments.iter().map(|attachment| attachment.files.id).collect();
-        let op = Operation::Post(NewPost { attachments: Some(attachments), ..post });
+        let op = Operation::Post(build!(NewPost { attachments: Some(attachments), ..post }));
         let posted = post_one(session, id, op, self.ack).await;
         if posted.as_ref().is_err_and(|failure| matches!(failure.kind, Kind::Refused(_))) {
             // An upload that cannot be ended now expires within a day.

@@ -6,17 +6,17 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::{Failure, Kind, Retry};
-use crate::cli::input::post_text;
-use crate::cli::options::visibility;
-use crate::cli::output::{Output, Paint, count_text, rfc3339, seconds_text};
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::upload::Uploader;
-use crate::cli::when::Reading;
-use crate::client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
-use crate::limits;
+use crate::escape::{escape, escape_lines};
+use crate::failure::{Failure, Kind, Retry};
+use crate::input::post_text;
+use crate::options::visibility;
+use crate::output::{Output, Paint, count_text, rfc3339, seconds_text};
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::upload::Uploader;
+use crate::when::Reading;
+use gaggle_base::limits;
+use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
 
 /// Show or edit a profile, or delete your account
 #[derive(Debug, Args)]

@@ -3,11 +3,11 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::escape::escape;
-use crate::cli::failure::Failure;
-use crate::cli::runner::Verb;
-use crate::id::UserId;
+use crate::context::Context;
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::runner::Verb;
+use gaggle_base::id::UserId;
 
 /// List the login profiles on this machine
 #[derive(Debug, Args)]

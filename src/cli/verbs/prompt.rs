@@ -11,25 +11,25 @@ use tokio::sync::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::cli::chat::live_area::LiveArea;
-use crate::cli::chat::{Bell, Chat, Effect, History, Left, Me, Place};
-use crate::cli::context::Context;
-use crate::cli::escape::{escape, escape_lines};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::{Paint, captured, notices};
-use crate::cli::runner::as_person_quietly;
-use crate::cli::session::Session;
-use crate::cli::verbs::commands;
-use crate::cli::verbs::notifications::{READ_AFTER, mark_shown};
-use crate::cli::verbs::timeline::about_empty;
-use crate::cli::when;
-use crate::cli::wrap::size;
-use crate::client::v2::{Operation, PostView, Stream, StreamEvent, StreamKind, Timeline, TimelinePage};
-use crate::client::{ClientError, ListPart, Notices, ReadOnes, Timestamp};
-use crate::convert::to_usize;
-use crate::error::ErrorCode;
-use crate::id::RequestId;
-use crate::limits;
+use crate::chat::live_area::LiveArea;
+use crate::chat::{Bell, Chat, Effect, History, Left, Me, Place};
+use crate::context::Context;
+use crate::escape::{escape, escape_lines};
+use crate::failure::{Failure, Kind};
+use crate::output::{Paint, captured, notices};
+use crate::runner::as_person_quietly;
+use crate::session::Session;
+use crate::verbs::commands;
+use crate::verbs::notifications::{READ_AFTER, mark_shown};
+use crate::verbs::timeline::about_empty;
+use crate::when;
+use crate::wrap::size;
+use gaggle_base::convert::to_usize;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_client::v2::{Operation, PostView, Stream, StreamEvent, StreamKind, Timeline, TimelinePage};
+use gaggle_client::{ClientError, ListPart, Notices, ReadOnes, Timestamp};
 
 /// Posts that arrive are drawn together, so often. Keys are drawn at once.
 const DRAW_EVERY: Duration = Duration::from_millis(16);
@@ -298,7 +298,7 @@ impl Prompt<'_> {
                 self.is_unseen = true;
                 self.shown.extend(notification.post);
             }
-            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => {}
+            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } | _ => {}
         }
         effects
     }

@@ -2,13 +2,14 @@
 
 use clap::Args;
 
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::post::{self, Audience, Warning};
-use crate::client::v2::{NewPost, Operation, PostId, Timeline, Visibility};
-use crate::error::ErrorCode;
+use crate::failure::{Failure, Kind};
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::post::{self, Audience, Warning};
+use gaggle_base::build;
+use gaggle_base::error::ErrorCode;
+use gaggle_client::v2::{NewPost, Operation, PostId, Timeline, Visibility};
 
 /// Reply to a post
 #[derive(Debug, Args)]
@@ -37,7 +38,7 @@ impl PersonVerb for Reply {
         // Without a visibility, the cluster copies the parent's, and its participants.
         let is_restricted = visibility.is_some_and(Visibility::is_restricted);
         let to = if is_restricted { participants(session, &parent).await? } else { Vec::new() };
-        let op = Operation::Post(NewPost { reply_to: Some(parent), visibility, to, ..reply });
+        let op = Operation::Post(build!(NewPost { reply_to: Some(parent), visibility, to, ..reply }));
         let answer = session.write(id.clone(), op, None).await?;
         post::print(session.output(), "posted", &id, &answer)
     }

@@ -4,11 +4,11 @@ use clap::Args;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::output::read_or_not;
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::runtime::LocalNode;
+use crate::context::{Context, TopologyFileExt as _};
+use crate::failure::Failure;
+use crate::output::read_or_not;
+use crate::runner::{Verb, interruptible, on_one_thread};
+use gaggle_node::runtime::LocalNode;
 
 /// Restart this machine's processes, one at a time
 #[derive(Debug, Args)]

@@ -2,14 +2,14 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::verbs::profile;
-use crate::cli::when::Reading;
-use crate::client::v2::Timeline;
-use crate::convert::to_usize;
-use crate::limits;
+use crate::failure::Failure;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::verbs::profile;
+use crate::when::Reading;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_client::v2::Timeline;
 
 /// Search for posts or users, newest posts first
 ///

@@ -6,19 +6,19 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::io::AsyncReadExt;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Kind, Retry};
-use crate::cli::runner::{Verb, as_operator};
-use crate::cli::session::{Acknowledged, Session};
-use crate::client::random_bytes;
-use crate::client::v2::admin_model::Event;
-use crate::client::v2::{
+use crate::context::Context;
+use crate::failure::{Failure, Kind, Retry};
+use crate::runner::{Verb, as_operator};
+use crate::session::{Acknowledged, Session};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::Hashtag;
+use gaggle_client::random_bytes;
+use gaggle_client::v2::admin_model::Event;
+use gaggle_client::v2::{
     Attachment, Collection, MediaFiles, MediaId, Operation, RecordKey, Value, operator_id, shortcode,
 };
-use crate::error::ErrorCode;
-use crate::id::Hashtag;
-use crate::media::{Job, Limits, MediaError, Purpose};
-use crate::ops::site_pictures::store;
+use gaggle_media::{Job, Limits, MediaError, Purpose};
+use gaggle_ops::site_pictures::store;
 
 /// Add, list and remove custom emoji (operators only)
 #[derive(Debug, Args)]
@@ -113,7 +113,7 @@ impl Verb for Icon {
 
 /// The URL of a picture, relative to that of any gateway.
 fn path(files: &MediaFiles) -> Option<String> {
-    crate::web::original_url(files, operator_id(), "")
+    gaggle_web::original_url(files, operator_id(), "")
 }
 
 async fn set(
@@ -165,5 +165,5 @@ async fn picture(context: &Context, path: &Path, purpose: Purpose) -> Result<Att
         Some(preview) => Some(store(&topology, &finished.preview(), preview.format.content_type(), output).await?),
         None => None,
     };
-    Ok(Attachment::new(MediaFiles { id: MediaId::new(random_bytes()?), original, preview }))
+    Ok(Attachment::new(MediaFiles::from_parts(MediaId::new(random_bytes()?), original, preview)))
 }

@@ -6,14 +6,14 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::timeout;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::failure::{Failure, Kind};
-use crate::cli::output::read_or_not;
-use crate::cli::runner::{Verb, interruptible, on_one_thread};
-use crate::cli::screen::Screen;
-use crate::cli::session::{Credentials, Session};
-use crate::cli::status::{LEGEND, health_json, health_text};
-use crate::client::{ClusterHealth, ClusterStatus};
+use crate::context::{Context, TopologyFile};
+use crate::failure::{Failure, Kind};
+use crate::output::read_or_not;
+use crate::runner::{Verb, interruptible, on_one_thread};
+use crate::screen::Screen;
+use crate::session::{Credentials, Session};
+use crate::status::{LEGEND, health_json, health_text};
+use gaggle_client::{ClusterHealth, ClusterStatus};
 
 /// How often `--watch` asks.
 const WATCH_EVERY: Duration = Duration::from_millis(500);

@@ -4,17 +4,17 @@
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::failure::{Failure, Retry};
-use crate::cli::options::RequestOptions;
-use crate::cli::runner::{PersonVerb, Verb, as_operator};
-use crate::cli::session::Session;
-use crate::cli::when::Reading;
-use crate::client::v2::admin_model::Event;
-use crate::client::v2::{
+use crate::context::Context;
+use crate::failure::{Failure, Retry};
+use crate::options::RequestOptions;
+use crate::runner::{PersonVerb, Verb, as_operator};
+use crate::session::Session;
+use crate::when::Reading;
+use gaggle_base::limits;
+use gaggle_client::v2::admin_model::Event;
+use gaggle_client::v2::{
     Action, Collection, Operation, PostId, PostView, Query, QueryResponse, Related, Timeline, Value,
 };
-use crate::limits;
 
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]

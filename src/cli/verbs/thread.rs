@@ -2,12 +2,12 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
-use crate::cli::when::Reading;
-use crate::client::v2::Timeline;
-use crate::limits;
+use crate::failure::Failure;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::when::Reading;
+use gaggle_base::limits;
+use gaggle_client::v2::Timeline;
 
 /// Show a post's thread: its parents and replies, oldest first
 #[derive(Debug, Args)]

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use clap::Args;
 use jiff::Zoned;
 
-use crate::cli::failure::Failure;
-use crate::cli::output::prefix;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::{Period, Session};
-use crate::cli::tasks::print_aside;
-use crate::cli::when::{self, Reading};
-use crate::client::ListPart;
-use crate::client::v2::{Collection, StreamEvent, StreamKind, Timeline};
-use crate::convert;
-use crate::limits;
-use crate::time::Wall;
+use crate::failure::Failure;
+use crate::output::prefix;
+use crate::runner::PersonVerb;
+use crate::session::{Period, Session};
+use crate::tasks::print_aside;
+use crate::when::{self, Reading};
+use gaggle_base::convert;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_client::ListPart;
+use gaggle_client::v2::{Collection, StreamEvent, StreamKind, Timeline};
 
 /// Names that an empty timeline suggests.
 const SUGGESTED_MAX: usize = 5;

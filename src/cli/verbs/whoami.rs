@@ -2,9 +2,9 @@
 
 use clap::Args;
 
-use crate::cli::failure::Failure;
-use crate::cli::runner::PersonVerb;
-use crate::cli::session::Session;
+use crate::failure::Failure;
+use crate::runner::PersonVerb;
+use crate::session::Session;
 
 /// Show your user name, and the process that serves you
 #[derive(Debug, Args)]

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::client::error::ClientError;
-use crate::client::session::connections::{CallKey, Purpose};
-use crate::client::session::context::Context;
-use crate::client::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
-use crate::error::{ErrorCode, Refusal};
-use crate::id::{HostId, ProcessId, SessionToken};
-use crate::social::admission::needs_upgrade;
-use crate::social::model::query::Query;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
-use crate::time::Instant;
-use crate::wire::client::{Assignment, RequestBody, Response};
+use crate::error::ClientError;
+use crate::session::connections::{CallKey, Purpose};
+use crate::session::context::Context;
+use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{HostId, ProcessId, SessionToken};
+use gaggle_base::time::Instant;
+use gaggle_engine::social::admission::needs_upgrade;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::{RecordKey, Value};
+use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_engine::wire::client::{Assignment, RequestBody, Response};
 
 /// The pause before a request is repeated at the same server; it doubles.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
@@ -374,10 +374,10 @@ impl Calls {
 /// cluster, so every read of one is empty.
 fn without_version_2(body: &RequestBody, seen: &SessionToken) -> Result<Response, ClientError> {
     Ok(Response::Queried(match body.query().as_deref() {
-        Some(Query::Posts(_)) => QueryResponse::Posts { posts: Vec::new(), more: false, cursor: seen.vector.clone() },
-        Some(Query::Related { .. }) => QueryResponse::Profiles { profiles: Vec::new(), next: None },
+        Some(Query::Posts(_)) => QueryResponse::new_posts(Vec::new(), false, seen.vector.clone()),
+        Some(Query::Related { .. }) => QueryResponse::new_profiles(Vec::new(), None),
         Some(Query::Conversations { .. } | Query::Conversation(_)) => {
-            QueryResponse::Conversations { found: Vec::new(), next: None }
+            QueryResponse::new_conversations(Vec::new(), None)
         }
         Some(Query::Record(_, RecordKey::Own)) => QueryResponse::Value(Value::Off),
         Some(_) | None => return Err(needs_upgrade().into()),

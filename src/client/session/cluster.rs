@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::id::{Epoch, HostId, ProcessId};
-use crate::time::Instant;
-use crate::wire::client::{AssignedHost, Assignment};
+use gaggle_base::id::{Epoch, HostId, ProcessId};
+use gaggle_base::time::Instant;
+use gaggle_engine::wire::client::{AssignedHost, Assignment};
 
 /// A process that failed is avoided for this long; it doubles each time.
 const AVOID: Duration = Duration::from_millis(25);

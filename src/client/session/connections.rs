@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::client::session::io::{Ask, CallId, ConnId, Output, Outputs, Trouble, TroubleKind};
-use crate::id::{HostId, ProcessId, SessionToken};
-use crate::limits;
-use crate::time::{Estimate, Instant};
-use crate::wire::client::{ClientFrame, Request};
-use crate::wire::{TAGGED_SINCE, Versions};
+use crate::session::io::{Ask, CallId, ConnId, Output, Outputs, Trouble, TroubleKind};
+use gaggle_base::id::{HostId, ProcessId, SessionToken};
+use gaggle_base::limits;
+use gaggle_base::time::{Estimate, Instant};
+use gaggle_engine::wire::client::{ClientFrame, Request};
+use gaggle_engine::wire::{TAGGED_SINCE, Versions};
 
 /// A server that is silent while a request is pending is probed after this. If it only waits, for copies or for a token,
 /// it answers the probe and is not suspected.

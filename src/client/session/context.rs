@@ -1,11 +1,11 @@
 //! What all machines of a session work with: the time, the connections, what is known of the cluster, and the outputs.
 
-use crate::client::session::cluster::Cluster;
-use crate::client::session::connections::{Connection, Connections, Purpose};
-use crate::client::session::io::{Ask, ConnId, Output, Outputs};
-use crate::id::{HostId, ProcessId, SessionToken};
-use crate::time::Instant;
-use crate::wire::client::RequestBody;
+use crate::session::cluster::Cluster;
+use crate::session::connections::{Connection, Connections, Purpose};
+use crate::session::io::{Ask, ConnId, Output, Outputs};
+use gaggle_base::id::{HostId, ProcessId, SessionToken};
+use gaggle_base::time::Instant;
+use gaggle_engine::wire::client::RequestBody;
 
 #[derive(Debug)]
 pub(super) struct Context {

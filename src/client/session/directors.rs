@@ -8,13 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::client::session::context::Context;
-use crate::client::session::io::ConnId;
-use crate::client::session::search::{Scope, Search, Step};
-use crate::error::Refusal;
-use crate::id::{HostId, ProcessId};
-use crate::time::Instant;
-use crate::wire::client::Response;
+use crate::session::context::Context;
+use crate::session::io::ConnId;
+use crate::session::search::{Scope, Search, Step};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::time::Instant;
+use gaggle_engine::wire::client::Response;
 
 /// A host that was asked for a second opinion is not asked again for this long, whatever it said.
 const OPINION_LASTS: Duration = Duration::from_secs(2);

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::client::session::context::Context;
-use crate::client::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
-use crate::id::{SessionToken, VersionVector};
-use crate::service::entry::Timestamp;
-use crate::service::post::PostId;
-use crate::social::model::query::Scope;
-use crate::social::model::response::{NotificationKind, StreamEvent};
-use crate::time::{Hlc, Instant, Wall, micros};
-use crate::wire::client::{ClientFrame, Followed, StreamRequest};
+use crate::session::context::Context;
+use crate::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
+use gaggle_base::id::{SessionToken, VersionVector};
+use gaggle_base::time::{Hlc, Instant, Wall, micros};
+use gaggle_engine::service::entry::Timestamp;
+use gaggle_engine::service::post::PostId;
+use gaggle_engine::social::model::query::Scope;
+use gaggle_engine::social::model::response::{NotificationKind, StreamEvent};
+use gaggle_engine::wire::client::{ClientFrame, Followed, StreamRequest};
 
 /// The pause before a feed is opened again at the same server; it doubles.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
@@ -65,7 +65,7 @@ impl Told {
             }
             StreamEvent::Deleted { post, .. } => Some(Self::Delete(post.clone())),
             StreamEvent::Edited(post) => Some(Self::Text(post.post_id(), post.details.edited?)),
-            StreamEvent::Gone { .. } => None,
+            StreamEvent::Gone { .. } | _ => None,
         }
     }
 }

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use crate::client::session::connections::Purpose;
-use crate::client::session::context::Context;
-use crate::client::session::io::ConnId;
-use crate::error::{Advice, Refusal};
-use crate::id::{HostId, SessionToken};
-use crate::time::Instant;
-use crate::wire::client::{RequestBody, Response};
+use crate::session::connections::Purpose;
+use crate::session::context::Context;
+use crate::session::io::ConnId;
+use gaggle_base::error::{Advice, Refusal};
+use gaggle_base::id::{HostId, SessionToken};
+use gaggle_base::time::Instant;
+use gaggle_engine::wire::client::{RequestBody, Response};
 
 /// The interval between checks of the preferred host. Each return doubles it, because a host that fails again and again
 /// would otherwise cause a pause every few seconds.

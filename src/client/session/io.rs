@@ -3,25 +3,25 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::client::error::ClientError;
-use crate::client::options::Standby;
-use crate::id::{EntryId, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
-use crate::social::model::response::StreamEvent;
-use crate::time::Instant;
-use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest};
+use crate::error::ClientError;
+use crate::options::Standby;
+use gaggle_base::id::{EntryId, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
+use gaggle_base::time::Instant;
+use gaggle_engine::social::model::response::StreamEvent;
+use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest};
 
 /// A connection, numbered by the session. No number is used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ConnId(pub(crate) u64);
+pub(crate) struct ConnId(pub u64);
 /// A caller's request, numbered by the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CallId(pub(crate) u64);
+pub(crate) struct CallId(pub u64);
 /// A caller's feed, numbered by the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FeedKey(pub(crate) u64);
+pub(crate) struct FeedKey(pub u64);
 /// One of the streams that a feed has had, numbered by the session. No number is used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct StreamId(pub(crate) u64);
+pub(crate) struct StreamId(pub u64);
 
 /// What happens to the connection, for people who want to know.
 #[derive(Debug, Clone, PartialEq, Eq)]

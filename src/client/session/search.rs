@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::client::session::io::ConnId;
-use crate::id::ProcessId;
-use crate::limits;
-use crate::time::Instant;
+use crate::session::io::ConnId;
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_base::time::Instant;
 
 /// Processes asked at once. The dead ones among them are waited for, and all of a host's may be dead.
 const ASKED_MAX: usize = limits::HOST_PROCESSES_MAX;

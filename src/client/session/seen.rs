@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
-use crate::social::model::response::StreamEvent;
-use crate::topology::AckLevel;
-use crate::wire::client::{RequestBody, Response};
+use gaggle_base::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::model::response::StreamEvent;
+use gaggle_engine::wire::client::{RequestBody, Response};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;

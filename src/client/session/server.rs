@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::client::options::Standby;
-use crate::client::session::context::Context;
-use crate::client::session::home::Home;
-use crate::client::session::io::{ConnId, Notice, Output};
-use crate::id::{HostId, ProcessId, SessionToken};
-use crate::time::Instant;
+use crate::options::Standby;
+use crate::session::context::Context;
+use crate::session::home::Home;
+use crate::session::io::{ConnId, Notice, Output};
+use gaggle_base::id::{HostId, ProcessId, SessionToken};
+use gaggle_base::time::Instant;
 
 /// Connections that race to become the server.
 const CANDIDATES_MAX: usize = 3;

@@ -12,15 +12,15 @@ mod versions;
 use std::net::SocketAddr;
 
 use super::*;
-use crate::client::options::Standby;
-use crate::id::{Epoch, Origin, Seq, VersionVector};
-use crate::service::admission::{Accepted, WriteOp};
-use crate::service::entry::Timestamp;
-use crate::service::query::{FeedItem, LiveList, ShownPost};
-use crate::time::Hlc;
-use crate::topology::AckLevel;
-use crate::wire::Versions;
-use crate::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};
+use crate::options::Standby;
+use gaggle_base::id::{Epoch, Origin, Seq, VersionVector};
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::service::admission::{Accepted, WriteOp};
+use gaggle_engine::service::entry::Timestamp;
+use gaggle_engine::service::query::{FeedItem, LiveList, ShownPost};
+use gaggle_engine::wire::Versions;
+use gaggle_engine::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};
 
 fn id(name: &str) -> ProcessId {
     name.parse().unwrap()
@@ -79,7 +79,7 @@ fn post_body(request: &str) -> RequestBody {
 }
 
 fn written(name: &str, seq: u64, copies: u32) -> Response {
-    let user = crate::id::UserId([0; 16]);
+    let user = gaggle_base::id::UserId([0; 16]);
     let accepted = Accepted { entry: entry(name, seq), hlc: Hlc(seq), user, name: "ann".into() };
     Response::Written(Written { accepted, copies, ack: AckLevel::Peer, host: host(name) })
 }

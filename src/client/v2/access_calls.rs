@@ -3,13 +3,13 @@
 use minicbor::Decode;
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::id::UserId;
-use crate::social::model::access::{Mailbox, OpenInvite, Security, SignUp};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::Query;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
+use crate::error::ClientError;
+use gaggle_base::id::UserId;
+use gaggle_engine::social::model::access::{Mailbox, OpenInvite, Security, SignUp};
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::{RecordKey, Value};
+use gaggle_engine::social::model::response::QueryResponse;
 
 impl Client {
     /// The value that a query of version 7 returns. An older server has none.
@@ -26,27 +26,32 @@ impl Client {
     }
 
     /// What protects the caller's account besides its password.
-    pub(crate) async fn security(&self) -> Result<Security, ClientError> {
+    #[doc(hidden)]
+    pub async fn security(&self) -> Result<Security, ClientError> {
         self.access(Query::Security).await
     }
 
     /// The invites that can still be used, the newest first. Only for operators.
-    pub(crate) async fn open_invites(&self) -> Result<Vec<OpenInvite>, ClientError> {
+    #[doc(hidden)]
+    pub async fn open_invites(&self) -> Result<Vec<OpenInvite>, ClientError> {
         self.access(Query::Invites(self.time())).await
     }
 
     /// The accounts with a confirmed e-mail address that have this name or address. Only for operators.
-    pub(crate) async fn mailboxes(&self, name_or_address: String) -> Result<Vec<Mailbox>, ClientError> {
+    #[doc(hidden)]
+    pub async fn mailboxes(&self, name_or_address: String) -> Result<Vec<Mailbox>, ClientError> {
         self.access(Query::Mailboxes(name_or_address)).await
     }
 
     /// Whether sign-ups without an invite await approval. Only for operators.
-    pub(crate) async fn is_approval_required(&self) -> Result<bool, ClientError> {
+    #[doc(hidden)]
+    pub async fn is_approval_required(&self) -> Result<bool, ClientError> {
         Ok(self.access_value(Query::Record(Collection::SignUpApproval, RecordKey::Own)).await? == Value::On)
     }
 
     /// The sign-up that would become this account. Only for operators.
-    pub(crate) async fn pending_sign_up(&self, user: UserId) -> Result<Option<SignUp>, ClientError> {
+    #[doc(hidden)]
+    pub async fn pending_sign_up(&self, user: UserId) -> Result<Option<SignUp>, ClientError> {
         Ok(self.access_value(Query::Record(Collection::SignUp, RecordKey::Id(user))).await?.get())
     }
 }

@@ -1,22 +1,22 @@
 //! Calls about the cluster itself: its health, and the records that only its processes and operators may use.
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::client::handle;
-use crate::error::ErrorCode;
-use crate::id::UserId;
-use crate::social::admission::needs_upgrade;
-use crate::social::model::operation::Operation;
-use crate::social::model::query::Query;
-use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value};
-use crate::social::model::response::QueryResponse;
-use crate::topology::AckLevel;
-use crate::wire::client::{ClusterStatus, RequestBody, Response, Written};
-use crate::wire::health::ClusterHealth;
+use crate::error::ClientError;
+use crate::handle;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::UserId;
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::admission::needs_upgrade;
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::{OperatorRecord, RecordKey, Stored, Value};
+use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_engine::wire::client::{ClusterStatus, RequestBody, Response, Written};
+use gaggle_engine::wire::health::ClusterHealth;
 
 impl handle::Client {
     /// The cluster's status, and what its processes report. The latter is empty if the server is older than version 5.
-    pub(crate) async fn health(&self) -> Result<(ClusterStatus, ClusterHealth), ClientError> {
+    pub async fn health(&self) -> Result<(ClusterStatus, ClusterHealth), ClientError> {
         let take = |response| {
             if let Response::Health(status, health) = response { Some((*status, health)) } else { None }
         };
@@ -31,21 +31,28 @@ impl handle::Client {
 
 impl Client {
     /// Writes a record, and waits for every reachable host.
-    pub(crate) async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
+    #[doc(hidden)]
+    pub async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
         self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
     }
 
     /// The value of one record of a small collection.
-    pub(crate) async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
+    #[doc(hidden)]
+    pub async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
     }
 
     /// All records of a type, by ascending key.
-    pub(crate) async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
+    #[doc(hidden)]
+    pub async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
         let (mut all, mut after) = (Vec::new(), None);
         loop {
             let take = |response| {
-                if let QueryResponse::ClusterRecords { found, next } = response { Some((found, next)) } else { None }
+                if let QueryResponse::ClusterRecords { found, next, .. } = response {
+                    Some((found, next))
+                } else {
+                    None
+                }
             };
             let (found, next) = match self.query(Query::ClusterRecords(T::COLLECTION, after), take).await {
                 // A version 4 server cannot decode the query.

@@ -2,23 +2,25 @@
 
 use super::fallback;
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::error::ErrorCode;
-use crate::id::RequestId;
-use crate::social::model::command::{Action, Outcome};
-use crate::social::model::operation::Operation;
-use crate::social::model::response::QueryResponse;
-use crate::topology::AckLevel;
-use crate::wire::client::{RequestBody, Response, Written};
+use crate::error::ClientError;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::RequestId;
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::model::command::{Action, Outcome};
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_engine::wire::client::{RequestBody, Response, Written};
 
 impl Client {
     /// Sends a command with a new id.
-    pub(crate) async fn perform(&self, action: Action) -> Result<Outcome, ClientError> {
+    #[doc(hidden)]
+    pub async fn perform(&self, action: Action) -> Result<Outcome, ClientError> {
         Ok(self.perform_as(self.new_request_id(), action, None).await?.1)
     }
 
     /// Sends a command. It has no acknowledgement if it changed nothing.
-    pub(crate) async fn perform_as(
+    #[doc(hidden)]
+    pub async fn perform_as(
         &self,
         id: RequestId,
         action: Action,
@@ -37,12 +39,14 @@ impl Client {
     }
 
     /// Performs operations in one transaction, and skips those that would change nothing.
-    pub(crate) async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
         self.perform(Action::Write(ops)).await.map(drop)
     }
 
     /// What a command returns. Usually its outcome has that already.
-    pub(crate) async fn result_of<T>(
+    #[doc(hidden)]
+    pub async fn result_of<T>(
         &self,
         outcome: Outcome,
         take: impl FnOnce(QueryResponse) -> Option<T>,
@@ -62,11 +66,12 @@ impl Client {
     }
 
     /// Deletes what is left of the account. Each batch waits for its replicas, so replication keeps up.
-    pub(crate) async fn finish_deletion(&self) -> Result<usize, ClientError> {
+    #[doc(hidden)]
+    pub async fn finish_deletion(&self) -> Result<usize, ClientError> {
         let mut count = 0;
         loop {
             match self.perform(Action::DeleteAccount).await {
-                Ok(outcome) if outcome.has_more => count += crate::convert::to_usize(outcome.deleted),
+                Ok(outcome) if outcome.has_more => count += gaggle_base::convert::to_usize(outcome.deleted),
                 // A job has finished it, or the response to the last batch was lost.
                 Err(ClientError::Refused(error)) if error.code == ErrorCode::Suspended => return Ok(count),
                 result => return result.map(|_| count),

@@ -6,27 +6,27 @@
 
 use super::handle::Client;
 use super::read::PageOf;
-use crate::client::error::ClientError;
-use crate::error::{ErrorCode, Refusal};
-use crate::id::{RequestId, UserId};
-use crate::limits;
-use crate::social::commands;
-use crate::social::commands::plan::{Facts, Plan, Step, Target};
-use crate::social::model::access::InviteTerms;
-use crate::social::model::collection::Collection;
-use crate::social::model::command::{Action, Outcome, PostRef};
-use crate::social::model::operation::Operation;
-use crate::social::model::post::PostId;
-use crate::social::model::query::{Query, Timeline};
-use crate::social::model::quote::QuotePolicy;
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{PostView, QueryResponse};
-use crate::time::Wall;
-use crate::topology::AckLevel;
-use crate::wire::client::Written;
+use crate::error::ClientError;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::commands;
+use gaggle_engine::social::commands::plan::{Facts, Plan, Step, Target};
+use gaggle_engine::social::model::access::InviteTerms;
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::command::{Action, Outcome, PostRef};
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::post::PostId;
+use gaggle_engine::social::model::query::{Query, Timeline};
+use gaggle_engine::social::model::quote::QuotePolicy;
+use gaggle_engine::social::model::record::{Record, RecordKey, Value};
+use gaggle_engine::social::model::response::{PostView, QueryResponse};
+use gaggle_engine::wire::client::Written;
 
 /// The result of a request that needs a newer cluster version, or `None` if the cluster is too old for it.
-pub(crate) fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
     match result {
         Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(None),
         result => result.map(Some),
@@ -169,12 +169,12 @@ impl Fetched {
             Lookup::Record(collection @ Collection::Block, RecordKey::Account(name)) => {
                 let is_on = client.relationships(vec![name.clone()]).await?.iter().any(|other| other.blocked);
                 let value = if is_on { Value::On } else { Value::Off };
-                self.records.push(Record { collection, key: RecordKey::Account(name), value });
+                self.records.push(Record::from_parts(collection, RecordKey::Account(name), value));
             }
             Lookup::Record(collection, key) => {
                 let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
                 let value = client.query(Query::Record(collection, key.clone()), take).await?;
-                self.records.push(Record { collection, key, value });
+                self.records.push(Record::from_parts(collection, key, value));
             }
             Lookup::OwnPosts => {
                 let name = client.profile(None).await?.name;

@@ -4,16 +4,16 @@ use std::ops::Deref;
 
 use tokio::time::Instant;
 
-use crate::client::error::ClientError;
-use crate::client::handle;
-use crate::client::options::ClientOptions;
-use crate::id::PublicKey;
-use crate::social::model::query::Scope;
-use crate::wire::client::{RequestBody, Response};
+use crate::error::ClientError;
+use crate::handle;
+use crate::options::ClientOptions;
+use gaggle_base::id::PublicKey;
+use gaggle_engine::social::model::query::Scope;
+use gaggle_engine::wire::client::{RequestBody, Response};
 
 /// A session with the cluster, in the version 2 protocol. Clones share the session.
 ///
-/// It dereferences to the [version 1 client](crate::client::Client) for everything that is the same in both: the session
+/// It dereferences to the [version 1 client](crate::Client) for everything that is the same in both: the session
 /// token, notices, devices, lists of names and the cluster's status.
 #[derive(Debug, Clone)]
 pub struct Client {
@@ -38,7 +38,7 @@ impl Deref for Client {
 
 impl handle::Client {
     /// This session with the model's types, but in the version 1 protocol.
-    pub(in crate::client) fn unrestricted(&self) -> Client {
+    pub(crate) fn unrestricted(&self) -> Client {
         Client { base: self.clone(), scope: Scope::Unrestricted }
     }
 

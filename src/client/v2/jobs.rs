@@ -1,16 +1,16 @@
 //! The calls with which gateways find, store and finish background jobs.
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::error::ErrorCode;
-use crate::id::{UserId, VersionVector};
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
-use crate::social::model::operation::Operation;
-use crate::social::model::query::Query;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
-use crate::time::Hlc;
+use crate::error::ClientError;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::time::Hlc;
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::{RecordKey, Value};
+use gaggle_engine::social::model::response::QueryResponse;
 
 fn take_value(response: QueryResponse) -> Option<Value> {
     if let QueryResponse::Value(value) = response { Some(value) } else { None }
@@ -18,12 +18,14 @@ fn take_value(response: QueryResponse) -> Option<Value> {
 
 impl Client {
     /// The same session, for a job that writes as an account. It cannot read.
-    pub(crate) fn as_account(&self, user: UserId) -> Self {
+    #[doc(hidden)]
+    pub fn as_account(&self, user: UserId) -> Self {
         self.on_behalf_of(job_key(user))
     }
 
     /// A record of any account. Only for processes of the cluster.
-    pub(crate) async fn account_record(
+    #[doc(hidden)]
+    pub async fn account_record(
         &self,
         owner: UserId,
         collection: Collection,
@@ -33,7 +35,8 @@ impl Client {
     }
 
     /// The same with the timestamp of its last write; `None` if it is deleted.
-    pub(crate) async fn dated_account_record(
+    #[doc(hidden)]
+    pub async fn dated_account_record(
         &self,
         owner: UserId,
         collection: Collection,
@@ -48,17 +51,20 @@ impl Client {
     }
 
     /// The jobs that are due, and those of the entries after `scanned`.
-    pub(crate) async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
+    #[doc(hidden)]
+    pub async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
         self.query(Query::Jobs(scanned, self.time()), |response| take_value(response)?.get()).await
     }
 
     /// Stores a job that is due now, unless its task was ever stored.
-    pub(crate) async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
         self.enqueue_job(&Job::new(task, self.time())).await
     }
 
     /// Stores a job, unless its task was ever stored.
-    pub(crate) async fn enqueue_job(&self, job: &Job) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn enqueue_job(&self, job: &Job) -> Result<(), ClientError> {
         let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(job));
         match self.write(op).id(job.task.enqueue_id()).await {
             Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => Ok(()),
@@ -67,7 +73,8 @@ impl Client {
     }
 
     /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
-    pub(crate) async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
         let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
         self.write_all(
             media.chain([Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off)]).collect(),

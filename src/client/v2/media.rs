@@ -3,27 +3,30 @@
 use minicbor::Decode;
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::id::UserId;
-use crate::social::model::files::{MediaFiles, MediaId};
-use crate::social::model::query::Query;
-use crate::social::model::response::QueryResponse;
-use crate::social::model::site::SitePictures;
+use crate::error::ClientError;
+use gaggle_base::id::UserId;
+use gaggle_engine::social::model::files::{MediaFiles, MediaId};
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_engine::social::model::site::SitePictures;
 
 impl Client {
     /// The files that the URL of an account's upload serves; `None` if it is unknown, expired, deleted or hidden. Only for
     /// processes of the cluster.
-    pub(crate) async fn media_files(&self, owner: UserId, id: MediaId) -> Result<Option<MediaFiles>, ClientError> {
+    #[doc(hidden)]
+    pub async fn media_files(&self, owner: UserId, id: MediaId) -> Result<Option<MediaFiles>, ClientError> {
         self.query(Query::MediaFiles(owner, id, self.time()), take_value).await
     }
 
     /// The bytes of media that the caller's posts, profile and uploads use.
-    pub(crate) async fn media_usage(&self) -> Result<u64, ClientError> {
+    #[doc(hidden)]
+    pub async fn media_usage(&self) -> Result<u64, ClientError> {
         self.query(Query::MediaUsage(self.time()), |response| take_value(response)?).await
     }
 
     /// The site's icon and custom emoji. Only for operators and processes of the cluster.
-    pub(crate) async fn site_pictures(&self) -> Result<SitePictures, ClientError> {
+    #[doc(hidden)]
+    pub async fn site_pictures(&self) -> Result<SitePictures, ClientError> {
         self.query(Query::SitePictures, |response| take_value(response)?).await
     }
 }

@@ -2,8 +2,8 @@
 //! accounts.
 //!
 //! ```no_run
-//! use gaggle::client::v2::{Client, NewPost, Operation, Visibility};
-//! use gaggle::client::{ClientOptions, Identity};
+//! use gaggle_client::v2::{Client, NewPost, Operation, Visibility};
+//! use gaggle_client::{ClientOptions, Identity};
 //!
 //! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 //! let identity = Identity::load_or_make("ann.key".as_ref())?;
@@ -36,63 +36,78 @@ mod fallback;
 mod handle;
 mod jobs;
 mod media;
-pub(crate) mod personal;
+#[doc(hidden)]
+pub mod personal;
 pub(super) mod read;
 mod records;
 mod stream;
 mod uploads;
 pub(super) mod write;
 
-pub(crate) use fallback::if_upgraded;
+#[doc(hidden)]
+pub use fallback::if_upgraded;
 pub use handle::Client;
-pub(crate) use read::first_of;
+#[doc(hidden)]
+pub use read::first_of;
 pub use read::{PageOf, TimelinePage, TimelineRequest};
 pub use stream::Stream;
 pub use write::WriteRequest;
 
 pub use super::error::ClientError;
-pub use crate::replica::keys::Timestamp;
-pub(crate) use crate::social::model::account::ProfileExtras;
-pub use crate::social::model::account::{Device, FollowState, Profile, Relationship};
-pub use crate::social::model::attachment::Attachment;
-pub(crate) use crate::social::model::attachment::Processing;
-pub use crate::social::model::collection::Collection;
-pub use crate::social::model::dated::Dated;
-pub(crate) use crate::social::model::dated::DatedWrite;
-pub use crate::social::model::export::{ExportCursor, ExportItem};
-pub use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
-pub use crate::social::model::operation::Operation;
-pub use crate::social::model::payload::Payload;
-pub use crate::social::model::personal::PersonalQuery;
-pub use crate::social::model::poll::{Poll, PollView};
-pub use crate::social::model::post::{
+pub use gaggle_engine::replica::keys::Timestamp;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::account::ProfileExtras;
+pub use gaggle_engine::social::model::account::{Device, FollowState, Profile, Relationship};
+pub use gaggle_engine::social::model::attachment::Attachment;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::attachment::Processing;
+pub use gaggle_engine::social::model::collection::Collection;
+pub use gaggle_engine::social::model::dated::Dated;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::dated::DatedWrite;
+pub use gaggle_engine::social::model::export::{ExportCursor, ExportItem};
+pub use gaggle_engine::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
+pub use gaggle_engine::social::model::operation::Operation;
+pub use gaggle_engine::social::model::payload::Payload;
+pub use gaggle_engine::social::model::personal::PersonalQuery;
+pub use gaggle_engine::social::model::poll::{Poll, PollView};
+pub use gaggle_engine::social::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };
-pub use crate::social::model::preview::LinkPreview;
-pub(crate) use crate::social::model::preview::first_link;
-pub use crate::social::model::query::{
+pub use gaggle_engine::social::model::preview::LinkPreview;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::preview::first_link;
+pub use gaggle_engine::social::model::query::{
     DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
 };
-pub use crate::social::model::quote::{QuotePolicy, QuoteState};
-pub use crate::social::model::record::{Record, RecordKey, Value};
-pub use crate::social::model::response::{
+pub use gaggle_engine::social::model::quote::{QuotePolicy, QuoteState};
+pub use gaggle_engine::social::model::record::{Record, RecordKey, Value};
+pub use gaggle_engine::social::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
-pub use crate::social::model::trend::{Activity, Trend, TrendKind};
-pub use crate::wire::client::Written;
+pub use gaggle_engine::social::model::trend::{Activity, Trend, TrendKind};
+pub use gaggle_engine::wire::client::Written;
 
 // For the gateway.
-pub(crate) use crate::social::model::access;
-pub(crate) use crate::social::model::acme;
-pub(crate) use crate::social::model::admin::Role;
-pub(crate) use crate::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
-pub(crate) use crate::social::model::preferences::Preferences;
-pub(crate) use crate::social::model::record::{Stored, key_of, operator_id};
-pub(crate) use crate::social::model::site::{SitePictures, shortcode};
+#[doc(hidden)]
+pub use gaggle_engine::social::model::access;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::acme;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::admin::Role;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+#[doc(hidden)]
+pub use gaggle_engine::social::model::preferences::Preferences;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::record::{Stored, key_of, operator_id};
+#[doc(hidden)]
+pub use gaggle_engine::social::model::site::{SitePictures, shortcode};
 
 /// The types of administration, for the gateway and the command line.
-pub(crate) mod admin_model {
-    pub(crate) use crate::social::model::admin::*;
-    pub(crate) use crate::social::model::admin_views::*;
-    pub(crate) use crate::social::model::query::AdminQuery;
+#[doc(hidden)]
+pub mod admin_model {
+    pub use gaggle_engine::social::model::admin::*;
+    pub use gaggle_engine::social::model::admin_views::*;
+    pub use gaggle_engine::social::model::query::AdminQuery;
 }

@@ -6,20 +6,21 @@ use minicbor::Decode;
 
 use super::fallback::if_upgraded;
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::error::ErrorCode;
-use crate::id::UserId;
-use crate::social::model::account::Profile;
-use crate::social::model::collection::Collection;
-pub(crate) use crate::social::model::numbered::{ids_in, key, member_key};
-use crate::social::model::operation::Operation;
-pub(crate) use crate::social::model::personal::*;
-use crate::social::model::query::Query;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
+use crate::error::ClientError;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::UserId;
+use gaggle_engine::social::model::account::Profile;
+use gaggle_engine::social::model::collection::Collection;
+pub use gaggle_engine::social::model::numbered::key;
+pub(crate) use gaggle_engine::social::model::numbered::{ids_in, member_key};
+use gaggle_engine::social::model::operation::Operation;
+pub use gaggle_engine::social::model::personal::*;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::{RecordKey, Value};
+use gaggle_engine::social::model::response::QueryResponse;
 
 /// A new id for a list, a filter or a rule: the time in milliseconds and 20 random bits. Those of one process increase.
-pub(crate) fn new_id() -> u64 {
+pub fn new_id() -> u64 {
     static LAST: AtomicU64 = AtomicU64::new(0);
     let (high, low) = uuid::Uuid::now_v7().as_u64_pair();
     LAST.fetch_max(((high >> 16) << 20) | (low & 0xf_ffff), Ordering::Relaxed);
@@ -28,7 +29,8 @@ pub(crate) fn new_id() -> u64 {
 
 impl Client {
     /// The value that a query returns. A server from before these settings has the default.
-    pub(crate) async fn personal<T>(&self, query: PersonalQuery) -> Result<T, ClientError>
+    #[doc(hidden)]
+    pub async fn personal<T>(&self, query: PersonalQuery) -> Result<T, ClientError>
     where
         T: Default + for<'a> Decode<'a, ()>,
     {
@@ -38,7 +40,8 @@ impl Client {
     }
 
     /// The caller's records in a collection with numeric keys: the parent's id, the child's id and the value.
-    pub(crate) async fn numbered<T>(&self, collection: Collection) -> Result<Vec<(u64, u64, T)>, ClientError>
+    #[doc(hidden)]
+    pub async fn numbered<T>(&self, collection: Collection) -> Result<Vec<(u64, u64, T)>, ClientError>
     where
         T: for<'a> Decode<'a, ()>,
     {
@@ -47,48 +50,56 @@ impl Client {
     }
 
     /// Gives a record a value, unless it has that value already.
-    pub(crate) async fn put(&self, of: Collection, key: RecordKey<String>, value: Value) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn put(&self, of: Collection, key: RecordKey<String>, value: Value) -> Result<(), ClientError> {
         let done = if value == Value::Off { ErrorCode::NotJoined } else { ErrorCode::AlreadyJoined };
         self.write_unless(done, Operation::set(of, key, value)).await
     }
 
     /// The caller's lists, the oldest first.
-    pub(crate) async fn lists(&self) -> Result<Vec<(u64, ListSettings)>, ClientError> {
+    #[doc(hidden)]
+    pub async fn lists(&self) -> Result<Vec<(u64, ListSettings)>, ClientError> {
         Ok(self.numbered(Collection::List).await?.into_iter().map(|(id, _, list)| (id, list)).collect())
     }
 
     /// Creates a list, and returns its id.
-    pub(crate) async fn create_list(&self, list: &ListSettings) -> Result<u64, ClientError> {
+    #[doc(hidden)]
+    pub async fn create_list(&self, list: &ListSettings) -> Result<u64, ClientError> {
         let id = new_id();
         self.put(Collection::List, key(id, 0), Value::of(list)).await.map(|()| id)
     }
 
     /// Deletes a list. Its memberships mean nothing without it.
-    pub(crate) async fn delete_list(&self, id: u64) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn delete_list(&self, id: u64) -> Result<(), ClientError> {
         self.put(Collection::List, key(id, 0), Value::Off).await
     }
 
     /// Adds a followed account to a list.
-    pub(crate) async fn add_to_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn add_to_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
         self.put(Collection::ListMember, member_key(list, account), Value::of(&ListMember { account })).await
     }
 
-    pub(crate) async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
         self.put(Collection::ListMember, member_key(list, account), Value::Off).await
     }
 
     /// The profiles of a list's members.
-    pub(crate) async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
+    #[doc(hidden)]
+    pub async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
         let names: Vec<String> = self.personal(PersonalQuery::ListMembers(list)).await?;
         let mut members = Vec::new();
-        for names in names.chunks(crate::limits::ANSWER_PEOPLE_MAX) {
+        for names in names.chunks(gaggle_base::limits::ANSWER_PEOPLE_MAX) {
             members.extend(self.profiles(Query::Profiles(names.to_vec())).await?);
         }
         Ok(members)
     }
 
     /// Mutes an account, and replaces the options of an earlier mute.
-    pub(crate) async fn mute(&self, name: &str, options: MuteOptions) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn mute(&self, name: &str, options: MuteOptions) -> Result<(), ClientError> {
         let set = |collection, value| Operation::set_account(collection, name, value);
         let mut ops = vec![set(Collection::Mute, Value::On)];
         if options != MuteOptions::default() {

@@ -5,21 +5,22 @@ use std::pin::Pin;
 use tokio::time::Instant;
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::convert::to_usize;
-use crate::error::ErrorCode;
-use crate::id::VersionVector;
-use crate::limits;
-use crate::replica::keys::Timestamp;
-use crate::social::model::account::{Profile, Relationship};
-use crate::social::model::collection::Collection;
-use crate::social::model::export::{ExportCursor, ExportItem};
-use crate::social::model::post::ConversationId;
-use crate::social::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::{Conversation, Notification, PostView, QueryResponse};
-use crate::time::{Hlc, Wall};
-use crate::wire::client::{RequestBody, Response};
+use crate::error::ClientError;
+use gaggle_base::build;
+use gaggle_base::convert::to_usize;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_engine::replica::keys::Timestamp;
+use gaggle_engine::social::model::account::{Profile, Relationship};
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::export::{ExportCursor, ExportItem};
+use gaggle_engine::social::model::post::ConversationId;
+use gaggle_engine::social::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
+use gaggle_engine::social::model::record::RecordKey;
+use gaggle_engine::social::model::response::{Conversation, Notification, PostView, QueryResponse};
+use gaggle_engine::wire::client::{RequestBody, Response};
 
 /// Posts, and the cursor after them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,13 +94,11 @@ impl TimelineRequest {
         let mut before = self.before.map(Hlc::at).and_then(first_of);
         loop {
             // Ask for all that is still wanted, though no response holds so much: only then `more` reports a rest.
-            let mut body = PostsQuery {
-                of: self.posts.clone(),
-                limit: self.limit,
+            let mut body = build!(PostsQuery {
                 since: self.since.clone(),
                 before,
-                after: None,
-            };
+                ..PostsQuery::from_parts(self.posts.clone(), self.limit)
+            });
             if self.upto.is_some() && self.since.is_none() {
                 // The server does not know of this end, and begins with the newest.
                 body.limit = limits::TIMELINE_POSTS_MAX;
@@ -141,7 +140,7 @@ impl TimelineRequest {
 }
 
 /// A timestamp that is not after any other with this clock value, for `before` in a query.
-pub(crate) fn first_of(hlc: Hlc) -> Option<Timestamp> {
+pub fn first_of(hlc: Hlc) -> Option<Timestamp> {
     Timestamp::first_of(hlc)
 }
 
@@ -186,7 +185,9 @@ impl Client {
             PageOf::Newest { before } => (before.and_then(first_of), None),
             PageOf::After(after) => (None, Some(after)),
         };
-        self.posts(PostsQuery { of, limit, since: None, before, after }).await.map(|(posts, ..)| posts)
+        self.posts(build!(PostsQuery { before, after, ..PostsQuery::from_parts(of, limit) }))
+            .await
+            .map(|(posts, ..)| posts)
     }
 
     /// One response with posts, whether there are more, and its cursor. It continues past posts that the reader does not get.
@@ -194,9 +195,9 @@ impl Client {
         let deadline = self.deadline();
         loop {
             match self.query_until(deadline, Query::Posts(query.clone()), Some).await {
-                Ok(QueryResponse::Posts { posts, more, cursor }) => return Ok((posts, more, cursor)),
-                Ok(QueryResponse::OnlyHidden { upto }) if query.after.is_some() => query.after = Some(upto),
-                Ok(QueryResponse::OnlyHidden { upto }) => query.before = first_of(upto),
+                Ok(QueryResponse::Posts { posts, more, cursor, .. }) => return Ok((posts, more, cursor)),
+                Ok(QueryResponse::OnlyHidden { upto, .. }) if query.after.is_some() => query.after = Some(upto),
+                Ok(QueryResponse::OnlyHidden { upto, .. }) => query.before = first_of(upto),
                 Ok(_) => return Err(ClientError::Protocol("it is the response to another query".into())),
                 Err(ClientError::Refused(error))
                     if error.code == ErrorCode::UnknownPost
@@ -251,9 +252,9 @@ impl Client {
         after: String,
     ) -> Result<(Vec<Profile>, Option<String>), ClientError> {
         let take = |response| {
-            if let QueryResponse::Profiles { profiles, next } = response { Some((profiles, next)) } else { None }
+            if let QueryResponse::Profiles { profiles, next, .. } = response { Some((profiles, next)) } else { None }
         };
-        self.query(Query::SearchAccounts { text, after }, take).await
+        self.query(Query::new_search_accounts(text, after), take).await
     }
 
     /// Up to [`limits::ANSWER_NOTIFICATIONS_MAX`] notifications before a timestamp, the newest first, and the cursor from
@@ -267,14 +268,14 @@ impl Client {
         let (mut all, mut first) = (Vec::new(), None);
         loop {
             let take = |response| {
-                if let QueryResponse::Notifications { found, cursor, next } = response {
+                if let QueryResponse::Notifications { found, cursor, next, .. } = response {
                     Some((found, cursor, next))
                 } else {
                     None
                 }
             };
             let (found, cursor, next) =
-                match self.query_until(deadline, Query::Notifications { read, before, limit }, take).await {
+                match self.query_until(deadline, Query::new_notifications(read, before, limit), take).await {
                     Ok(response) => response,
                     // What was found is better than nothing.
                     Err(_) if !all.is_empty() => break,
@@ -298,7 +299,7 @@ impl Client {
         let mut all = Vec::new();
         loop {
             let (found, next) =
-                self.query_until(deadline, Query::Conversations { before, limit }, take_conversations).await?;
+                self.query_until(deadline, Query::new_conversations(before, limit), take_conversations).await?;
             limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
             all.extend(found);
             before = next;
@@ -320,7 +321,7 @@ impl Client {
         scope: Scope,
     ) -> Result<(Vec<ExportItem>, ExportCursor, bool), ClientError> {
         let take = |response| {
-            if let QueryResponse::Exported { items, cursor, more } = response {
+            if let QueryResponse::Exported { items, cursor, more, .. } = response {
                 Some((items, cursor, more))
             } else {
                 None
@@ -360,5 +361,5 @@ impl Client {
 }
 
 fn take_conversations(response: QueryResponse) -> Option<(Vec<Conversation>, Option<Hlc>)> {
-    if let QueryResponse::Conversations { found, next } = response { Some((found, next)) } else { None }
+    if let QueryResponse::Conversations { found, next, .. } = response { Some((found, next)) } else { None }
 }

@@ -1,19 +1,20 @@
 //! Lists the caller's records.
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::social::model::collection::Collection;
-use crate::social::model::query::Query;
-use crate::social::model::response::QueryResponse;
-use crate::social::records::list::Item;
+use crate::error::ClientError;
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_engine::social::records::list::Item;
 
 impl Client {
     /// All the caller's records in a collection, by ascending key. A server that cannot list records has none.
-    pub(crate) async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
+    #[doc(hidden)]
+    pub async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
         let (mut all, mut after) = (Vec::new(), None);
         loop {
             let take = |response| {
-                if let QueryResponse::Records { found, next } = response { Some((found, next)) } else { None }
+                if let QueryResponse::Records { found, next, .. } = response { Some((found, next)) } else { None }
             };
             let (found, next) = match self.query(Query::Records(collection, after), take).await {
                 Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && all.is_empty() => {

@@ -4,13 +4,13 @@ use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::client::messages::{Command, FeedBatch};
-use crate::client::session::FeedKey;
-use crate::id::VersionVector;
-use crate::social::model::query::StreamKind;
-use crate::social::model::response::StreamEvent;
-use crate::wire::client::StreamRequest;
+use crate::error::ClientError;
+use crate::messages::{Command, FeedBatch};
+use crate::session::FeedKey;
+use gaggle_base::id::VersionVector;
+use gaggle_engine::social::model::query::StreamKind;
+use gaggle_engine::social::model::response::StreamEvent;
+use gaggle_engine::wire::client::StreamRequest;
 
 /// The batches of events that may wait for a stream's reader. Beyond them, the stream pauses.
 const BATCHES_MAX: usize = 4;
@@ -28,7 +28,7 @@ pub struct Stream {
 
 impl Client {
     /// Opens a stream from a cursor on. It has no deadline and survives every failover. Beyond
-    /// [`CLIENT_FEEDS_MAX`](crate::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
+    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
     pub async fn subscribe(&self, kind: StreamKind, since: VersionVector) -> Stream {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         let stop = CancellationToken::new();

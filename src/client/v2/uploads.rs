@@ -1,15 +1,15 @@
 //! The records of the caller's uploads. The files themselves travel through a gateway's HTTP API.
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::error::ErrorCode;
-use crate::social::model::attachment::Attachment;
-use crate::social::model::collection::Collection;
-use crate::social::model::files::MediaId;
-use crate::social::model::operation::Operation;
-use crate::social::model::query::Query;
-use crate::social::model::record::Value;
-use crate::social::model::response::QueryResponse;
+use crate::error::ClientError;
+use gaggle_base::error::ErrorCode;
+use gaggle_engine::social::model::attachment::Attachment;
+use gaggle_engine::social::model::collection::Collection;
+use gaggle_engine::social::model::files::MediaId;
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::record::Value;
+use gaggle_engine::social::model::response::QueryResponse;
 
 impl Client {
     /// One of the caller's uploads, as [`NewPost::attachments`](super::NewPost::attachments) takes it. `None` if it is unknown

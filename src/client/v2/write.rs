@@ -3,15 +3,15 @@
 use std::pin::Pin;
 
 use super::handle::Client;
-use crate::client::error::ClientError;
-use crate::client::handle;
-use crate::error::ErrorCode;
-use crate::id::{InvalidName, RequestId};
-use crate::social::model::operation::Operation;
-use crate::social::model::query::Scope;
-use crate::time::{DAY, Wall};
-use crate::topology::AckLevel;
-use crate::wire::client::{RequestBody, Response, Written};
+use crate::error::ClientError;
+use crate::handle;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{InvalidName, RequestId};
+use gaggle_base::time::{DAY, Wall};
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::query::Scope;
+use gaggle_engine::wire::client::{RequestBody, Response, Written};
 
 /// A clock that is so many seconds behind the cluster's is wrong.
 const FAR_BEHIND: u64 = DAY.as_secs();
@@ -57,7 +57,7 @@ impl<'a> IntoFuture for WriteRequest<'a> {
     }
 }
 
-pub(in crate::client) fn take_written(response: Response) -> Option<Written> {
+pub(crate) fn take_written(response: Response) -> Option<Written> {
     if let Response::Written(written) = response { Some(written) } else { None }
 }
 
@@ -68,7 +68,7 @@ impl handle::Client {
     }
 
     /// A write whose arguments may have been invalid.
-    pub(in crate::client) fn request(&self, scope: Scope, op: Result<Operation, InvalidName>) -> WriteRequest<'_> {
+    pub(crate) fn request(&self, scope: Scope, op: Result<Operation, InvalidName>) -> WriteRequest<'_> {
         let op = op.map_err(|error| ClientError::Invalid(error.to_string()));
         WriteRequest { client: self, scope, op, id: None, ack: None }
     }
@@ -107,7 +107,8 @@ impl Client {
     }
 
     /// A write for which the error `done` means that nothing is left to do.
-    pub(crate) async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
         match self.write(op).await {
             Err(ClientError::Refused(error)) if error.code == done => Ok(()),
             result => result.map(drop),

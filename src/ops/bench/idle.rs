@@ -3,21 +3,21 @@
 use std::fs;
 use std::time::Duration;
 
-use crate::client::Client;
-use crate::id::ProcessId;
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_base::id::ProcessId;
+use gaggle_client::Client;
 
 /// The wait for elections, handshakes and the first heartbeats to finish.
 const SETTLE: Duration = Duration::from_secs(3);
 
 /// The resources that one process used.
 #[derive(Debug)]
-pub(crate) struct Usage {
-    pub(crate) process: ProcessId,
+pub struct Usage {
+    pub process: ProcessId,
     /// User and system time, as a percentage of one core.
-    pub(crate) cpu_percent: f64,
+    pub cpu_percent: f64,
     /// The proportional set size at the end.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
 }
 
 /// Disconnects an operator's client, and measures every process for `duration`.

@@ -3,24 +3,24 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::client::{ClientError, Written};
-use crate::ops::error::Error;
-use crate::ops::latency::Latencies;
+use crate::error::Error;
+use crate::latency::Latencies;
+use gaggle_client::{ClientError, Written};
 
 /// The measurements of one client, or of several merged.
 #[derive(Debug, Default)]
-pub(crate) struct Measurements {
+pub struct Measurements {
     /// The latencies of successful requests, by operation.
-    pub(crate) by_op: BTreeMap<&'static str, Latencies>,
-    pub(crate) errors: u64,
-    pub(crate) first_error: Option<Error>,
+    pub by_op: BTreeMap<&'static str, Latencies>,
+    pub errors: u64,
+    pub first_error: Option<Error>,
     /// The lowest replica count that a write was acknowledged with.
-    pub(crate) copies: Option<u32>,
+    pub copies: Option<u32>,
 }
 
 impl Measurements {
     /// Records one request. The result of a read is `Ok(None)`.
-    pub(crate) fn record(
+    pub fn record(
         &mut self,
         op: &'static str,
         latency: Duration,
@@ -51,7 +51,7 @@ impl Measurements {
         }
     }
 
-    pub(crate) fn merge(&mut self, other: Self) -> Result<(), Error> {
+    pub fn merge(&mut self, other: Self) -> Result<(), Error> {
         for (op, latencies) in &other.by_op {
             self.op(op)?.merge(latencies);
         }
@@ -62,12 +62,12 @@ impl Measurements {
     }
 
     /// The number of successful requests of an operation.
-    pub(crate) fn count(&self, op: &str) -> u64 {
+    pub fn count(&self, op: &str) -> u64 {
         self.by_op.get(op).map_or(0, Latencies::count)
     }
 
     /// The latencies of all operations together.
-    pub(crate) fn total(&self) -> Result<Latencies, Error> {
+    pub fn total(&self) -> Result<Latencies, Error> {
         let mut total = Latencies::new()?;
         self.by_op.values().for_each(|latencies| total.merge(latencies));
         Ok(total)

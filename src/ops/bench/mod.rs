@@ -16,68 +16,68 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use crate::client::{Client, ClientOptions, HostId, SessionToken};
-use crate::convert::to_usize;
-use crate::ops::error::Error;
-use crate::ops::reporter::Reporter;
-use crate::topology::{AckLevel, Role};
-pub(crate) use idle::Usage;
-pub(crate) use measurements::Measurements;
+use crate::error::Error;
+use crate::reporter::Reporter;
+use gaggle_base::convert::to_usize;
+use gaggle_base::topology::{AckLevel, Role};
+use gaggle_client::{Client, ClientOptions, HostId, SessionToken};
+pub use idle::Usage;
+pub use measurements::Measurements;
 use schedule::Schedule;
 use sender::Sender;
 use users::{Population, Setup, User, random};
-pub(crate) use workload::Workload;
+pub use workload::Workload;
 
 /// How often progress is reported.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The parameters of a benchmark.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Plan {
-    pub(crate) workload: Workload,
+pub struct Plan {
+    pub workload: Workload,
     /// Concurrent clients, each with one request in flight.
-    pub(crate) clients: u32,
+    pub clients: u32,
     /// Connections that the clients share.
-    pub(crate) connections: u32,
+    pub connections: u32,
     /// Accounts, for the workloads that read timelines.
-    pub(crate) users: u32,
+    pub users: u32,
     /// Requests per second of all clients together, or `None` for a closed loop.
-    pub(crate) rate: Option<u32>,
-    pub(crate) duration: Duration,
-    pub(crate) ack: AckLevel,
+    pub rate: Option<u32>,
+    pub duration: Duration,
+    pub ack: AckLevel,
 }
 
 /// The cluster under test.
-pub(crate) struct Subject {
+pub struct Subject {
     /// An operator's connection. The idle workload closes it.
-    pub(crate) client: Client,
+    pub client: Client,
     /// The options for more connections, with an operator's identity.
-    pub(crate) options: ClientOptions,
+    pub options: ClientOptions,
     /// The host and role of each reachable process.
-    pub(crate) processes: Vec<(HostId, Role)>,
+    pub processes: Vec<(HostId, Role)>,
 }
 
 /// The result of a benchmark.
 #[derive(Debug, Default)]
-pub(crate) struct Report {
-    pub(crate) requests: Measurements,
+pub struct Report {
+    pub requests: Measurements,
     /// How long the requests took in all.
-    pub(crate) elapsed: Duration,
-    pub(crate) posts_acknowledged: u64,
-    pub(crate) posts_stored: u64,
+    pub elapsed: Duration,
+    pub posts_acknowledged: u64,
+    pub posts_stored: u64,
     /// The resource use of each process. Only the idle workload measures it.
-    pub(crate) usage: Vec<Usage>,
+    pub usage: Vec<Usage>,
 }
 
 impl Report {
     /// Whether exactly the acknowledged posts are stored, allowing for failed requests that took effect.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         (self.posts_acknowledged..=self.posts_acknowledged + self.requests.errors).contains(&self.posts_stored)
     }
 }
 
 /// Runs a benchmark. Its accounts and posts stay in the cluster.
-pub(crate) async fn run(subject: Subject, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
+pub async fn run(subject: Subject, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
     let (users, setup) = match plan.workload {
         Workload::Idle => {
             reporter.progress("measuring the idle cluster");
@@ -163,7 +163,7 @@ fn other_host(processes: &[(HostId, Role)], host: Option<HostId>) -> Option<Host
 
 /// A rate, rounded to one decimal.
 #[expect(clippy::cast_precision_loss, reason = "53 bits are enough for a rate")]
-pub(crate) fn per_second(count: u64, elapsed: Duration) -> f64 {
+pub fn per_second(count: u64, elapsed: Duration) -> f64 {
     (10.0 * count as f64 / elapsed.as_secs_f64().max(1e-9)).round() / 10.0
 }
 

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Semaphore;
 
-use crate::ops::clock::now;
-use crate::ops::error::Error;
-use crate::time::micros;
+use crate::clock::now;
+use crate::error::Error;
+use gaggle_base::time::micros;
 
 /// The start times of the requests of one run.
 #[derive(Debug)]

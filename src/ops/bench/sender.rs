@@ -11,8 +11,8 @@ use super::measurements::Measurements;
 use super::schedule::Schedule;
 use super::users::{User, below, pick_popular};
 use super::workload::Workload;
-use crate::client::{ClientError, Written};
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_client::{ClientError, Written};
 
 /// The delay after an error. Without it, immediate rejections would make the client flood the server.
 const ERROR_PAUSE: Duration = Duration::from_millis(10);

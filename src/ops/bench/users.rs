@@ -9,13 +9,13 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use tokio::task::JoinSet;
 
-use crate::client::{
+use crate::error::Error;
+use gaggle_base::limits;
+use gaggle_base::topology::AckLevel;
+use gaggle_client::{
     Client, ClientError, ClientOptions, Feed, FeedItem, HostId, LiveList, PostList, PublicKey, SessionToken,
     VersionVector, WriteOp, Written, random_bytes,
 };
-use crate::limits;
-use crate::ops::error::Error;
-use crate::topology::AckLevel;
 
 /// How many accounts each user follows.
 const FOLLOWED: usize = 20;

@@ -2,7 +2,7 @@
 
 /// What the clients do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Workload {
+pub enum Workload {
     /// 5% registrations, 15% follows and unfollows, 30% posts of 70 bytes, 50% timeline reads of 20 posts
     Retwis,
     /// Like retwis, but users with more followers are more active

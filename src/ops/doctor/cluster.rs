@@ -6,14 +6,14 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::finding::{Finding, bad, good};
-use crate::client::{
+use crate::clock::unix_time;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_base::time::micros;
+use gaggle_client::{
     Client, ClientError, ClientOptions, ClusterStatus, HostReport, HostStatus, Identity, Life, ServerAddr,
 };
-use crate::id::HostId;
-use crate::limits;
-use crate::ops::clock::unix_time;
-use crate::ops::topology_file::TopologyFile;
-use crate::time::micros;
 
 /// How long a process may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -2,12 +2,12 @@
 
 /// What one check found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Finding {
+pub struct Finding {
     /// The name of the check. Programs read it, so it does not change.
-    pub(crate) check: &'static str,
-    pub(crate) message: String,
+    pub check: &'static str,
+    pub message: String,
     /// How to fix the problem, or `None` if the check passed.
-    pub(crate) hint: Option<String>,
+    pub hint: Option<String>,
 }
 
 /// A check that passed.

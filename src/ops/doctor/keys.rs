@@ -6,10 +6,10 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use super::finding::{Finding, bad, good};
-use crate::client::{Identity, IdentityError, PublicKey};
-use crate::id::HostId;
-use crate::ops::topology_file::TopologyFile;
-use crate::topology::ProcessSpec;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::HostId;
+use gaggle_base::topology::ProcessSpec;
+use gaggle_client::{Identity, IdentityError, PublicKey};
 
 /// Checks the keys of all processes. `is_local` selects the hosts that run on this machine.
 pub(super) fn check(file: &TopologyFile, is_local: impl Fn(HostId) -> bool) -> Vec<Finding> {

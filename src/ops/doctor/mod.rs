@@ -8,16 +8,16 @@ mod keys;
 mod ports;
 mod storage;
 
-use crate::client::Keyring;
-use crate::id::{HostId, ProcessId};
-use crate::ops::file_alarms::RENEW;
-use crate::ops::topology_file::TopologyFile;
-use crate::topology::HostSpec;
-pub(crate) use finding::Finding;
+use crate::file_alarms::RENEW;
+use crate::topology_file::TopologyFile;
+pub use finding::Finding;
 use finding::{bad, good};
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::topology::HostSpec;
+use gaggle_client::Keyring;
 
 /// Runs all checks that apply to this machine.
-pub(crate) async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
+pub async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
     let (hosts, local) = (&file.topology.hosts, file.hosts_here());
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
     let has_run = hosts.iter().any(|host| has_key(host) || file.place(host.id).folder().exists());

@@ -5,11 +5,11 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use super::finding::{Finding, bad, good};
-use crate::id::ProcessId;
-use crate::limits;
-use crate::ops::topology_file::TopologyFile;
-use crate::runtime::{LocalNode, Occupied};
-use crate::topology::{HostSpec, ProcessSpec};
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_base::topology::{HostSpec, ProcessSpec};
+use gaggle_node::runtime::{LocalNode, Occupied};
 
 /// How long a gateway may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::finding::{Finding, bad, good};
-use crate::id::HostId;
-use crate::limits;
-use crate::ops::clock::now;
-use crate::ops::topology_file::{SYSTEM_HOME, TopologyFile};
-use crate::runtime::{check_data, disk_bytes};
-use crate::topology::HostSpec;
+use crate::clock::now;
+use crate::topology_file::{SYSTEM_HOME, TopologyFile};
+use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_base::topology::HostSpec;
+use gaggle_node::runtime::{check_data, disk_bytes};
 
 /// How many test writes are timed. The median is reported.
 const WRITES: usize = 15;

@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::{Client, ClientOptions, Identity, PostList, WriteOp};
-use crate::id::VersionVector;
-use crate::limits;
-use crate::ops::clock::now;
-use crate::ops::error::Error;
+use crate::clock::now;
+use crate::error::Error;
+use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
+use gaggle_client::{Client, ClientOptions, Identity, PostList, WriteOp};
 
 /// The delay between a response and the next post, which leaves CPU time for ten processes on two cores.
 const PACE: Duration = Duration::from_millis(2);
@@ -45,14 +45,14 @@ pub(super) struct Load {
 
 /// The outcome of all posts.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Totals {
-    pub(crate) posts: u64,
-    pub(crate) errors: u64,
-    pub(crate) first_error: Option<String>,
+pub struct Totals {
+    pub posts: u64,
+    pub errors: u64,
+    pub first_error: Option<String>,
     /// Posts that were acknowledged but are missing from the timeline.
-    pub(crate) lost: u64,
+    pub lost: u64,
     /// Extra occurrences of posts in the timeline.
-    pub(crate) duplicated: u64,
+    pub duplicated: u64,
 }
 
 fn lock(acks: &Shared) -> MutexGuard<'_, Acks> {
@@ -184,7 +184,7 @@ impl Totals {
     }
 
     /// Whether no post failed, was lost or was duplicated.
-    pub(crate) fn is_clean(&self) -> bool {
+    pub fn is_clean(&self) -> bool {
         (self.errors, self.lost, self.duplicated) == (0, 0, 0)
     }
 }

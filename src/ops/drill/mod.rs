@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::client::ClusterStatus;
-use crate::convert::to_usize;
-use crate::id::ProcessId;
-use crate::ops::clock::now;
-use crate::ops::error::Error;
-use crate::ops::latency::Latencies;
-use crate::ops::reporter::Reporter;
-use crate::ops::temporary_cluster::Cluster;
+use crate::clock::now;
+use crate::error::Error;
+use crate::latency::Latencies;
+use crate::reporter::Reporter;
+use crate::temporary_cluster::Cluster;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::ProcessId;
+use gaggle_client::ClusterStatus;
 use load::Load;
-pub(crate) use load::Totals;
+pub use load::Totals;
 
 /// The wait before each fault, so that neither the logins nor the previous fault affect the measurement.
 const REST: Duration = Duration::from_millis(500);
@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// A kind of fault. The doc comments are also the help texts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Fault {
+pub enum Fault {
     /// Kill a host's primary (SIGKILL)
     Kill,
     /// Pause a host's primary for one second (SIGSTOP, then SIGCONT)
@@ -37,28 +37,28 @@ pub(crate) enum Fault {
 
 /// The parameters of a drill.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Plan {
-    pub(crate) fault: Fault,
+pub struct Plan {
+    pub fault: Fault,
     /// How often the fault is injected.
-    pub(crate) times: u32,
-    pub(crate) clients: u32,
+    pub times: u32,
+    pub clients: u32,
     /// How long a client waits for a response.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
 }
 
 /// The result of a drill.
-pub(crate) struct Report {
+pub struct Report {
     /// Per fault, the longest gap between two acknowledgements to any one client.
-    pub(crate) pauses: Latencies,
+    pub pauses: Latencies,
     /// Per fault and client, the longest gap between two acknowledgements.
-    pub(crate) client_pauses: Latencies,
+    pub client_pauses: Latencies,
     /// Per fault, the time until the cluster was healthy again.
-    pub(crate) recoveries: Latencies,
-    pub(crate) totals: Totals,
+    pub recoveries: Latencies,
+    pub totals: Totals,
 }
 
 /// Injects the faults one at a time, and waits for the cluster to recover from each.
-pub(crate) async fn run(cluster: &mut Cluster, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
+pub async fn run(cluster: &mut Cluster, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
     let load = Load::start(&cluster.client_options()?.timeout(plan.timeout), plan.clients).await?;
     let (mut pauses, mut client_pauses, mut recoveries) = (Latencies::new()?, Latencies::new()?, Latencies::new()?);
     for turn in 0..plan.times {

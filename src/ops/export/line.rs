@@ -9,16 +9,17 @@
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::client::v2::{
+use crate::clock::{parse_rfc3339, rfc3339};
+use gaggle_base::build;
+use gaggle_base::convert;
+use gaggle_base::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{
     Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostExtension, PostId,
     Presentation, Record, RecordKey, Revision, Value, Visibility,
 };
-use crate::client::v2::{Dated, DatedWrite, Poll, QuotePolicy};
-use crate::convert;
-use crate::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
-use crate::limits;
-use crate::ops::clock::{parse_rfc3339, rfc3339};
-use crate::time::Hlc;
+use gaggle_client::v2::{Dated, DatedWrite, Poll, QuotePolicy};
 
 /// The version of lines about accounts, public and unlisted posts, and the collections of the first release.
 const VERSION_1: u8 = 1;
@@ -33,25 +34,25 @@ const VERSION_1_CLUSTER: u16 = 3;
 
 /// One line of an export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Line {
+pub struct Line {
     v: u8,
     /// The idempotency key.
     id: RequestId,
     /// The time of the event, which an import keeps.
     #[serde(default)]
-    pub(crate) at: String,
+    pub at: String,
     /// The acting account, or `None` for an action by operators.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) by: Option<Actor>,
+    pub by: Option<Actor>,
     #[serde(flatten)]
-    pub(crate) event: Event,
+    pub event: Event,
     /// The visibility of the post that the event creates or refers to, if that post is private or direct. A
     /// version 3 post always has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visibility: Option<Visibility>,
     /// The media files that the line refers to. It is written as their hashes, and not read.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty", serialize_with = "hashes")]
-    pub(crate) files: Vec<FileRef>,
+    pub files: Vec<FileRef>,
     /// The value for `export --since` that resumes after this line.
     #[serde(default)]
     cursor: String,
@@ -59,18 +60,18 @@ pub(crate) struct Line {
 
 /// An account's id, name and first public key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Actor {
+pub struct Actor {
     #[serde(default)]
-    pub(crate) user: String,
+    pub user: String,
     #[serde(default)]
-    pub(crate) name: String,
+    pub name: String,
     key: String,
 }
 
 /// What happened. A post is identified as USER/ID: its author's id and its request id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum Event {
+pub enum Event {
     /// An account was registered.
     Person { registered: UserName },
     /// A post was written.
@@ -132,7 +133,7 @@ pub(crate) enum Event {
 /// The value of a record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum RecordValue {
+pub enum RecordValue {
     Toggle(bool),
     Text(PostText),
     /// The stored bytes of a typed value in hexadecimal, so that a new collection needs no change here.
@@ -148,6 +149,7 @@ impl From<&Value> for RecordValue {
             Value::Off => Self::Toggle(false),
             Value::Text(text) => Self::Text(text.clone()),
             Value::Typed(bytes) => Self::Typed { cbor: HEXLOWER.encode(bytes) },
+            _ => unreachable!("clippy reports a variant that this arm would match"),
         }
     }
 }
@@ -169,15 +171,15 @@ impl TryFrom<RecordValue> for Value {
 
 /// The write that reproduces a line in another cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Request {
+pub struct Request {
     /// The key of the acting account, or `None` for an action by operators.
-    pub(crate) key: Option<PublicKey>,
-    pub(crate) id: RequestId,
-    pub(crate) op: Operation,
+    pub key: Option<PublicKey>,
+    pub id: RequestId,
+    pub op: Operation,
     /// The write with its time, which replaces `op` if the cluster accepts it. A post has its time in `op`.
-    pub(crate) dated: Option<Dated>,
+    pub dated: Option<Dated>,
     /// The lowest line version whose cluster accepts the write.
-    pub(crate) version: u8,
+    pub version: u8,
 }
 
 impl Request {
@@ -187,7 +189,7 @@ impl Request {
             Operation::Post(post) => post.attachments.clone(),
             Operation::Revision(revision) => revision.change.attachments.clone(),
             Operation::Record(record) => record.attachment().map(|attachment| vec![attachment]),
-            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
+            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => None,
         };
         attachments.iter().flatten().flat_map(|attachment| attachment.files.iter()).cloned().collect()
     }
@@ -249,6 +251,7 @@ impl Line {
             Payload::Revision(Revision {
                 post,
                 change: Change { text: Some(text), presentation, attachments, poll, .. },
+                ..
             }) => Event::Edit {
                 post: post_text(post),
                 text: text.clone(),
@@ -256,11 +259,11 @@ impl Line {
                 attachments: attachment_values(attachments.as_deref()),
                 poll: poll.clone(),
             },
-            Payload::Revision(Revision { post, change }) => {
+            Payload::Revision(Revision { post, change, .. }) => {
                 Event::Delete { post: post_text(post), reply_to: change.parent.as_ref().map(post_text) }
             }
             Payload::Record(record) => Event::of_record(record, &item.about),
-            Payload::Trim(_) => return None,
+            Payload::Trim(_) | _ => return None,
         };
         let files: Vec<FileRef> = item.payload.media_files().iter().flat_map(|files| files.iter()).cloned().collect();
         let is_version_3 = !files.is_empty()
@@ -270,14 +273,17 @@ impl Line {
                     change.attachments.is_some() || change.text.as_ref().is_some_and(PostText::is_long)
                 }
                 Payload::Record(record) => record.exceeds_version_4(),
-                Payload::Register(_) | Payload::Trim(_) => false,
+                Payload::Register(_) | Payload::Trim(_) | _ => false,
             };
         let is_version_4 = is_version_4(&item.payload);
         let visibility = match &item.payload {
             Payload::Post(post) if is_version_3 || is_version_4 => Some(post.visibility()),
-            Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {
-                item.restricted
-            }
+            Payload::Post(_)
+            | Payload::Revision(_)
+            | Payload::Record(_)
+            | Payload::Register(_)
+            | Payload::Trim(_)
+            | _ => item.restricted,
         };
         let is_new_collection =
             matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
@@ -306,12 +312,12 @@ impl Line {
     }
 
     /// Whether it creates a followers-only or direct post.
-    pub(crate) fn is_private_post(&self) -> bool {
+    pub fn is_private_post(&self) -> bool {
         matches!(self.event, Event::Post { .. }) && self.visibility.is_some_and(Visibility::is_restricted)
     }
 
     /// Converts the line to the write that imports it.
-    pub(crate) fn request(self) -> Result<Request, String> {
+    pub fn request(self) -> Result<Request, String> {
         let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
         let parent = if let Event::Delete { reply_to, .. } = &self.event { reply_to.as_deref() } else { None };
         let (parent, request) = (parent.map(parse_post).transpose()?, self.undated_request()?);
@@ -319,13 +325,16 @@ impl Line {
             Operation::Register(login) => DatedWrite::Register(login.clone()),
             Operation::Record(record) => DatedWrite::Record(record.clone()),
             // A tombstone has no audience, so it would reveal that a restricted post existed.
-            Operation::Revision(Revision { post, change }) if change.is_delete() && is_public => {
-                DatedWrite::Tombstone(Revision { post: post.clone(), change: Change { parent, ..Change::default() } })
+            Operation::Revision(Revision { post, change, .. }) if change.is_delete() && is_public => {
+                DatedWrite::Tombstone(Revision::from_parts(
+                    post.clone(),
+                    build!(Change { parent, ..Change::default() }),
+                ))
             }
             Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),
-            Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return Ok(request),
+            Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
         };
-        Ok(Request { dated: at.map(|at| Dated { at, write }), ..request })
+        Ok(Request { dated: at.map(|at| Dated::from_parts(at, write)), ..request })
     }
 
     fn undated_request(self) -> Result<Request, String> {
@@ -346,8 +355,7 @@ impl Line {
                 }
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
                 let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
-                Operation::Post(NewPost {
-                    text,
+                Operation::Post(build!(NewPost {
                     created: parse_rfc3339(&self.at).map(Hlc::at),
                     reply_to,
                     presentation,
@@ -357,17 +365,18 @@ impl Line {
                     poll,
                     quote: quote.as_deref().map(parse_post).transpose()?,
                     quote_policy,
-                })
+                    ..NewPost::new(text)
+                }))
             }
             Event::Edit { post, text, presentation, attachments, poll } => {
-                let change = Change {
+                let change = build!(Change {
                     text: Some(text),
                     presentation,
                     attachments: parse_attachments(attachments)?,
                     poll,
                     ..Change::default()
-                };
-                Operation::Revision(Revision { post: parse_post(&post)?, change })
+                });
+                Operation::Revision(Revision::from_parts(parse_post(&post)?, change))
             }
             Event::Delete { post, .. } => Operation::delete(parse_post(&post)?),
             Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
@@ -395,17 +404,17 @@ impl Line {
 /// Whether the line of a payload needs cluster version 7. The original time of a post does not count: every line has a time.
 fn is_version_4(payload: &Payload) -> bool {
     let since = match payload {
-        Payload::Post(post) => PostExtension { created: None, ..post.extension.clone() }.since(),
+        Payload::Post(post) => build!(PostExtension { created: None, ..post.extension.clone() }).since(),
         Payload::Revision(revision) => revision.change.since(),
         Payload::Record(record) => record.collection.schema().since,
-        Payload::Register(_) | Payload::Trim(_) => 0,
+        Payload::Register(_) | Payload::Trim(_) | _ => 0,
     };
     since >= limits::VERSION_7
 }
 
 impl Event {
     /// The event for a record. `about` is the name of its subject.
-    fn of_record(Record { collection, key, value }: &Record, about: &str) -> Self {
+    fn of_record(Record { collection, key, value, .. }: &Record, about: &str) -> Self {
         let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
         let mut item = None;
         match key {
@@ -413,7 +422,7 @@ impl Event {
             RecordKey::Post(id) => post = Some(post_text(id)),
             RecordKey::Tag(name) => tag = Some(name.clone()),
             RecordKey::Id(id) if collection.schema().since >= limits::VERSION_7 => item = Some(id.to_string()),
-            RecordKey::Own | RecordKey::Id(_) => {}
+            RecordKey::Own | RecordKey::Id(_) | _ => {}
         }
         Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }
     }

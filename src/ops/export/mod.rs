@@ -1,16 +1,16 @@
 //! Reads a cluster's history as [`Line`]s, one page at a time. [`line`](mod@line) defines the file format.
 
-pub(crate) mod line;
+pub mod line;
 pub(super) mod respell;
 
 use std::time::Duration;
 
-use crate::client::v2::{Client, Scope};
-use crate::client::{ClientError, ClusterStatus, ExportCursor, HostStatus};
-use crate::id::HostId;
-use crate::limits;
-use crate::ops::error::Error;
-use crate::ops::reporter::Reporter;
+use crate::error::Error;
+use crate::reporter::Reporter;
+use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_client::v2::{Client, Scope};
+use gaggle_client::{ClientError, ClusterStatus, ExportCursor, HostStatus};
 use line::Line;
 
 /// How often an export that has caught up polls for new entries.
@@ -18,7 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// When an export ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Until {
+pub enum Until {
     /// When it has caught up with the cluster.
     CaughtUp,
     /// Never: it polls for new entries, and waits while the cluster is unreachable.
@@ -27,14 +27,14 @@ pub(crate) enum Until {
 
 /// Consecutive lines of an export.
 #[derive(Debug)]
-pub(crate) struct Page {
-    pub(crate) lines: Vec<Line>,
+pub struct Page {
+    pub lines: Vec<Line>,
     /// The position after the last line.
     pub(super) cursor: ExportCursor,
 }
 
 /// An export in progress. The client must be an operator's.
-pub(crate) struct Exporter<'a> {
+pub struct Exporter<'a> {
     client: &'a Client,
     reporter: &'a dyn Reporter,
     scope: Scope,
@@ -45,7 +45,7 @@ pub(crate) struct Exporter<'a> {
 
 impl<'a> Exporter<'a> {
     /// Starts after `cursor`. The default cursor is the beginning.
-    pub(crate) fn new(
+    pub fn new(
         client: &'a Client,
         scope: Scope,
         cursor: ExportCursor,
@@ -56,12 +56,12 @@ impl<'a> Exporter<'a> {
     }
 
     /// Whether the last page reached the end of what the cluster held.
-    pub(crate) fn has_caught_up(&self) -> bool {
+    pub fn has_caught_up(&self) -> bool {
         self.has_caught_up
     }
 
     /// The next page, which may be empty, or `None` at the end.
-    pub(crate) async fn next_page(&mut self) -> Result<Option<Page>, Error> {
+    pub async fn next_page(&mut self) -> Result<Option<Page>, Error> {
         if self.has_caught_up && self.until == Until::CaughtUp {
             // The host may have lost its disk a moment ago, and the export would then be incomplete.
             if let Some((host, _)) = self.client.served_by() {
@@ -86,7 +86,7 @@ impl<'a> Exporter<'a> {
 }
 
 /// Fails if a host is so far behind that an export or a backup of it would miss much of the data.
-pub(crate) fn check_has_all_data(status: &ClusterStatus, host: HostId) -> Result<(), Error> {
+pub fn check_has_all_data(status: &ClusterStatus, host: HostId) -> Result<(), Error> {
     let is_any_down = status.hosts.iter().any(|other| !other.up && other.name != host);
     let is_behind =
         |own: &HostStatus| own.lacks_most() || own.lag > limits::LAG_ALARM || (own.entries == 0 && is_any_down);

@@ -9,7 +9,7 @@ const TEXTS: [&str; 3] = ["text", "warning", "value"];
 
 /// The line with its keys and keywords in lowercase, its version as an integer, and plain line ends and spaces in its texts.
 /// `None` if it is not a JSON object.
-pub(in crate::ops) fn respelled(line: &str) -> Option<String> {
+pub(crate) fn respelled(line: &str) -> Option<String> {
     let object = serde_json::from_str(line.trim()).ok().filter(Value::is_object)?;
     Some(respell("", object).to_string())
 }

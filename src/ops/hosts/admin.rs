@@ -6,15 +6,15 @@ use super::configuration::Configuration;
 use super::files::Files;
 use super::records;
 use super::token::Token;
-use crate::client::hosts::{Grant, Member, Membership, Removal, Roster};
-use crate::client::v2::Client;
-use crate::client::{ClientError, ClientOptions, ErrorCode, HostStatus};
-use crate::id::{HostId, UserId};
-use crate::limits::HOSTS_MAX;
-use crate::ops::clock::now;
-use crate::ops::error::Error;
-use crate::ops::topology_file::TopologyFile;
-use crate::time::Wall;
+use crate::clock::now;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::{HostId, UserId};
+use gaggle_base::limits::HOSTS_MAX;
+use gaggle_base::time::Wall;
+use gaggle_client::hosts::{Grant, Member, Membership, Removal, Roster};
+use gaggle_client::v2::Client;
+use gaggle_client::{ClientError, ClientOptions, ErrorCode, HostStatus};
 
 /// How long a removal waits for the other hosts to serve and to catch up.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
@@ -27,14 +27,14 @@ const SHORT_ID_CHARS: usize = 8;
 
 /// Whether a removal first checks that the other hosts can do without the host.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Caution {
+pub enum Caution {
     Check,
     Force,
 }
 
 /// The cluster's membership as an operator sees it.
 #[derive(Debug)]
-pub(crate) struct Hosts<'a> {
+pub struct Hosts<'a> {
     client: &'a Client,
     file: &'a TopologyFile,
     roster: Roster,
@@ -45,12 +45,12 @@ pub(crate) struct Hosts<'a> {
 }
 
 /// The beginning of a member's id, which tells machines with the same name apart.
-pub(crate) fn short_id(member: &Member) -> String {
+pub fn short_id(member: &Member) -> String {
     member.id().to_string().chars().take(SHORT_ID_CHARS).collect()
 }
 
 /// Rejects a topology file that `gaggle init` did not write.
-pub(crate) fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
+pub fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
     file.settings.this_host.ok_or_else(|| {
         Error::invalid(format!("{} was not created by `gaggle init`", file.shown()))
             .hint("edit its [[host]] tables and copy it to every machine")
@@ -59,7 +59,7 @@ pub(crate) fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
 
 impl<'a> Hosts<'a> {
     /// Reads the membership, and makes sure that the cluster has this machine's records.
-    pub(crate) async fn read(client: &'a Client, file: &'a TopologyFile, timeout: Duration) -> Result<Self, Error> {
+    pub async fn read(client: &'a Client, file: &'a TopologyFile, timeout: Duration) -> Result<Self, Error> {
         let (mut roster, deadline) = (Files::of(file).roster(), now() + timeout);
         let cluster = records::fetch(client).await?;
         roster.merge(&cluster);
@@ -82,12 +82,12 @@ impl<'a> Hosts<'a> {
     }
 
     /// The members, and the enrolments that conflict with them.
-    pub(crate) fn membership(&self) -> Membership {
+    pub fn membership(&self) -> Membership {
         self.roster.membership(self.own.founder)
     }
 
     /// The tokens that can still be used.
-    pub(crate) fn open_grants(&self) -> Vec<&Grant> {
+    pub fn open_grants(&self) -> Vec<&Grant> {
         let now = self.client.time_in(Duration::ZERO);
         let is_used = |id: UserId| self.roster.enrolled.values().any(|member| member.token == Some(id));
         let open = self.grants.iter().filter(|(id, grant)| !is_used(*id) && Wall(grant.expires) >= now);
@@ -95,7 +95,7 @@ impl<'a> Hosts<'a> {
     }
 
     /// Issues a token for a host with this name, or with the first letter that no host has had.
-    pub(crate) async fn add(&mut self, name: Option<HostId>, lifetime: Duration) -> Result<Token, Error> {
+    pub async fn add(&mut self, name: Option<HostId>, lifetime: Duration) -> Result<Token, Error> {
         let members = self.membership().members.into_iter().map(|member| member.name);
         let taken: Vec<HostId> = members.chain(self.open_grants().into_iter().map(|grant| grant.name)).collect();
         if taken.len() >= HOSTS_MAX {
@@ -125,7 +125,7 @@ impl<'a> Hosts<'a> {
     }
 
     /// Removes the host with this name and revokes its tokens, or removes only the machine with this short id.
-    pub(crate) async fn remove(&mut self, name: HostId, caution: Caution) -> Result<(), Error> {
+    pub async fn remove(&mut self, name: HostId, caution: Caution) -> Result<(), Error> {
         let is_named = |member: &&Member| member.name == name || short_id(member) == name.to_string();
         if is_named(&&self.own) {
             return Err(Error::invalid(format!("{name} is this machine")).hint("run the command on another host"));

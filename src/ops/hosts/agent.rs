@@ -5,14 +5,14 @@ use std::time::Duration;
 use super::admin::short_id;
 use super::files::Files;
 use super::records;
-use crate::client::hosts::{Conflict, Roster};
-use crate::client::v2::{Client, Operation};
-use crate::client::{Alarm, ClientError, ClientOptions, Identity, LocalStatus};
-use crate::id::{HostId, ProcessId, PublicKey};
-use crate::ops::error::Error;
-use crate::ops::topology_file::TopologyFile;
-use crate::time::DAY;
-use crate::topology::Role;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::{HostId, ProcessId, PublicKey};
+use gaggle_base::time::DAY;
+use gaggle_base::topology::Role;
+use gaggle_client::hosts::{Conflict, Roster};
+use gaggle_client::v2::{Client, Operation};
+use gaggle_client::{Alarm, ClientError, ClientOptions, Identity, LocalStatus};
 
 /// The pause between two reads of the cluster's roster.
 const POLL: Duration = Duration::from_millis(500);
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const FIRST_INVITE_DAYS: u32 = 7;
 
 /// Starts the agent on a thread of its own, if this process is the connector of an enrolled machine.
-pub(crate) fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
+pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let Some(process) = file.topology.process(id) else { return Ok(()) };
     if file.settings.this_host != Some(process.host) || process.role != Role::Connector {
         return Ok(());

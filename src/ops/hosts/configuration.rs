@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use minicbor::{Decode, Encode};
 
 use super::files::{Files, file_error};
-use crate::client::hosts::{self, ConfigurationPart, key_of};
-use crate::client::v2::Client;
-use crate::convert::text::read_file;
-use crate::id::{HostId, UserId};
-use crate::limits;
-use crate::ops::error::Error;
-use crate::ops::topology_file::TopologyFile;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::convert::text::read_file;
+use gaggle_base::id::{HostId, UserId};
+use gaggle_base::limits;
+use gaggle_client::hosts::{self, ConfigurationPart, key_of};
+use gaggle_client::v2::Client;
 
 /// The file beside the topology with the roots of a private ACME server.
 pub(super) const ACME_CA: &str = "acme-ca.pem";
@@ -23,18 +23,18 @@ const PART_BYTES: usize = limits::RECORD_BYTES_MAX - 64;
 
 /// The settings of a new cluster.
 #[derive(Debug)]
-pub(crate) struct NewCluster {
-    pub(crate) name: String,
-    pub(crate) url: String,
-    pub(crate) https: Https,
-    pub(crate) floating_address: Option<IpAddr>,
+pub struct NewCluster {
+    pub name: String,
+    pub url: String,
+    pub https: Https,
+    pub floating_address: Option<IpAddr>,
     /// The port of the cluster's DNS service, if it has one.
-    pub(crate) dns_port: Option<u16>,
+    pub dns_port: Option<u16>,
 }
 
 /// Who terminates TLS, and with which certificate.
 #[derive(Debug)]
-pub(crate) enum Https {
+pub enum Https {
     /// Nobody: the URL is on loopback.
     None,
     /// The gateways, with a certificate from an ACME server. `None` stands for the default of that key of `[acme]`.

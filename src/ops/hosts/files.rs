@@ -5,10 +5,10 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::client::hosts::{self, MARKER, Member, Membership, Roster, render, settings_of};
-use crate::ops::error::Error;
-use crate::ops::topology_file::TopologyFile;
-use crate::topology::read_text;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::topology::read_text;
+use gaggle_client::hosts::{self, MARKER, Member, Membership, Roster, render, settings_of};
 
 /// The paths of an enrolled machine.
 #[derive(Debug, Clone)]
@@ -85,7 +85,7 @@ pub(super) fn file_error(path: &Path, error: &io::Error) -> Error {
 }
 
 /// Replaces a file atomically and durably, unless it has this content. It keeps its mode; a new one is readable by all.
-pub(crate) fn write_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
+pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     if fs::read(path).is_ok_and(|present| present == bytes) {
         return Ok(());
     }

@@ -9,38 +9,38 @@ use super::configuration::{ACME_CA, Configuration, NewCluster};
 use super::files::{Files, write_file};
 use super::records;
 use super::token::Token;
-use crate::client::hosts::{Machine, Member, Membership, PROCESSES, Roster, render};
-use crate::client::v2::Client;
-use crate::client::{ClientError, ClientOptions, ErrorCode, Identity, Keyring, Refusal};
-use crate::id::{HostId, PublicKey, UserId};
-use crate::ops::clock::now;
-use crate::ops::error::Error;
-use crate::ops::keepalived;
-use crate::ops::topology_file::{TopologyFile, is_foreign};
-use crate::runtime::{lookup, parse_topology};
-use crate::topology::expand_paths;
+use crate::clock::now;
+use crate::error::Error;
+use crate::keepalived;
+use crate::topology_file::{TopologyFile, is_foreign};
+use gaggle_base::id::{HostId, PublicKey, UserId};
+use gaggle_base::topology::expand_paths;
+use gaggle_client::hosts::{Machine, Member, Membership, PROCESSES, Roster, render};
+use gaggle_client::v2::Client;
+use gaggle_client::{ClientError, ClientOptions, ErrorCode, Identity, Keyring, Refusal};
+use gaggle_node::runtime::{lookup, parse_topology};
 
 /// The pause between attempts to read the cluster's records, until the issuing host trusts this machine's keys.
 const TRUST_PAUSE: Duration = Duration::from_millis(200);
 
 /// A machine that has no topology file yet.
 #[derive(Debug)]
-pub(crate) struct NewMachine {
+pub struct NewMachine {
     /// Where the topology file goes. Keys and data go beside it.
-    pub(crate) path: PathBuf,
-    pub(crate) machine: Machine,
+    pub path: PathBuf,
+    pub machine: Machine,
 }
 
 /// The validated settings of a new cluster.
 #[derive(Debug)]
-pub(crate) struct Plan {
+pub struct Plan {
     host: HostId,
     configuration: Configuration,
 }
 
 impl NewMachine {
     /// Rejects a machine that is already set up, and addresses that cannot work.
-    pub(crate) fn check(&self) -> Result<(), Error> {
+    pub fn check(&self) -> Result<(), Error> {
         if self.path.exists() {
             return Err(Error::invalid(format!("this machine is already set up: {} exists", self.path.display()))
                 .hint("to start over, stop Gaggle and move that file aside, with the folders certs and data"));
@@ -59,7 +59,7 @@ impl NewMachine {
     }
 
     /// Validates a new cluster with this machine as `host`, and writes nothing.
-    pub(crate) fn plan(&self, cluster: &NewCluster, host: HostId) -> Result<Plan, Error> {
+    pub fn plan(&self, cluster: &NewCluster, host: HostId) -> Result<Plan, Error> {
         let configuration = Configuration::new(cluster)?;
         let text = render(&configuration.settings_for(host), &[self.draft(host)]).map_err(Error::invalid)?;
         let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
@@ -70,7 +70,7 @@ impl NewMachine {
     }
 
     /// Creates the keys and files of a cluster's first host. `invite` becomes valid when the cluster first starts.
-    pub(crate) fn found(&self, Plan { host, configuration }: &Plan, invite: &str) -> Result<TopologyFile, Error> {
+    pub fn found(&self, Plan { host, configuration }: &Plan, invite: &str) -> Result<TopologyFile, Error> {
         let (_, keys) = self.make_keys(*host)?;
         let own = Member { keys, founder: UserId::of(&keys[0]), ..self.draft(*host) };
         write_file(&self.files().first_invite(), invite.as_bytes())?;
@@ -78,7 +78,7 @@ impl NewMachine {
     }
 
     /// Creates this machine's keys, enrols them, and writes the cluster's configuration. Waits up to `timeout` for each step.
-    pub(crate) async fn join(&self, token: &Token, timeout: Duration) -> Result<TopologyFile, Error> {
+    pub async fn join(&self, token: &Token, timeout: Duration) -> Result<TopologyFile, Error> {
         let (grant, servers) = (&token.grant, token.servers()?);
         let mut alone = Membership::default();
         alone.admit(self.draft(grant.name));

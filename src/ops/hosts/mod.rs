@@ -4,14 +4,14 @@
 //! processes notice changed files and restart one at a time, as they do when an operator edits them. The tests are in
 //! `tests/it/setup.rs`.
 
-pub(crate) mod admin;
-pub(crate) mod agent;
+pub mod admin;
+pub mod agent;
 mod configuration;
 mod files;
-pub(crate) mod init;
+pub mod init;
 mod records;
 mod token;
 
-pub(crate) use configuration::{Https, NewCluster};
-pub(crate) use files::write_file;
-pub(crate) use token::Token;
+pub use configuration::{Https, NewCluster};
+pub use files::write_file;
+pub use token::Token;

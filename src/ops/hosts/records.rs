@@ -1,8 +1,8 @@
 //! Reads and writes the roster in the cluster.
 
-use crate::client::ClientError;
-use crate::client::hosts::{Member, Removal, Roster};
-use crate::client::v2::Client;
+use gaggle_client::ClientError;
+use gaggle_client::hosts::{Member, Removal, Roster};
+use gaggle_client::v2::Client;
 
 /// The cluster's roster.
 pub(super) async fn fetch(client: &Client) -> Result<Roster, ClientError> {

@@ -7,12 +7,12 @@ use std::str::FromStr;
 use data_encoding::BASE64URL_NOPAD;
 use minicbor::{Decode, Encode};
 
-use crate::client::hosts::{self, Grant, Machine, Member, PROCESSES, key_of};
-use crate::client::{Identity, ServerAddr, random_bytes};
-use crate::convert::text::BYTE_ORDER_MARK;
-use crate::id::{HostId, PublicKey, UserId};
-use crate::ops::error::Error;
-use crate::runtime::lookup;
+use crate::error::Error;
+use gaggle_base::convert::text::BYTE_ORDER_MARK;
+use gaggle_base::id::{HostId, PublicKey, UserId};
+use gaggle_client::hosts::{self, Grant, Machine, Member, PROCESSES, key_of};
+use gaggle_client::{Identity, ServerAddr, random_bytes};
+use gaggle_node::runtime::lookup;
 
 /// Names the format, and keeps the text from starting with a hyphen.
 const PREFIX: &str = "gaggle1.";
@@ -22,11 +22,11 @@ const CHECKSUM_BYTES: usize = 4;
 /// A secret that proves the right to enrol, and the address and public keys of the host that issued it. With those keys the new
 /// machine authenticates the cluster before it sends anything.
 #[derive(Clone, Encode, Decode)]
-pub(crate) struct Token {
+pub struct Token {
     #[cbor(n(0), with = "minicbor::bytes")]
     secret: [u8; 32],
     #[n(1)]
-    pub(crate) grant: Grant,
+    pub grant: Grant,
     #[n(2)]
     pub(super) issuer: HostId,
     #[n(3)]
@@ -53,7 +53,7 @@ impl Token {
     }
 
     /// The first UDP port of the issuing host, which new machines use by default.
-    pub(crate) fn port(&self) -> u16 {
+    pub fn port(&self) -> u16 {
         self.machine.port
     }
 
@@ -70,7 +70,7 @@ impl Token {
     }
 
     /// The text for the operator. It contains the secret.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let mut bytes = hosts::encode(self);
         bytes.extend(&key_of(&bytes).0[..CHECKSUM_BYTES]);
         format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio_postgres::Transaction;
 
-use crate::ops::export::line::{Event, Line, RecordValue};
+use crate::export::line::{Event, Line, RecordValue};
 
 /// The rows of one transaction. A statement may not change a row twice, so only the latest change to each row is kept.
 #[derive(Debug, Default)]

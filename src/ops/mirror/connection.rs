@@ -16,8 +16,8 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 use super::parameters::{Environment, Parameters};
 use super::passfile;
 use super::tls::{self, Mode};
-use crate::client::random_bytes;
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_client::random_bytes;
 
 /// The default connect and TCP timeouts, and how long a statement may take before the operator is notified.
 pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,7 @@ struct Server {
 }
 
 /// Opens connections to one database.
-pub(crate) struct Connector {
+pub struct Connector {
     parameters: Parameters,
     /// The settings that all servers share.
     config: Config,
@@ -62,7 +62,7 @@ pub(crate) struct Connector {
 
 impl Connector {
     /// Checks a connection string, and completes it from this process's environment.
-    pub(crate) fn new(address: &str) -> Result<Self, Error> {
+    pub fn new(address: &str) -> Result<Self, Error> {
         Self::with_environment(address, &|name| std::env::var_os(name))
     }
 

@@ -19,15 +19,15 @@ use std::time::Duration;
 use tokio_postgres::Client as Database;
 use tokio_postgres::error::SqlState;
 
-use crate::client::ExportCursor;
-use crate::client::v2::{Client, Scope};
-use crate::convert;
-use crate::ops::error::Error;
-use crate::ops::export::{Exporter, Page, Until};
-use crate::ops::reporter::Reporter;
+use crate::error::Error;
+use crate::export::{Exporter, Page, Until};
+use crate::reporter::Reporter;
 use batch::Batch;
-pub(crate) use connection::Connector;
+pub use connection::Connector;
 use connection::{DATABASE_TIMEOUT, describe};
+use gaggle_base::convert;
+use gaggle_client::ExportCursor;
+use gaggle_client::v2::{Client, Scope};
 
 /// The delay before reconnecting to the database.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
@@ -78,17 +78,17 @@ impl From<Error> for Interruption {
 }
 
 /// Mirrors one cluster, through an operator's client, into one database.
-pub(crate) struct Mirror<'a> {
-    pub(crate) client: &'a Client,
+pub struct Mirror<'a> {
+    pub client: &'a Client,
     /// The cluster's name, which is the key of its cursor in the database.
-    pub(crate) cluster: &'a str,
-    pub(crate) database: &'a Connector,
-    pub(crate) reporter: &'a dyn Reporter,
+    pub cluster: &'a str,
+    pub database: &'a Connector,
+    pub reporter: &'a dyn Reporter,
 }
 
 impl Mirror<'_> {
     /// Runs until a fatal error. The first connection must succeed; after that, it reconnects without limit.
-    pub(crate) async fn run(&self) -> Result<(), Error> {
+    pub async fn run(&self) -> Result<(), Error> {
         let (mut database, mut plaintext) = self.wait_for(self.database.connect()).await?;
         self.reporter.notice("mirroring", &format!("mirroring {} into the database", self.cluster));
         if let Some(warning) = self.database.warning() {

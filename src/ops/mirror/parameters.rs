@@ -8,9 +8,9 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::conninfo::{self, Pairs};
-use crate::convert::{path, text};
-use crate::limits::CONFIGURATION_BYTES_MAX;
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_base::convert::{path, text};
+use gaggle_base::limits::CONFIGURATION_BYTES_MAX;
 
 /// Each key that is accepted, and its environment variable if it has one.
 const KEYS: &[(&str, &str)] = &[

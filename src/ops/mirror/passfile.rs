@@ -4,9 +4,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::parameters::unusable;
-use crate::convert::text::read_file;
-use crate::limits::CONFIGURATION_BYTES_MAX;
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_base::convert::text::read_file;
+use gaggle_base::limits::CONFIGURATION_BYTES_MAX;
 
 /// The password for a host, port, database and user, if the file exists and has one.
 pub(super) fn look_up(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, Error> {

@@ -20,8 +20,8 @@ use x509_cert::der::Decode;
 
 use super::chain::{self, Trust};
 use super::parameters::{Parameters, unusable};
-use crate::convert::text::read_pem;
-use crate::ops::error::Error;
+use crate::error::Error;
+use gaggle_base::convert::text::read_pem;
 
 /// The values of `sslmode`, in the order of their strictness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -16,11 +16,11 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::exposure;
-use crate::client::v2::Client;
-use crate::client::{Alarm, LocalStatus};
-use crate::id::{ProcessId, UserId};
-use crate::topology::{ProcessSpec, Topology};
-use crate::web::server::listener::{Port, bind, bind_problem, limited};
+use crate::server::listener::{Port, bind, bind_problem, limited};
+use gaggle_base::id::{ProcessId, UserId};
+use gaggle_base::topology::{ProcessSpec, Topology};
+use gaggle_client::v2::Client;
+use gaggle_client::{Alarm, LocalStatus};
 
 /// How long the thumbprint is cached, so that anonymous requests cause few reads.
 pub(super) const THUMBPRINT_TTL: Duration = Duration::from_secs(1);
@@ -60,7 +60,7 @@ pub(super) async fn serve(routes: Router, addr: SocketAddr, topology: Topology, 
             limited(server, &topology.web).serve(routes.clone().into_make_service()).await
         };
         if let Err(error) = served.await {
-            let Alarm { code, problem, next_step } = bind_problem(addr, &error);
+            let Alarm { code, problem, next_step, .. } = bind_problem(addr, &error);
             let problem = format!("the gateway {me} cannot answer ACME challenges, because {problem}");
             LocalStatus::get().set_alarms("acme_port", vec![Alarm::new(&code, problem, next_step)]);
         }

@@ -1,10 +1,10 @@
 //! Which keys a removed host knows. Every store holds them, and a host may be removed because it was stolen.
 
-use crate::client::ClientError;
-use crate::client::hosts::Removal;
-use crate::client::v2::Client;
-use crate::client::v2::acme::{Account, Certificate};
-use crate::id::UserId;
+use gaggle_base::id::UserId;
+use gaggle_client::ClientError;
+use gaggle_client::hosts::Removal;
+use gaggle_client::v2::Client;
+use gaggle_client::v2::acme::{Account, Certificate};
 
 /// The account, and whether it is older than the removal of a host. Gateways must not answer challenges for such an account.
 pub(super) async fn account(client: &Client, key: UserId) -> Result<Option<(Account, bool)>, ClientError> {

@@ -10,19 +10,19 @@ use super::challenge::THUMBPRINT_TTL;
 use super::order::{Authority, Failure, Issued};
 use super::schedule::{self, ATTEMPT_MAX, FailureKind};
 use super::{exposure, renewal_info};
-use crate::client::ClientError;
-use crate::client::v2::acme::{Attempt, Certificate, Issuer};
-use crate::client::v2::{Client, key_of};
-use crate::id::{ProcessId, UserId};
-use crate::topology::Acme;
-use crate::web::server::tls::{KeyedChain, Validity, unix_now};
+use crate::server::tls::{KeyedChain, Validity, unix_now};
+use gaggle_base::id::{ProcessId, UserId};
+use gaggle_base::topology::Acme;
+use gaggle_client::ClientError;
+use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
+use gaggle_client::v2::{Client, key_of};
 
 /// How often storing a new certificate is tried, and the pause in between. Another order would use up the CA's quota.
 const STORE_TRIES: u32 = 60;
 const STORE_PAUSE: Duration = Duration::from_secs(5);
 
 /// Obtains certificates for one name.
-pub(crate) struct Issuance {
+pub struct Issuance {
     pub(super) client: Client,
     pub(super) settings: Acme,
     /// The folder that `settings.ca` is relative to.
@@ -38,7 +38,7 @@ pub(super) fn account_key(settings: &Acme) -> UserId {
 
 impl Issuance {
     /// `client` acts as the operators.
-    pub(crate) fn new(client: Client, settings: Acme, base: PathBuf, name: &str) -> Self {
+    pub fn new(client: Client, settings: Acme, base: PathBuf, name: &str) -> Self {
         Self { client, settings, base, name: name.to_ascii_lowercase() }
     }
 
@@ -48,7 +48,7 @@ impl Issuance {
     }
 
     /// Makes an [attempt](Self::attempt) in the name of a gateway, whatever the schedule says.
-    pub(crate) async fn renew_now(&self, gateway: ProcessId) -> Result<Result<u64, String>, ClientError> {
+    pub async fn renew_now(&self, gateway: ProcessId) -> Result<Result<u64, String>, ClientError> {
         // The backoff starts again, so that an operator's tries never postpone the next automatic one for long.
         let begun = schedule::begin(unix_now(), gateway, None);
         self.client.put_record(self.key(), &begun).await?;

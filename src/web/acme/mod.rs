@@ -29,12 +29,12 @@ use std::sync::Arc;
 
 use axum::Router;
 
-use crate::id::ProcessId;
-use crate::jobs::Turns;
-use crate::topology::{Acme, Web};
-use crate::web::server::state::Gateway;
-use crate::web::server::tls::{CurrentCertificate, unix_now};
-pub(crate) use issuance::Issuance;
+use crate::server::state::Gateway;
+use crate::server::tls::{CurrentCertificate, unix_now};
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::{Acme, Web};
+use gaggle_engine::jobs::Turns;
+pub use issuance::Issuance;
 use renewal::Renewal;
 use renewal_info::RenewalInfo;
 use schedule::Schedule;

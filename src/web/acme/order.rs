@@ -22,12 +22,12 @@ use tokio::sync::watch;
 use url::Url;
 
 use super::schedule::FailureKind;
-use crate::client::v2::acme;
-use crate::convert::text::read_pem;
-use crate::files::http_client::with_causes;
-use crate::topology::Acme;
-use crate::web::outbound::Outbound;
-use crate::web::server::tls::unix_now;
+use crate::outbound::Outbound;
+use crate::server::tls::unix_now;
+use gaggle_base::convert::text::read_pem;
+use gaggle_base::topology::Acme;
+use gaggle_client::v2::acme;
+use gaggle_node::files::http_client::with_causes;
 
 /// How long one request may take.
 const REQUEST_MAX: Duration = Duration::from_secs(20);

@@ -11,10 +11,10 @@ use super::issuance::{Issuance, account_key};
 use super::order::Authority;
 use super::renewal_info::RenewalInfo;
 use super::schedule::{self, Schedule};
-use crate::client::v2::acme::{Attempt, Certificate, Issuer};
-use crate::client::{Alarm, ClientError, LocalStatus};
-use crate::id::UserId;
-use crate::web::server::tls::{CurrentCertificate, KeyedChain, Validity, shown_time, unix_now};
+use crate::server::tls::{CurrentCertificate, KeyedChain, Validity, shown_time, unix_now};
+use gaggle_base::id::UserId;
+use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
+use gaggle_client::{Alarm, ClientError, LocalStatus};
 
 /// The seconds between reads of the records: while a certificate is due, and at most.
 const PAUSE: u64 = 1;

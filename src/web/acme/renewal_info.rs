@@ -7,7 +7,7 @@ use x509_cert::Certificate;
 use x509_cert::der::Decode;
 use x509_cert::ext::pkix::AuthorityKeyIdentifier;
 
-use crate::web::outbound::Outbound;
+use crate::outbound::Outbound;
 
 /// The seconds until the CA is asked again: by default, and the bounds of what it may ask for.
 const PAUSE: u64 = 6 * 3_600;

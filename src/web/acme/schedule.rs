@@ -2,13 +2,13 @@
 //!
 //! All gateways compute the same due time from the replicated records, and take turns after it. The one whose turn comes
 //! writes an [`Attempt`], which holds the others back. So a dead gateway delays a renewal by one turn, and the backoff
-//! holds for the whole cluster and across restarts. Turns and backoff are those of every [job](crate::jobs), but the
+//! holds for the whole cluster and across restarts. Turns and backoff are those of every [job](gaggle_engine::jobs), but the
 //! state is in the version 5 record, which gateways of that version read too.
 
-use crate::client::v2::acme::Attempt;
-use crate::id::ProcessId;
-use crate::jobs::{Backoff, Turns};
-use crate::web::server::tls::Validity;
+use crate::server::tls::Validity;
+use gaggle_base::id::ProcessId;
+use gaggle_client::v2::acme::Attempt;
+use gaggle_engine::jobs::{Backoff, Turns};
 
 /// How long one attempt may take.
 pub(super) const ATTEMPT_MAX: u64 = 90;

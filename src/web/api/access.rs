@@ -7,19 +7,19 @@ use axum::routing::{delete, get, post};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::v2::access::Security;
-use crate::client::v2::{Collection, Operation, Value};
-use crate::client::{AckLevel, password_spellings};
-use crate::convert::to_usize;
-use crate::id::UserId;
-use crate::web::entities::dates::time;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Params, required};
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::Caller;
-use crate::web::server::passwords::check_length;
-use crate::web::server::state::Routes;
-use crate::web::token::Token;
+use crate::entities::dates::time;
+use crate::error::{ApiError, ApiResult};
+use crate::params::{Params, required};
+use crate::response::{empty_object, json};
+use crate::server::caller::Caller;
+use crate::server::passwords::check_length;
+use crate::server::state::Routes;
+use crate::token::Token;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::access::Security;
+use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::{AckLevel, password_spellings};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

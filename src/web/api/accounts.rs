@@ -6,19 +6,19 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::v2::{Collection, Query, Related, Timeline};
-use crate::id::Hashtag;
-use crate::web::api::common::paging::{PageParams, PageSize};
-use crate::web::api::common::posts::{is_reply, passes_media_filter, timeline_response};
-use crate::web::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
-use crate::web::entities::account::account;
-use crate::web::entities::tag;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{PageParams, PageSize};
+use crate::api::common::posts::{is_reply, passes_media_filter, timeline_response};
+use crate::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
+use crate::entities::account::account;
+use crate::entities::tag;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::json;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::id::Hashtag;
+use gaggle_client::v2::{Collection, Query, Related, Timeline};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

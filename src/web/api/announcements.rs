@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use axum::extract::Path;
 use axum::routing::{get, post, put};
 
-use crate::client::text::graphemes;
-use crate::client::v2::admin_model::{AdminQuery, Announcement, SiteInfo, Text};
-use crate::client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
-use crate::limits;
-use crate::web::api::common::writes::toggle;
-use crate::web::entities::site;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::response::{empty_list, empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::writes::toggle;
+use crate::entities::site;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::response::{empty_list, empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::limits;
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::{AdminQuery, Announcement, SiteInfo, Text};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.
 const EMOJI_BYTES_MAX: usize = 40;

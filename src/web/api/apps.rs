@@ -6,19 +6,19 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::token_key;
-use crate::client::v2::{Collection, Operation, Value};
-use crate::id::{PostText, UserId};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::apps::{App, find_app};
-use crate::web::oauth::redirects;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::scopes::Scopes;
-use crate::web::server::app_tokens::AppToken;
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::state::Routes;
-use crate::web::token::{Token, secret};
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::apps::{App, find_app};
+use crate::oauth::redirects;
+use crate::params::Params;
+use crate::response::json;
+use crate::scopes::Scopes;
+use crate::server::app_tokens::AppToken;
+use crate::server::caller::{Caller, Visitor};
+use crate::server::state::Routes;
+use crate::token::{Token, secret};
+use gaggle_base::id::{PostText, UserId};
+use gaggle_client::token_key;
+use gaggle_client::v2::{Collection, Operation, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/apps", post(register)).route("/api/v1/apps/verify_credentials", get(verify))

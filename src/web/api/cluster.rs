@@ -3,11 +3,11 @@
 use axum::routing::get;
 use serde_json::{Value, json};
 
-use crate::client::{HostStatus, ProcessStatus};
-use crate::web::error::ApiResult;
-use crate::web::response::json;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::error::ApiResult;
+use crate::response::json;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_client::{HostStatus, ProcessStatus};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/gaggle/status", get(status))

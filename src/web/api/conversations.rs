@@ -4,18 +4,18 @@ use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{delete, get, post};
 
-use crate::client::v2::{Conversation, Operation};
-use crate::convert::to_usize;
-use crate::time::Hlc;
-use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
-use crate::web::api::common::writes::toggle;
-use crate::web::entities::conversation::conversation;
-use crate::web::entities::status::names;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::api::common::writes::toggle;
+use crate::entities::conversation::conversation;
+use crate::entities::status::names;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::convert::to_usize;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Conversation, Operation};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

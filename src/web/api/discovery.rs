@@ -7,14 +7,14 @@ use maud::Render;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::web::api::common::users::local_name;
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::scopes;
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::state::Routes;
+use crate::api::common::users::local_name;
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::json;
+use crate::scopes;
+use crate::server::caller::{Caller, Visitor};
+use crate::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

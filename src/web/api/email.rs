@@ -3,16 +3,16 @@
 use axum::routing::{post, put};
 use serde::Deserialize;
 
-use crate::client::v2::access::EmailAddress;
-use crate::client::v2::{Collection, Operation, Value};
-use crate::client::{AckLevel, ErrorCode, token_key};
-use crate::web::api::access::{Passwords, check_current, session_token};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::mail;
-use crate::web::params::Params;
-use crate::web::response::empty_object;
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Routes;
+use crate::api::access::{Passwords, check_current, session_token};
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::mail;
+use crate::params::Params;
+use crate::response::empty_object;
+use crate::server::caller::Caller;
+use crate::server::state::Routes;
+use gaggle_client::v2::access::EmailAddress;
+use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::{AckLevel, ErrorCode, token_key};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/gaggle/email", put(set).delete(remove)).route("/api/gaggle/email/confirm", post(confirm))

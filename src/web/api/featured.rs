@@ -9,21 +9,21 @@ use axum::routing::{delete, get};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::PageOf;
-use crate::client::v2::personal::PersonalQuery;
-use crate::client::v2::{Collection, PostView, RecordKey, Related, Timeline, Value};
-use crate::id::Hashtag;
-use crate::limits;
-use crate::web::api::common::paging::{PageParams, PageSize, with_links};
-use crate::web::api::common::users::{self, accounts_response, related};
-use crate::web::entities::account::handle;
-use crate::web::entities::dates::day;
-use crate::web::entities::tag;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::{empty_list, empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{PageParams, PageSize, with_links};
+use crate::api::common::users::{self, accounts_response, related};
+use crate::entities::account::handle;
+use crate::entities::dates::day;
+use crate::entities::tag;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::{empty_list, empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::id::Hashtag;
+use gaggle_base::limits;
+use gaggle_client::PageOf;
+use gaggle_client::v2::personal::PersonalQuery;
+use gaggle_client::v2::{Collection, PostView, RecordKey, Related, Timeline, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -5,19 +5,19 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key, new_id};
-use crate::client::v2::{Collection, Value};
-use crate::limits;
-use crate::web::api::common::expiry::after_seconds;
-use crate::web::api::common::posts;
-use crate::web::entities::dates::expiry;
-use crate::web::entities::filter::filter;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::{Params, Records, Verbatim, is_true};
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::expiry::after_seconds;
+use crate::api::common::posts;
+use crate::entities::dates::expiry;
+use crate::entities::filter::filter;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::{Params, Records, Verbatim, is_true};
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::limits;
+use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key, new_id};
+use gaggle_client::v2::{Collection, Value};
 
 pub(super) fn routes() -> Routes {
     let rule =

@@ -4,14 +4,14 @@ use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{get, post};
 
-use crate::client::v2::{FollowState, Operation, Related};
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::users::{related_response, relationship_response, relationship_with, user_ref};
-use crate::web::api::common::writes::toggle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::api::common::paging::PageParams;
+use crate::api::common::users::{related_response, relationship_response, relationship_with, user_ref};
+use crate::api::common::writes::toggle;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_client::v2::{FollowState, Operation, Related};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

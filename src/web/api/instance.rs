@@ -4,19 +4,20 @@ use axum::extract::Path;
 use axum::routing::get;
 use serde_json::{Value, json};
 
-use crate::client::v2::admin_model::SiteInfo;
-use crate::client::v2::{Query, QueryResponse, operator_id};
-use crate::topology::{Readers, Registration};
-use crate::web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
-use crate::web::entities::attachment::original_url;
-use crate::web::entities::{emoji, site};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::login::registration_notice;
-use crate::web::oauth::sign_ups::is_approval_required;
-use crate::web::response::json;
-use crate::web::server::caller::Visitor;
-use crate::web::server::state::Routes;
-use crate::{limits, media};
+use crate::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
+use crate::entities::attachment::original_url;
+use crate::entities::{emoji, site};
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::login::registration_notice;
+use crate::oauth::sign_ups::is_approval_required;
+use crate::response::json;
+use crate::server::caller::Visitor;
+use crate::server::state::Routes;
+use gaggle_base::limits;
+use gaggle_base::topology::{Readers, Registration};
+use gaggle_client::v2::admin_model::SiteInfo;
+use gaggle_client::v2::{Query, QueryResponse, operator_id};
+use gaggle_media as media;
 
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
@@ -62,7 +63,7 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
             "max_note_length": limits::ABOUT_CHARS_MAX,
             "max_avatar_description_length": limits::DESCRIPTION_CHARS_MAX,
             "max_header_description_length": limits::DESCRIPTION_CHARS_MAX,
-            "max_featured_tags": crate::limits::FEATURED_TAGS_MAX,
+            "max_featured_tags": gaggle_base::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
             "profile_field_name_limit": FIELD_CHARS_MAX,
@@ -132,7 +133,7 @@ fn description(info: &SiteInfo) -> &str {
 /// The number of users, and of posts.
 async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
     let take = |response| {
-        if let QueryResponse::Totals { accounts, posts } = response { Some((accounts, posts)) } else { None }
+        if let QueryResponse::Totals { accounts, posts, .. } = response { Some((accounts, posts)) } else { None }
     };
     Ok(visitor.gateway.client().query(Query::Totals, take).await?)
 }

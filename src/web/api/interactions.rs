@@ -5,21 +5,21 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::ErrorCode;
-use crate::client::v2::{
+use crate::api::common::commands::{perform, post_ref, read_scope, returned_post};
+use crate::api::common::paging::{Page, PageParams};
+use crate::api::common::posts::{at, find, scan, status_response};
+use crate::api::common::users::related_response;
+use crate::api::common::writes::toggle;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::time::Hlc;
+use gaggle_client::ErrorCode;
+use gaggle_client::v2::{
     Action, Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
     if_upgraded,
 };
-use crate::time::Hlc;
-use crate::web::api::common::commands::{perform, post_ref, read_scope, returned_post};
-use crate::web::api::common::paging::{Page, PageParams};
-use crate::web::api::common::posts::{at, find, scan, status_response};
-use crate::web::api::common::users::related_response;
-use crate::web::api::common::writes::toggle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));

@@ -7,26 +7,27 @@ use axum::routing::{delete, get, post, put};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::v2::access::{InviteTerms, Mail, SignUp};
-use crate::client::v2::admin_model::{AccountView, AdminQuery};
-use crate::client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
-use crate::convert::plain;
-use crate::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
-use crate::time::Hlc;
-use crate::topology::Registration;
-use crate::web::api::access::session_token;
-use crate::web::api::common::users;
-use crate::web::entities::account::handle;
-use crate::web::entities::admin;
-use crate::web::entities::dates::time;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::{mail, sign_ups};
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::Caller;
-use crate::web::server::staff::{Admin, Event, Moderator, Staff};
-use crate::web::server::state::Routes;
-use crate::web::token::typed_code;
+use crate::api::access::session_token;
+use crate::api::common::users;
+use crate::entities::account::handle;
+use crate::entities::admin;
+use crate::entities::dates::time;
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::{mail, sign_ups};
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::Caller;
+use crate::server::staff::{Admin, Event, Moderator, Staff};
+use crate::server::state::Routes;
+use crate::token::typed_code;
+use gaggle_base::build;
+use gaggle_base::convert::plain;
+use gaggle_base::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::Registration;
+use gaggle_client::v2::access::{InviteTerms, Mail, SignUp};
+use gaggle_client::v2::admin_model::{AccountView, AdminQuery};
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
 
 const NOTE_CHARS_MAX: usize = 100;
 const RESET_LINK_LIFETIME: Duration = Duration::from_hours(7 * 24);
@@ -134,7 +135,8 @@ async fn set_approval(Admin(staff): Admin, Params(ApprovalParams { required }): 
 /// The `Admin::Account` entity of a sign-up that awaits approval.
 async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
     let SignUp { name, reason, email, .. } = &sign_up.value;
-    let profile = Profile { user: sign_up.key, name: name.to_string(), since: sign_up.written, ..Profile::default() };
+    let profile =
+        build!(Profile { user: sign_up.key, name: name.to_string(), since: sign_up.written, ..Profile::default() });
     let mut entity = admin::account(&profile, false, &caller.base, &*caller.gateway.site().await);
     entity["approved"] = false.into();
     entity["email"] = email.clone().unwrap_or_default().into();

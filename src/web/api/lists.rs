@@ -8,20 +8,20 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::v2::personal::{ListSettings, PersonalQuery, RepliesPolicy, key};
-use crate::client::v2::{Collection, Profile, Timeline, Value};
-use crate::convert::to_usize;
-use crate::id::UserId;
-use crate::limits;
-use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
-use crate::web::api::common::posts::timeline_response;
-use crate::web::api::common::users::{self, accounts_response, user_ref};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::{Params, Verbatim};
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::api::common::posts::timeline_response;
+use crate::api::common::users::{self, accounts_response, user_ref};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::{Params, Verbatim};
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_client::v2::personal::{ListSettings, PersonalQuery, RepliesPolicy, key};
+use gaggle_client::v2::{Collection, Profile, Timeline, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -4,16 +4,16 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::client::v2::{Action, Collection, QueryResponse};
-use crate::time::Hlc;
-use crate::web::api::common::inbox::{self, stored_timestamp};
-use crate::web::entities::dates::time;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::api::common::inbox::{self, stored_timestamp};
+use crate::entities::dates::time;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::json;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Action, Collection, QueryResponse};
 
 /// Each marker's name, and the setting that stores it.
 const MARKERS: [(&str, Collection); 2] =

@@ -8,16 +8,17 @@ use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use futures_util::future::OptionFuture;
 
-use crate::client::v2::{Attachment, MediaFiles, Processing};
-use crate::media::Purpose;
-use crate::web::api::common::attachments::Details;
-use crate::web::entities::attachment::attachment;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::media::form::{self, Received};
-use crate::web::media::uploads::{self, Clean};
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::attachments::Details;
+use crate::entities::attachment::attachment;
+use crate::error::{ApiError, ApiResult};
+use crate::media::form::{self, Received};
+use crate::media::uploads::{self, Clean};
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_client::v2::{Attachment, MediaFiles, Processing};
+use gaggle_media::Purpose;
 
 /// How long version 2 waits for a video before it responds, so that most bad files get their error at once.
 const QUICK: Duration = Duration::from_secs(5);
@@ -53,7 +54,7 @@ impl NewUpload {
         let names = [("file", Purpose::Attachment), ("thumbnail", Purpose::Thumbnail)];
         let (details, [file, thumbnail]) = form::read::<Details, 2>(caller, request, names).await?;
         let file = file.ok_or_else(|| ApiError::invalid("file is missing. Send it as multipart/form-data"))?;
-        let mut draft = Attachment::new(MediaFiles { id: uploads::new_id()?, original: None, preview: None });
+        let mut draft = Attachment::new(MediaFiles::from_parts(uploads::new_id()?, None, None));
         details.apply(&mut draft)?;
         if file.is_picture() && thumbnail.is_some() {
             return Err(no_thumbnail());
@@ -79,7 +80,7 @@ fn no_thumbnail() -> ApiError {
 }
 
 fn with_details(upload: Attachment, from: Attachment) -> Attachment {
-    Attachment { description: from.description, focus: from.focus, ..upload }
+    build!(Attachment { description: from.description, focus: from.focus, ..upload })
 }
 
 async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Clean) -> ApiResult<()> {
@@ -134,7 +135,7 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
         };
         let outcome = stored.unwrap_or_else(|error| {
             let failure = Some(error.message().chars().take(300).collect());
-            Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft }
+            build!(Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft })
         });
         record_state(&owner, &outcome).await;
         tokio::time::sleep(RECHECK).await;
@@ -145,7 +146,7 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
 
 fn with_lease(caller: &Caller, draft: &Attachment) -> Attachment {
     let processing = Processing { deadline: caller.client.time_in(LEASE).0, failure: None };
-    Attachment { processing: Some(processing), ..draft.clone() }
+    build!(Attachment { processing: Some(processing), ..draft.clone() })
 }
 
 /// Replaces the record of an upload that is still being processed. It keeps details that have changed meanwhile.

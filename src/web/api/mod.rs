@@ -2,8 +2,8 @@
 //!
 //! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module and add a row
 //! to [`table`]; a new resource also needs its lines in this file.
-//! A handler takes a [`User`](crate::web::server::caller::User) or a
-//! [`Caller`](crate::web::server::caller::Caller) and queries the cluster through that caller's client.
+//! A handler takes a [`User`](crate::server::caller::User) or a
+//! [`Caller`](crate::server::caller::Caller) and queries the cluster through that caller's client.
 
 mod access;
 mod accounts;
@@ -49,11 +49,11 @@ mod totp;
 mod trends;
 mod unsupported;
 
-use crate::web::server::state::Routes;
+use crate::server::state::Routes;
 
 /// The routes of the API, and those of uploaded files.
 pub(crate) fn routes() -> Routes {
-    resources().route_layer(axum::middleware::from_fn(table::apply)).merge(crate::web::media::routes())
+    resources().route_layer(axum::middleware::from_fn(table::apply)).merge(crate::media::routes())
 }
 
 /// The handlers of all resources.
@@ -86,7 +86,7 @@ fn resources() -> Routes {
         .merge(preferences::routes())
         .merge(push::routes())
         .merge(quotes::routes())
-        .merge(crate::web::ui::previews::api_routes())
+        .merge(crate::ui::previews::api_routes())
         .merge(relationships::routes())
         .merge(reports::routes())
         .merge(scheduled::routes())

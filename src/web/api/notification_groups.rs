@@ -8,22 +8,22 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::v2::Notification;
-use crate::convert::to_usize;
-use crate::web::api::common::inbox::{self, Filter};
-use crate::web::api::common::paging::{Page, PageParams, PageSize, with_links};
-use crate::web::entities::account::named;
-use crate::web::entities::dates::time;
-use crate::web::entities::notification::{
+use crate::api::common::inbox::{self, Filter};
+use crate::api::common::paging::{Page, PageParams, PageSize, with_links};
+use crate::entities::account::named;
+use crate::entities::dates::time;
+use crate::entities::notification::{
     group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key,
 };
-use crate::web::entities::status::original;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::entities::status::original;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::convert::to_usize;
+use gaggle_client::v2::Notification;
 
 /// The most accounts listed with a group.
 const SAMPLE: usize = 8;
@@ -42,7 +42,7 @@ struct Grouping {
     /// The types to group. Empty means all.
     #[serde(default)]
     grouped_types: Vec<String>,
-    #[serde(default, deserialize_with = "crate::web::params::if_known")]
+    #[serde(default, deserialize_with = "crate::params::if_known")]
     expand_accounts: Option<Expansion>,
 }
 

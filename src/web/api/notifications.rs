@@ -5,18 +5,18 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde_json::{Value, json};
 
-use crate::client::ReadOnes;
-use crate::client::v2::Collection;
-use crate::web::api::common::inbox::{self, Filter};
-use crate::web::api::common::paging::{PageParams, with_links};
-use crate::web::api::common::writes::set_text;
-use crate::web::entities::notification::{names, notification, ungrouped_key};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::api::common::inbox::{self, Filter};
+use crate::api::common::paging::{PageParams, with_links};
+use crate::api::common::writes::set_text;
+use crate::entities::notification::{names, notification, ungrouped_key};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_client::ReadOnes;
+use gaggle_client::v2::Collection;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

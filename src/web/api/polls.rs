@@ -4,16 +4,17 @@ use axum::extract::Path;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::{Action, Poll, PostView};
-use crate::web::api::common::commands::{perform, post_ref, read_scope, returned_post};
-use crate::web::api::common::posts::find;
-use crate::web::entities::account::named;
-use crate::web::entities::{dates, poll};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Number, Params};
-use crate::web::response::json;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::commands::{perform, post_ref, read_scope, returned_post};
+use crate::api::common::posts::find;
+use crate::entities::account::named;
+use crate::entities::{dates, poll};
+use crate::error::{ApiError, ApiResult};
+use crate::params::{Number, Params};
+use crate::response::json;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_client::v2::{Action, Poll, PostView};
 
 /// Clients recognise this error by Mastodon's wording.
 const ALREADY_VOTED: &str = "You have already voted on this poll";
@@ -43,7 +44,7 @@ impl PollParams {
     pub(super) fn for_new(&self) -> ApiResult<Option<Box<Poll>>> {
         let Some(poll) = self.requested() else { return Ok(None) };
         let seconds = self.seconds().ok_or_else(missing_duration)?;
-        Ok(Some(Box::new(Poll { seconds, ..poll })))
+        Ok(Some(Box::new(build!(Poll { seconds, ..poll }))))
     }
 
     /// What an edit does to the poll of a post; `None` keeps it. As in Mastodon, an edit without options removes it, and
@@ -66,7 +67,7 @@ impl PollParams {
     fn requested(&self) -> Option<Poll> {
         let Fields { options, multiple, hide_totals, .. } = &self.poll;
         let (multiple, hide_totals) = (multiple.unwrap_or(false), hide_totals.unwrap_or(false));
-        Some(Poll { multiple, hide_totals, ..Poll::new(options, 0) }).filter(|poll| !poll.options.is_empty())
+        Some(build!(Poll { multiple, hide_totals, ..Poll::new(options, 0) })).filter(|poll| !poll.options.is_empty())
     }
 
     fn seconds(&self) -> Option<u32> {

@@ -4,12 +4,12 @@ use axum::http::{HeaderMap, header};
 use axum::routing::get;
 use serde_json::json;
 
-use crate::id::Language;
-use crate::web::entities::account::{Preferences, default_visibility};
-use crate::web::error::ApiResult;
-use crate::web::response::json;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::entities::account::{Preferences, default_visibility};
+use crate::error::ApiResult;
+use crate::response::json;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_base::id::Language;
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/preferences", get(read))

@@ -2,13 +2,13 @@
 
 use serde::Deserialize;
 
-use crate::client::text::graphemes;
-use crate::client::v2::{Collection, Operation, ProfileExtras, Value};
-use crate::convert;
-use crate::limits::{self, DESCRIPTION_CHARS_MAX};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Verbatim;
-use crate::web::server::caller::Caller;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Verbatim;
+use crate::server::caller::Caller;
+use gaggle_base::convert;
+use gaggle_base::limits::{self, DESCRIPTION_CHARS_MAX};
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::{Collection, Operation, ProfileExtras, Value};
 
 const DOMAINS_MAX: usize = 100;
 

@@ -8,17 +8,17 @@ use serde::Deserialize;
 use serde_json::{Map, json};
 use url::Url;
 
-use crate::client::ErrorCode;
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value};
-use crate::id::UserId;
-use crate::jobs::{PushPolicy, PushSubscription};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::push::{Keys, is_valid_subscriber};
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
-use crate::web::token::Token;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::push::{Keys, is_valid_subscriber};
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use crate::token::Token;
+use gaggle_base::id::UserId;
+use gaggle_client::ErrorCode;
+use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value};
+use gaggle_engine::jobs::{PushPolicy, PushSubscription};
 
 /// The types of notification that a subscription can ask for.
 const ALERTS: [&str; 12] = [

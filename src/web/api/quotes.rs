@@ -5,17 +5,17 @@ use axum::http::Uri;
 use axum::routing::{get, post, put};
 use serde::Deserialize;
 
-use crate::client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
-use crate::web::api::common::commands::post_ref;
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::posts::{at, find, status_response, timeline_response};
-use crate::web::api::common::writes::toggle;
-use crate::web::entities::account::Preferences;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Params, variant};
-use crate::web::response::empty_list;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::commands::post_ref;
+use crate::api::common::paging::PageParams;
+use crate::api::common::posts::{at, find, status_response, timeline_response};
+use crate::api::common::writes::toggle;
+use crate::entities::account::Preferences;
+use crate::error::{ApiError, ApiResult};
+use crate::params::{Params, variant};
+use crate::response::empty_list;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

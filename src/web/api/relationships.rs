@@ -6,20 +6,20 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
-use crate::client::v2::{Action, Collection, FollowState, Operation, RecordKey, Related, Value};
-use crate::id::Language;
-use crate::web::api::common::expiry::after_seconds;
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::users::{
+use crate::api::common::expiry::after_seconds;
+use crate::api::common::paging::PageParams;
+use crate::api::common::users::{
     account_options, related_response, relationship_response, relationship_with, user_ref, user_refs,
 };
-use crate::web::entities::relationship::relationship;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Params, Verbatim};
-use crate::web::response::json;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::entities::relationship::relationship;
+use crate::error::{ApiError, ApiResult};
+use crate::params::{Params, Verbatim};
+use crate::response::json;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_base::id::Language;
+use gaggle_client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
+use gaggle_client::v2::{Action, Collection, FollowState, Operation, RecordKey, Related, Value};
 
 pub(super) fn routes() -> Routes {
     let set = |collection: Collection, value: Value| {

@@ -4,19 +4,19 @@ use axum::http::HeaderMap;
 use axum::routing::post;
 use serde::Deserialize;
 
-use crate::client::text::graphemes;
-use crate::client::v2::admin_model::{Category, Classification, Report, SiteInfo};
-use crate::client::v2::{Collection, Operation, RecordKey, Value, key_of};
-use crate::web::api::common::{posts, users};
-use crate::web::entities::account::account;
-use crate::web::entities::admin::own_report;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
-use crate::web::token::secret;
-use crate::{convert, limits};
+use crate::api::common::{posts, users};
+use crate::entities::account::account;
+use crate::entities::admin::own_report;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::json;
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use crate::token::secret;
+use gaggle_base::{convert, limits};
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/reports", post(create))

@@ -6,23 +6,23 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::PageOf;
-use crate::client::v2::{
+use crate::api::common::paging::{PageParams, PageSize, with_links};
+use crate::entities::account::default_visibility;
+use crate::entities::attachment::attachment;
+use crate::entities::dates::wall_time;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::PageOf;
+use gaggle_client::v2::{
     Attachment, Collection, Operation, PostView, Query, QueryResponse, RecordKey, Timeline, Value, key_of,
 };
-use crate::id::{RequestId, UserId};
-use crate::jobs::ScheduledPost;
-use crate::time::{Hlc, Wall};
-use crate::web::api::common::paging::{PageParams, PageSize, with_links};
-use crate::web::entities::account::default_visibility;
-use crate::web::entities::attachment::attachment;
-use crate::web::entities::dates::wall_time;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use gaggle_engine::jobs::ScheduledPost;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -4,23 +4,23 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline, if_upgraded};
-use crate::client::{Part, parts};
-use crate::convert::to_usize;
-use crate::id::Hashtag;
-use crate::limits;
-use crate::web::api::common::paging::{PageParams, PageSize};
-use crate::web::api::common::posts;
-use crate::web::api::common::users::{accounts_response, local_name};
-use crate::web::entities::account::{Preferences, account};
-use crate::web::entities::status::{names, statuses};
-use crate::web::entities::tag::{self, tag};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::{Number, Params};
-use crate::web::response::json;
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{PageParams, PageSize};
+use crate::api::common::posts;
+use crate::api::common::users::{accounts_response, local_name};
+use crate::entities::account::{Preferences, account};
+use crate::entities::status::{names, statuses};
+use crate::entities::tag::{self, tag};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::{Number, Params};
+use crate::response::json;
+use crate::server::caller::Caller;
+use crate::server::state::Routes;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::Hashtag;
+use gaggle_base::limits;
+use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline, if_upgraded};
+use gaggle_client::{Part, parts};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -83,7 +83,7 @@ async fn search(
         users.retain(|_| is_wanted("accounts") && window.skip == 0);
         users = keep_followed(&caller, query.following, users).await?;
     } else if !is_resolving_url {
-        if is_wanted("accounts") && !text.starts_with(crate::id::spelling::SIGNS) {
+        if is_wanted("accounts") && !text.starts_with(gaggle_base::id::spelling::SIGNS) {
             users = find_users(&caller, &query, window).await?;
         }
         if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
@@ -109,7 +109,7 @@ async fn search_accounts(
 
 #[derive(Deserialize)]
 struct DirectoryParams {
-    #[serde(default, deserialize_with = "crate::web::params::if_known")]
+    #[serde(default, deserialize_with = "crate::params::if_known")]
     order: Option<DirectoryOrder>,
 }
 
@@ -118,7 +118,7 @@ async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offs
     let (DirectoryParams { order }, offset, page) = params;
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
     let (offset, limit) = (u32::try_from(window.skip).unwrap_or(u32::MAX), page.limit(PageSize::ACCOUNTS));
-    let query = Query::Directory { order: order.unwrap_or_default(), offset, limit };
+    let query = Query::new_directory(order.unwrap_or_default(), offset, limit);
     let found = match if_upgraded(caller.client.profiles(query).await)? {
         Some(found) => found,
         None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,

@@ -6,29 +6,30 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::text::{compose, shorten_local_mentions};
-use crate::client::v2::{
+use crate::api::common::attachments::AttachmentParams;
+use crate::api::common::commands::{perform, perform_as, post_ref, returned_post};
+use crate::api::common::posts::{find, lookup, status_response, statuses_response};
+use crate::api::polls::PollParams;
+use crate::api::quotes::QuoteParams;
+use crate::api::scheduled::{self, ScheduleParams};
+use crate::entities::account::Preferences;
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::media::uploads;
+use crate::params::Params;
+use crate::response::json;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_base::id::{PostText, RequestId};
+use gaggle_base::{convert, limits};
+use gaggle_client::text::{compose, shorten_local_mentions};
+use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, NewPost, Operation, PostRef, PostView, Revision, Timeline, Value,
     Visibility, if_upgraded,
 };
-use crate::client::{PageOf, PostId, Presentation};
-use crate::id::{PostText, RequestId};
-use crate::web::api::common::attachments::AttachmentParams;
-use crate::web::api::common::commands::{perform, perform_as, post_ref, returned_post};
-use crate::web::api::common::posts::{find, lookup, status_response, statuses_response};
-use crate::web::api::polls::PollParams;
-use crate::web::api::quotes::QuoteParams;
-use crate::web::api::scheduled::{self, ScheduleParams};
-use crate::web::entities::account::Preferences;
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::media::uploads;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
-use crate::{convert, limits};
+use gaggle_client::{PageOf, PostId, Presentation};
 
 /// Reading so many statuses by id counts as one request for the rate limit.
 const IDS_PER_REQUEST: usize = 40;
@@ -150,13 +151,13 @@ async fn create(
     let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
     let (text, warning) = params.text(&caller, media.len())?;
-    let post = NewPost {
+    let post = build!(NewPost {
         presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
         visibility: params.visibility,
         poll: poll.for_new()?,
         quote_policy: quote.policy(&preferences),
         ..NewPost::new(text)
-    };
+    });
     let draft = Draft { post, parent, quote: quoted, media };
     if let Some(at) = later {
         perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
@@ -191,7 +192,8 @@ async fn edit(
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
     let poll = poll.for_edit(&shown)?;
-    let revision = Revision { post, change: Change { text: Some(text), presentation, poll, ..Change::default() } };
+    let revision =
+        Revision::from_parts(post, build!(Change { text: Some(text), presentation, poll, ..Change::default() }));
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }

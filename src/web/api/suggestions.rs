@@ -4,16 +4,16 @@ use axum::extract::Path;
 use axum::routing::{delete, get};
 use serde_json::json;
 
-use crate::client::v2::{Collection, Operation, Profile, Query, QueryResponse, Value, if_upgraded};
-use crate::web::api::common::paging::{PageParams, PageSize};
-use crate::web::api::common::users::{self, accounts_response};
-use crate::web::api::common::writes::toggle;
-use crate::web::entities::account::named;
-use crate::web::error::ApiResult;
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{PageParams, PageSize};
+use crate::api::common::users::{self, accounts_response};
+use crate::api::common::writes::toggle;
+use crate::entities::account::named;
+use crate::error::ApiResult;
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_client::v2::{Collection, Operation, Profile, Query, QueryResponse, Value, if_upgraded};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -8,8 +8,8 @@ use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use crate::web::params::rules::{Only, Rule, Rules};
-use crate::web::server::caller::Access::{self, Public, Scope};
+use crate::params::rules::{Only, Rule, Rules};
+use crate::server::caller::Access::{self, Public, Scope};
 
 /// The methods, the path, what a user's token needs, and the rules for parameters.
 struct Route(&'static str, &'static str, Access, &'static [Rule]);
@@ -308,12 +308,12 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::web::scopes::NAMES;
+    use crate::scopes::NAMES;
 
     /// The router lists its paths only in its debug output.
     #[test]
     fn the_table_has_the_paths_of_the_router() {
-        let router = format!("{:?}", crate::web::api::resources());
+        let router = format!("{:?}", crate::api::resources());
         let served: BTreeSet<&str> = router
             .split('"')
             .filter(|text| text.starts_with('/') && text.len() > 1 && !text.contains("axum"))

@@ -4,17 +4,17 @@ use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{get, post};
 
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value, if_upgraded};
-use crate::id::Hashtag;
-use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
-use crate::web::api::common::writes::toggle;
-use crate::web::api::featured;
-use crate::web::entities::tag::{is_same, tag};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::api::common::writes::toggle;
+use crate::api::featured;
+use crate::entities::tag::{is_same, tag};
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::json;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::id::Hashtag;
+use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value, if_upgraded};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

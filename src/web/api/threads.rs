@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::Path;
 use axum::routing::get;
 
-use crate::client::v2::{PostView, Timeline};
-use crate::client::{PageOf, PostId};
-use crate::limits;
-use crate::web::api::common::posts::find;
-use crate::web::entities::status::{names, statuses};
-use crate::web::error::ApiResult;
-use crate::web::response::json;
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Routes;
+use crate::api::common::posts::find;
+use crate::entities::status::{names, statuses};
+use crate::error::ApiResult;
+use crate::response::json;
+use crate::server::caller::Caller;
+use crate::server::state::Routes;
+use gaggle_base::limits;
+use gaggle_client::v2::{PostView, Timeline};
+use gaggle_client::{PageOf, PostId};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/statuses/{id}/context", get(context))

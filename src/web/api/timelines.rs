@@ -7,16 +7,16 @@ use axum::http::Uri;
 use axum::routing::get;
 use serde::Deserialize;
 
-use crate::client::v2::{Collection, Timeline};
-use crate::id::Hashtag;
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::common::posts::{is_reply, is_unlisted, passes_media_filter, timeline_response};
-use crate::web::entities::tag;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::empty_list;
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::paging::PageParams;
+use crate::api::common::posts::{is_reply, is_unlisted, passes_media_filter, timeline_response};
+use crate::entities::tag;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::empty_list;
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
+use gaggle_base::id::Hashtag;
+use gaggle_client::v2::{Collection, Timeline};
 
 /// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.
 const MORE_TAGS_MAX: usize = 4;

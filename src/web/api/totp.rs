@@ -9,16 +9,16 @@ use qrcode::{Color, QrCode};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::v2::access::Totp;
-use crate::client::v2::{Collection, Operation, Value};
-use crate::client::{AckLevel, ErrorCode, random_bytes, read_code};
-use crate::web::api::access::{Passwords, check_current, session_token};
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::{empty_object, json};
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Routes;
+use crate::api::access::{Passwords, check_current, session_token};
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::{empty_object, json};
+use crate::server::caller::Caller;
+use crate::server::state::Routes;
+use gaggle_client::v2::access::Totp;
+use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::{AckLevel, ErrorCode, random_bytes, read_code};
 
 /// The length of a secret that RFC 4226 recommends.
 const SECRET_BYTES: usize = 20;

@@ -7,19 +7,20 @@ use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::v2::{
+use crate::api::common::paging::{PageParams, PageSize};
+use crate::api::common::posts::{is_unlisted, statuses_response, timeline_response};
+use crate::entities::{dates, preview, tag};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::{Number, Params};
+use crate::response::{empty_list, json};
+use crate::server::caller::Caller;
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_client::v2::{
     Activity, LinkPreview, PostView, Query, QueryResponse, Timeline, Trend, TrendKind, first_link, if_upgraded,
 };
-use crate::time::{DAY, Hlc, Wall, micros};
-use crate::web::api::common::paging::{PageParams, PageSize};
-use crate::web::api::common::posts::{is_unlisted, statuses_response, timeline_response};
-use crate::web::entities::{dates, preview, tag};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::{Number, Params};
-use crate::web::response::{empty_list, json};
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Routes;
 
 /// For hashtags and links.
 const NAMES: PageSize = PageSize { default: 10, max: 20 };
@@ -50,7 +51,7 @@ struct Offset {
 
 fn query(kind: TrendKind, (Offset { offset }, page): (Offset, PageParams), size: PageSize) -> Query {
     let offset = u32::try_from(offset.0.unwrap_or(0)).unwrap_or(u32::MAX);
-    Query::Trends { kind, now: dates::now(), offset, limit: page.limit(size) }
+    Query::new_trends(kind, dates::now(), offset, page.limit(size))
 }
 
 async fn trends(caller: &Caller, query: Query) -> ApiResult<Vec<Trend>> {
@@ -78,7 +79,8 @@ async fn tags(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> A
 
 async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
     let card = |trend: &Trend| {
-        let bare = || LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() };
+        let bare =
+            || build!(LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() });
         let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare));
         // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
         (card["image"], card["blurhash"]) = (json!(format!("{}/header.png", caller.base)), json!(""));
@@ -101,7 +103,7 @@ struct Link {
 /// The public posts of the last week whose first link is this trending one.
 async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Params<(Link, PageParams)>) -> ApiResult {
     let now = dates::now();
-    let trending = trends(&caller, Query::Trends { kind: TrendKind::Links, now, offset: 0, limit: LINKS_MAX }).await?;
+    let trending = trends(&caller, Query::new_trends(TrendKind::Links, now, 0, LINKS_MAX)).await?;
     if trending.iter().all(|trend| trend.name != link.url) {
         return Err(ApiError::not_found());
     }

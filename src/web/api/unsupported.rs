@@ -4,11 +4,11 @@
 use axum::extract::Path;
 use axum::routing::{get, post};
 
-use crate::web::api::common::users;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::response::{empty_list, empty_object};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Routes;
+use crate::api::common::users;
+use crate::error::{ApiError, ApiResult};
+use crate::response::{empty_list, empty_object};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Routes;
 
 /// Lists that anyone may read. All paths here are relative to `/api/`.
 const PUBLIC_LISTS: &[&str] = &["v1/instance/domain_blocks", "v1/instance/languages", "v1/instance/peers"];

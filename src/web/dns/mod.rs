@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::client::{Alarm, GatewayStatus, LocalStatus};
-use crate::id::ProcessId;
-use crate::topology::{ProcessSpec, Settings, Topology};
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::{ProcessSpec, Settings, Topology};
+use gaggle_client::{Alarm, GatewayStatus, LocalStatus};
 use responder::Responder;
 use sockets::{Sockets, lock};
 use zone::{Candidate, Readiness, Zone};
@@ -32,7 +32,7 @@ const START_GRACE: Duration = Duration::from_secs(10);
 const BIND_PAUSE: Duration = Duration::from_secs(1);
 
 /// The NS and glue records that delegate the name to the cluster, in zone file syntax. Empty without `[dns]`.
-pub(crate) fn delegation(topology: &Topology, settings: &Settings) -> Vec<String> {
+pub fn delegation(topology: &Topology, settings: &Settings) -> Vec<String> {
     zone_of(topology, settings).map(|zone| zone.delegation()).unwrap_or_default()
 }
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 use hickory_server::proto::op::{Header, Message, MessageType, ResponseCode};
 use hickory_server::proto::serialize::binary::BinDecodable;
 
-use crate::budget::Budget;
-use crate::time::Instant;
-use crate::web::dns::zone::{UDP_BYTES_MAX, Zone};
+use crate::dns::zone::{UDP_BYTES_MAX, Zone};
+use gaggle_base::budget::Budget;
+use gaggle_base::time::Instant;
 
 /// UDP responses per second to one network (an IPv4 /24 or an IPv6 /56). A resolver needs a few per TTL.
 const RESPONSES_PER_SECOND: u64 = 100;
@@ -76,7 +76,7 @@ mod tests {
     use hickory_server::proto::rr::RecordType;
 
     use super::*;
-    use crate::web::dns::testing::{ip, query, zone};
+    use crate::dns::testing::{ip, query, zone};
 
     fn responder(gateways: u8) -> Responder {
         let mut responder = Responder::new(zone());

@@ -15,10 +15,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::client::Places;
-use crate::convert;
-use crate::web::dns::responder::Responder;
-use crate::web::dns::zone::UDP_BYTES_MAX;
+use crate::dns::responder::Responder;
+use crate::dns::zone::UDP_BYTES_MAX;
+use gaggle_base::convert;
+use gaggle_client::Places;
 
 /// The most TCP connections in total, and from one address.
 const CONNECTIONS_MAX: usize = 256;
@@ -63,7 +63,7 @@ impl Sockets {
                 sleep(ERROR_PAUSE).await;
                 continue;
             };
-            let now = crate::time::Instant::default() + start.elapsed();
+            let now = gaggle_base::time::Instant::default() + start.elapsed();
             let response = lock(responder).udp(now, from.ip(), &buffer[..length]);
             if let Some(response) = response {
                 // The client retries if the response is lost.

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use hickory_server::proto::op::{Message, Query};
 use hickory_server::proto::rr::{Name, RecordType};
 
-use crate::web::dns::zone::Zone;
+use crate::dns::zone::Zone;
 
 pub(super) fn ip(text: &str) -> IpAddr {
     text.parse().unwrap()

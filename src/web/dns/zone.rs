@@ -6,7 +6,7 @@ use hickory_server::proto::op::{Edns, Message, Metadata, OpCode, Query, Response
 use hickory_server::proto::rr::rdata::{NS, SOA};
 use hickory_server::proto::rr::{DNSClass, Name, RData, Record, RecordType};
 
-use crate::id::HostId;
+use gaggle_base::id::HostId;
 
 /// The TTL of NS records and their addresses, in seconds. They do not follow readiness: a resolver needs them in its cache
 /// to find a live server when one dies.
@@ -172,7 +172,7 @@ fn address_record(name: &Name, ttl: u32, address: IpAddr) -> Record {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::web::dns::testing::{ip, query, zone};
+    use crate::dns::testing::{ip, query, zone};
 
     /// The code, the answers' data and the types in the authority section.
     fn ask(name: &str, kind: RecordType, gateways: &[&str]) -> (ResponseCode, Vec<String>, Vec<RecordType>) {

@@ -6,18 +6,18 @@ use std::sync::Arc;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::text::Syntax;
-pub(crate) use crate::client::v2::Preferences;
-use crate::client::v2::{MediaFiles, Profile, SitePictures, Visibility};
-use crate::convert;
-use crate::id::UserId;
-use crate::web::entities::approval::Approval;
-use crate::web::entities::attachment::{original_url, preview_url};
-use crate::web::entities::content::Renderer;
-use crate::web::entities::dates::day;
-use crate::web::entities::{emoji, role};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
+use crate::entities::approval::Approval;
+use crate::entities::attachment::{original_url, preview_url};
+use crate::entities::content::Renderer;
+use crate::entities::dates::day;
+use crate::entities::{emoji, role};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use gaggle_base::convert;
+use gaggle_base::id::UserId;
+use gaggle_client::text::Syntax;
+pub(crate) use gaggle_client::v2::Preferences;
+use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 
 /// The most name-value fields in a profile.
 pub(crate) const FIELDS_MAX: usize = 10;
@@ -169,22 +169,23 @@ pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) ->
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gaggle_base::build;
 
     #[test]
     fn handles_are_lowercase() {
-        let profile = Profile { name: "Iena".to_owned(), ..Profile::default() };
+        let profile = build!(Profile { name: "Iena".to_owned(), ..Profile::default() });
         let account = account(&profile, "http://g", &SitePictures::default());
         assert_eq!([&account["acct"], &account["username"], &account["url"]], ["iena", "iena", "http://g/@iena"]);
     }
 
     #[test]
     fn a_default_visibility_in_the_preferences_applies_until_the_cluster_has_one() {
-        let stored = |preferences: &str| Profile { preferences: preferences.to_owned(), ..Profile::default() };
+        let stored = |preferences: &str| build!(Profile { preferences: preferences.to_owned(), ..Profile::default() });
         let unlisted = stored(r#"{"privacy": "unlisted"}"#);
         assert_eq!(default_visibility(&stored("")), Visibility::Public);
         assert_eq!(default_visibility(&unlisted), Visibility::Unlisted);
         assert_eq!(default_visibility(&stored(r#"{"privacy": "friends"}"#)), Visibility::Private);
-        let replaced = Profile { default_visibility: Some(Visibility::Public), ..unlisted };
+        let replaced = build!(Profile { default_visibility: Some(Visibility::Public), ..unlisted });
         assert_eq!(default_visibility(&replaced), Visibility::Public);
     }
 }

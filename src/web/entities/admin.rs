@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
-use crate::client::v2::{Profile, SitePictures, operator_id};
-use crate::time::Hlc;
-use crate::web::entities::account::{self, Accounts, handle};
-use crate::web::entities::attachment::attachment;
-use crate::web::entities::dates::time;
-use crate::web::entities::{role, site, status};
-use crate::web::ids;
+use crate::entities::account::{self, Accounts, handle};
+use crate::entities::attachment::attachment;
+use crate::entities::dates::time;
+use crate::entities::{role, site, status};
+use crate::ids;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
+use gaggle_client::v2::{Profile, SitePictures, operator_id};
 
 /// The `Admin::Account` entity. Gaggle stores no IP addresses, and has no limited or disabled accounts.
 #[expect(clippy::fn_params_excessive_bools, reason = "it is the value of one key")]

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::client::v2::{PostDetails, QuotePolicy};
+use gaggle_client::v2::{PostDetails, QuotePolicy};
 
 /// The `QuoteApproval` and `FeatureApproval` entities.
 #[derive(Clone, Serialize)]
@@ -20,7 +20,7 @@ impl Approval {
         let automatic: &[&str] = match post.quote_policy {
             Some(QuotePolicy::Public) => &["public"],
             Some(QuotePolicy::Followers) => &["followers"],
-            Some(QuotePolicy::Nobody) | None => &[],
+            Some(_) | None => &[],
         };
         Self { automatic, manual: [], current_user: if post.may_quote == Some(true) { "automatic" } else { "denied" } }
     }

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::{Attachment, FileRef, MediaFiles, PostView};
-use crate::id::UserId;
-use crate::media::Format;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Attachment, FileRef, MediaFiles, PostView};
+use gaggle_media::Format;
 
 /// The file names in URLs, without their extensions.
 pub(crate) const ORIGINAL: &str = "original";
@@ -20,7 +20,7 @@ fn url(files: &MediaFiles, (stem, file): (&str, Option<&FileRef>), owner: UserId
 }
 
 /// The URL of the picture, video or audio; `None` while it is being processed.
-pub(crate) fn original_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
+pub fn original_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
     url(files, (ORIGINAL, files.original.as_ref()), owner, base)
 }
 

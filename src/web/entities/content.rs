@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use maud::{Render, html};
 
-use crate::client::text::{Part, Syntax};
-use crate::id::{Hashtag, spelling};
-use crate::limits;
+use gaggle_base::id::{Hashtag, spelling};
+use gaggle_base::limits;
+use gaggle_client::text::{Part, Syntax};
 
 /// Renders one text.
 pub(super) struct Renderer<'a> {

@@ -3,10 +3,10 @@
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::client::v2::Conversation;
-use crate::id::UserId;
-use crate::web::entities::account::{Accounts, named};
-use crate::web::entities::status::{Status, original};
+use crate::entities::account::{Accounts, named};
+use crate::entities::status::{Status, original};
+use gaggle_base::id::UserId;
+use gaggle_client::v2::Conversation;
 
 /// A conversation, as one of its participants sees it.
 #[derive(Serialize)]

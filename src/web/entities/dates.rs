@@ -2,7 +2,7 @@
 
 use jiff::fmt::temporal::DateTimePrinter;
 
-use crate::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall};
 
 const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
@@ -43,6 +43,6 @@ mod tests {
 
     #[test]
     fn a_time_has_milliseconds() {
-        assert_eq!(time(Hlc::at(crate::time::Wall(1_000_000))), "1970-01-01T00:00:01.000Z");
+        assert_eq!(time(Hlc::at(gaggle_base::time::Wall(1_000_000))), "1970-01-01T00:00:01.000Z");
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::client::v2::{MediaFiles, SitePictures, operator_id};
-use crate::web::entities::attachment::{original_url, preview_url};
+use crate::entities::attachment::{original_url, preview_url};
+use gaggle_client::v2::{MediaFiles, SitePictures, operator_id};
 
 /// All emoji of the site.
 pub(crate) fn all(site: &SitePictures, base: &str) -> Vec<Value> {

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::PostView;
-use crate::client::v2::personal::{FilterMatch, FilterSettings};
-use crate::web::entities::dates::{expiry, has_passed};
-use crate::web::ids;
+use crate::entities::dates::{expiry, has_passed};
+use crate::ids;
+use gaggle_client::v2::PostView;
+use gaggle_client::v2::personal::{FilterMatch, FilterSettings};
 
 /// A filter without its keywords and statuses.
 pub(crate) fn filter(id: u64, filter: &FilterSettings) -> Value {

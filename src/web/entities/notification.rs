@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::client::v2::{Notification, NotificationKind};
-use crate::time::{Hlc, Wall};
-use crate::web::entities::account::{Accounts, named};
-use crate::web::entities::dates::time;
-use crate::web::entities::status::{self, original};
-use crate::web::ids;
+use crate::entities::account::{Accounts, named};
+use crate::entities::dates::time;
+use crate::entities::status::{self, original};
+use crate::ids;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::v2::{Notification, NotificationKind};
 
 /// The API's names for the kinds of notification that Gaggle has.
 pub(crate) const KINDS: [&str; 8] =
@@ -33,6 +33,7 @@ pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Boost => "reblog",
         NotificationKind::Poll => "poll",
         NotificationKind::Quote => "quote",
+        _ => "unknown",
     }
 }
 

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::{PostView, SitePictures};
-use crate::time::Hlc;
-use crate::web::entities::{dates, emoji};
-use crate::web::ids;
+use crate::entities::{dates, emoji};
+use crate::ids;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{PostView, SitePictures};
 
 /// The poll of a post. As in Mastodon, its author counts as having voted, so that apps show the results.
 pub(crate) fn of_post(post: &PostView, site: &SitePictures, base: &str) -> Option<Value> {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::LinkPreview;
+use gaggle_client::v2::LinkPreview;
 
 /// The card of a link.
 pub(crate) fn card(preview: &LinkPreview) -> Value {

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::personal::AccountOptions;
-use crate::client::v2::{FollowState, Relationship};
-use crate::web::entities::dates::{expiry, has_passed};
-use crate::web::ids;
+use crate::entities::dates::{expiry, has_passed};
+use crate::ids;
+use gaggle_client::v2::personal::AccountOptions;
+use gaggle_client::v2::{FollowState, Relationship};
 
 /// The relationship between the caller and another user.
 pub(crate) fn relationship(relation: &Relationship, options: &AccountOptions) -> Value {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::client::v2::Role;
+use gaggle_client::v2::Role;
 
 /// Mastodon's flags for the audit log, reports, users, managing invites and creating them.
 const MODERATOR: u32 = 0x4 | 0x10 | 0x400 | 0x800 | 0x1_0000;

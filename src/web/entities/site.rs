@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use crate::client::text::Syntax;
-use crate::client::v2::SitePictures;
-use crate::client::v2::admin_model::{Announcement, Rule, SiteInfo};
-use crate::time::Hlc;
-use crate::web::entities::content::Renderer;
-use crate::web::entities::dates::{day, time};
-use crate::web::entities::emoji;
-use crate::web::ids;
+use crate::entities::content::Renderer;
+use crate::entities::dates::{day, time};
+use crate::entities::emoji;
+use crate::ids;
+use gaggle_base::time::Hlc;
+use gaggle_client::text::Syntax;
+use gaggle_client::v2::SitePictures;
+use gaggle_client::v2::admin_model::{Announcement, Rule, SiteInfo};
 
 /// The `Rule` entity.
 pub(super) fn rule(rule: Rule<'_>) -> Value {

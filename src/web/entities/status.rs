@@ -7,16 +7,16 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
-use crate::id::{Language, PostText};
-use crate::limits;
-use crate::web::entities::account::{Accounts, handle, named, permanent_url};
-use crate::web::entities::approval::Approval;
-use crate::web::entities::attachment;
-use crate::web::entities::content::Renderer;
-use crate::web::entities::dates::time;
-use crate::web::entities::{emoji, poll, preview, tag};
-use crate::web::ids;
+use crate::entities::account::{Accounts, handle, named, permanent_url};
+use crate::entities::approval::Approval;
+use crate::entities::attachment;
+use crate::entities::content::Renderer;
+use crate::entities::dates::time;
+use crate::entities::{emoji, poll, preview, tag};
+use crate::ids;
+use gaggle_base::id::{Language, PostText};
+use gaggle_base::limits;
+use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
 
 /// A post, or a boost of one.
 #[derive(Clone, Serialize)]
@@ -190,7 +190,7 @@ fn url(post: &PostView, base: &str) -> String {
 }
 
 /// The `Quote` entity, or the `ShallowQuote` inside a quoted status.
-fn quote(Quote { state, created, post }: &Quote, accounts: &Accounts, base: &str) -> Value {
+fn quote(Quote { state, created, post, .. }: &Quote, accounts: &Accounts, base: &str) -> Value {
     let status = post.as_deref().and_then(|post| original(post, accounts, base));
     if post.is_some() && status.is_none() {
         return json!({"state": QuoteState::Deleted, "quoted_status": null, "quoted_status_id": null});

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::client::text::{Part, tag_key};
-use crate::client::v2::PostView;
-use crate::id::Hashtag;
+use gaggle_base::id::Hashtag;
+use gaggle_client::text::{Part, tag_key};
+use gaggle_client::v2::PostView;
 
 /// The hashtags of a post in lowercase, each in its first spelling.
 pub(crate) fn of_post(post: &PostView) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! Runs background jobs in a gateway. [`crate::jobs`] decides which, and [`tasks`] does the work.
+//! Runs background jobs in a gateway. [`gaggle_engine::jobs`] decides which, and [`tasks`] does the work.
 
 mod page_summary;
 mod poll_end;
@@ -16,11 +16,12 @@ use futures_util::future::join_all;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 
-use crate::client::v2::{Collection, Operation, RecordKey, Value, key_of};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::ProcessId;
-use crate::jobs::{Batch, Job, RUN_MAX, Retry, Scheduler, Task, Turns, begin, fail};
-use crate::web::server::state::Gateway;
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use gaggle_base::id::ProcessId;
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::{ClientError, ErrorCode};
+use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Scheduler, Task, Turns, begin, fail};
 use push::Pusher;
 use slot::Slot;
 

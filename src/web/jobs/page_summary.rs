@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-use crate::client::v2::LinkPreview;
-use crate::convert;
+use gaggle_base::build;
+use gaggle_base::convert;
+use gaggle_client::v2::LinkPreview;
 
 /// The most bytes of a title, a description and a site's name.
 const BYTES_MAX: [usize; 3] = [400, 800, 200];
@@ -21,12 +22,13 @@ pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
         let mut found = names.iter().filter_map(|name| fields.get(*name)).map(|text| one_line(text, max));
         found.find(|text| !text.is_empty()).unwrap_or_default()
     };
-    let preview = LinkPreview {
+    let preview = build!(LinkPreview {
         url: String::new(),
         title: first(&["og:title", "twitter:title", TITLE], BYTES_MAX[0]),
         description: first(&["og:description", "twitter:description", "description"], BYTES_MAX[1]),
         site: first(&["og:site_name"], BYTES_MAX[2]),
-    };
+        ..LinkPreview::default()
+    });
     (!preview.title.is_empty()).then_some(preview)
 }
 

@@ -1,9 +1,9 @@
 //! Records the end of a poll for one account, which notifies it.
 
-use crate::client::v2::{Client, Collection, Operation, PostId, Value};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::{RequestId, UserId};
-use crate::time::Wall;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::time::Wall;
+use gaggle_client::v2::{Client, Collection, Operation, PostId, Value};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// For so many microseconds after the end, a host that takes the poll for open may have a slow clock. After that, an edit has
 /// extended the poll, and the edit has its own job.

@@ -4,10 +4,11 @@ use axum::http::header::CONTENT_TYPE;
 use url::Url;
 
 use super::page_summary;
-use crate::client::v2::{Collection, LinkPreview, Operation, PostId, Value};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::RequestId;
-use crate::web::server::state::Gateway;
+use crate::server::state::Gateway;
+use gaggle_base::build;
+use gaggle_base::id::RequestId;
+use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, Value};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// How much of a page is read.
 const PAGE_BYTES_MAX: usize = 1 << 20;
@@ -33,7 +34,7 @@ async fn fetch(gateway: &Gateway, link: &str) -> Option<LinkPreview> {
         return None;
     }
     let parse = move || page_summary::read(&page.body, &kind);
-    Some(LinkPreview { url: link.to_owned(), ..tokio::task::spawn_blocking(parse).await.ok()?? })
+    Some(build!(LinkPreview { url: link.to_owned(), ..tokio::task::spawn_blocking(parse).await.ok()?? }))
 }
 
 fn is_reserved(url: &Url) -> bool {

@@ -11,21 +11,22 @@ use url::Url;
 
 use super::push_queues::PushQueues;
 use super::slot::Slot;
-use crate::client::ErrorCode;
-use crate::client::v2::{
+use crate::entities::account::named;
+use crate::entities::notification::{numeric_id, type_name};
+use crate::error::ApiResult;
+use crate::outbound::OutboundError;
+use crate::push::{Keys, VapidTokens, message};
+use crate::retry::Retry;
+use crate::server::caller::Caller;
+use crate::server::state::Gateway;
+use crate::token::Token;
+use gaggle_base::id::UserId;
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_client::ErrorCode;
+use gaggle_client::v2::{
     Collection, FollowState, Notification, Operation, Query, QueryResponse, ReadOnes, RecordKey, Value, first_of,
 };
-use crate::id::UserId;
-use crate::jobs::{PushPolicy, PushSubscription, Retry};
-use crate::time::{DAY, Hlc, Wall, micros};
-use crate::web::entities::account::named;
-use crate::web::entities::notification::{numeric_id, type_name};
-use crate::web::error::ApiResult;
-use crate::web::outbound::OutboundError;
-use crate::web::push::{Keys, VapidTokens, message};
-use crate::web::server::caller::Caller;
-use crate::web::server::state::Gateway;
-use crate::web::token::Token;
+use gaggle_engine::jobs::{PushPolicy, PushSubscription};
 
 /// The most characters of a name, and of a post, in a message. Push services take 4 kB.
 const NAME_CHARS_MAX: usize = 60;
@@ -108,8 +109,7 @@ async fn payload(gateway: &Arc<Gateway>, to: &PushSubscription, token: Token, at
     // A browser's token stays in its cookie, where scripts cannot read it.
     let access_token = if token.is_session() { String::new() } else { token.text().to_owned() };
     let caller = Caller::of_token(Arc::clone(gateway), to.base.as_str().into(), token).await?;
-    let query =
-        Query::Notifications { read: ReadOnes::Included, before: first_of(Hlc(at.0.saturating_add(1))), limit: 1 };
+    let query = Query::new_notifications(ReadOnes::Included, first_of(Hlc(at.0.saturating_add(1))), 1);
     let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
     let found = caller.client.query(query, take).await?;
     let Some(one) = found.into_iter().find(|one| one.timestamp.hlc == at) else { return Ok(None) };

@@ -8,9 +8,9 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::slot::Slot;
-use crate::id::UserId;
-use crate::jobs::Retry;
-use crate::time::Wall;
+use crate::retry::Retry;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
 
 /// The messages that are being sent: to one service, and in all.
 const SERVICE_SENDING_MAX: usize = 32;

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use super::push::Pusher;
 use super::slot::Slot;
 use super::{poll_end, preview, publish};
-use crate::client::ClientError;
-use crate::jobs::{Retry, Task};
-use crate::web::error::ApiError;
-use crate::web::oauth::mail;
-use crate::web::outbound::OutboundError;
-use crate::web::server::state::Gateway;
+use crate::error::ApiError;
+use crate::oauth::mail;
+use crate::outbound::OutboundError;
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use gaggle_client::ClientError;
+use gaggle_engine::jobs::Task;
 
 /// Makes one attempt. A task that can never succeed returns `Ok` too.
 pub(super) async fn perform(

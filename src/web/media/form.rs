@@ -12,12 +12,12 @@ use futures_util::StreamExt;
 use serde::de::DeserializeOwned;
 use tokio_util::io::ReaderStream;
 
-use crate::media::{Job, Limits, Purpose};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::server::caller::Caller;
-use crate::web::server::middleware::{BODY_MAX, is_multipart};
-use crate::web::server::upload_slots::UploadPermit;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::server::caller::Caller;
+use crate::server::middleware::{BODY_MAX, is_multipart};
+use crate::server::upload_slots::UploadPermit;
+use gaggle_media::{Job, Limits, Purpose};
 
 /// The most bytes that the multipart parser may hold without yielding any. It would buffer a body without boundaries whole.
 const UNPARSED_BYTES_MAX: usize = 4 << 20;

@@ -15,14 +15,14 @@ use futures_util::StreamExt;
 use tokio::io::AsyncReadExt;
 use tokio_util::io::ReaderStream;
 
-use crate::client::v2::{FileRef, MediaId};
-use crate::convert::to_usize;
-use crate::media::Format;
-use crate::web::entities::attachment::{ORIGINAL, PREVIEW, file_name};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::Visitor;
-use crate::web::server::file_cache::CACHED_FILE_BYTES_MAX;
-use crate::web::server::state::{Gateway, Routes};
+use crate::entities::attachment::{ORIGINAL, PREVIEW, file_name};
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Visitor;
+use crate::server::file_cache::CACHED_FILE_BYTES_MAX;
+use crate::server::state::{Gateway, Routes};
+use gaggle_base::convert::to_usize;
+use gaggle_client::v2::{FileRef, MediaId};
+use gaggle_media::Format;
 
 /// The bytes of a streamed response that are read at once.
 const CHUNK_BYTES: usize = 64 << 10;

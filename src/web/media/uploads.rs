@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 
-use crate::client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Operation, Value};
-use crate::client::{ErrorCode, random_bytes};
-use crate::error::Reason;
-use crate::files::FileError;
-use crate::limits;
-use crate::media::{Finished, MediaError, Rendition};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::media::form::Received;
-use crate::web::server::caller::Caller;
-use crate::web::server::upload_slots::UploadPermit;
+use crate::error::{ApiError, ApiResult};
+use crate::media::form::Received;
+use crate::server::caller::Caller;
+use crate::server::upload_slots::UploadPermit;
+use gaggle_base::build;
+use gaggle_base::error::Reason;
+use gaggle_base::limits;
+use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Operation, Value};
+use gaggle_client::{ErrorCode, random_bytes};
+use gaggle_media::{Finished, MediaError, Rendition};
+use gaggle_node::files::FileError;
 
 /// The first pause before an unknown upload is looked up again.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
@@ -79,13 +80,13 @@ impl Clean {
             store_file(caller, &output, Some(processed.output)),
             store_file(caller, &preview, processed.preview)
         )?;
-        Ok(Attachment {
+        Ok(build!(Attachment {
             size: Some(processed.output.size).filter(|size| *size != (0, 0)),
             preview_size: processed.preview.map(|preview| preview.size),
             duration_ms: processed.duration_ms,
             blurhash: processed.blurhash.clone(),
-            ..Attachment::new(MediaFiles { id, original, preview })
-        })
+            ..Attachment::new(MediaFiles::from_parts(id, original, preview))
+        }))
     }
 }
 

@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::client::v2::{Query, QueryResponse};
-use crate::client::{ClientError, ErrorCode, Refusal};
-use crate::id::UserId;
-use crate::web::error::ApiResult;
-use crate::web::oauth::error::oauth_error;
-use crate::web::scopes::Scopes;
-use crate::web::server::state::Gateway;
+use crate::error::ApiResult;
+use crate::oauth::error::oauth_error;
+use crate::scopes::Scopes;
+use crate::server::state::Gateway;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Query, QueryResponse};
+use gaggle_client::{ClientError, ErrorCode, Refusal};
 
 /// An app's registration. The cluster stores it as JSON.
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! Authorization codes.
 
-use crate::client::GRANT;
-use crate::id::UserId;
-use crate::web::error::ApiResult;
-use crate::web::ids;
-use crate::web::scopes::Scopes;
-use crate::web::token::secret;
+use crate::error::ApiResult;
+use crate::ids;
+use crate::scopes::Scopes;
+use crate::token::secret;
+use gaggle_base::id::UserId;
+use gaggle_client::GRANT;
 
 /// Creates a code that names its user and scopes. A gateway without granular scopes reads only the top-level ones.
 pub(super) fn new_code(user: UserId, scopes: Scopes) -> ApiResult<String> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 
-use crate::web::error::{ApiError, ApiResult};
+use crate::error::{ApiError, ApiResult};
 
 /// An OAuth error, with the status that its code implies.
 pub(super) fn oauth_error(code: &'static str, message: &str) -> ApiError {

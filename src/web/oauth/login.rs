@@ -4,26 +4,26 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use crate::client::v2::Operation;
-use crate::client::v2::access::SignUp;
-use crate::client::{ClientError, ErrorCode, password_spellings, read_code};
-use crate::convert::{is_unseen, plain};
-use crate::error::Reason;
-use crate::id::{UserId, UserName};
-use crate::limits::REASON_CHARS_MAX;
-use crate::topology::Registration;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::error::oauth_error;
-use crate::web::oauth::mail::{self, read_address};
-use crate::web::oauth::sign_ups;
-use crate::web::params::required;
-use crate::web::server::browser::{cookie, is_loopback, is_same_origin};
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::passwords::check_length;
-use crate::web::server::rate_limits::Principal;
-use crate::web::server::staff;
-use crate::web::server::state::Gateway;
-use crate::web::token::Token;
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::error::oauth_error;
+use crate::oauth::mail::{self, read_address};
+use crate::oauth::sign_ups;
+use crate::params::required;
+use crate::server::browser::{cookie, is_loopback, is_same_origin};
+use crate::server::caller::{Caller, Visitor};
+use crate::server::passwords::check_length;
+use crate::server::rate_limits::Principal;
+use crate::server::staff;
+use crate::server::state::Gateway;
+use crate::token::Token;
+use gaggle_base::convert::{is_unseen, plain};
+use gaggle_base::error::Reason;
+use gaggle_base::id::{UserId, UserName};
+use gaggle_base::limits::REASON_CHARS_MAX;
+use gaggle_base::topology::Registration;
+use gaggle_client::v2::Operation;
+use gaggle_client::v2::access::SignUp;
+use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";

@@ -8,17 +8,18 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
 use url::{Host, Url};
 
-use crate::client::v2::access::{EmailAddress, InviteTerms, Mail};
-use crate::client::v2::{Client, Collection, Operation, RecordKey, Value};
-use crate::client::{AckLevel, GRANT};
-use crate::convert::text;
-use crate::id::UserId;
-use crate::jobs::{Retry, Task};
-use crate::topology::{Email, SmtpSecurity};
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::state::Gateway;
-use crate::web::token::typed_code;
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use crate::token::typed_code;
+use gaggle_base::convert::text;
+use gaggle_base::id::UserId;
+use gaggle_base::topology::{Email, SmtpSecurity};
+use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
+use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value};
+use gaggle_client::{AckLevel, GRANT};
+use gaggle_engine::jobs::Task;
 
 const RESET_LIFETIME: Duration = Duration::from_hours(1);
 /// How long the server may take for each step.

@@ -17,7 +17,7 @@ mod session;
 pub(crate) mod sign_ups;
 pub(crate) mod tokens;
 
-use crate::web::server::state::Routes;
+use crate::server::state::Routes;
 
 /// The routes under `/oauth`, and those of browser sessions.
 pub(crate) fn routes() -> Routes {

@@ -9,22 +9,22 @@ use axum::routing::get;
 use maud::html;
 use serde::Deserialize;
 
-use crate::client::v2::Operation;
-use crate::client::v2::access::Mail;
-use crate::client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
-use crate::id::UserId;
-use crate::time::micros;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::login::add_device;
-use crate::web::oauth::mail;
-use crate::web::oauth::pages::page;
-use crate::web::params::Params;
-use crate::web::server::browser::is_cross_origin;
-use crate::web::server::caller::Visitor;
-use crate::web::server::passwords::check_length;
-use crate::web::server::rate_limits::Principal;
-use crate::web::server::state::{Gateway, Routes};
-use crate::web::token::Token;
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::login::add_device;
+use crate::oauth::mail;
+use crate::oauth::pages::page;
+use crate::params::Params;
+use crate::server::browser::is_cross_origin;
+use crate::server::caller::Visitor;
+use crate::server::passwords::check_length;
+use crate::server::rate_limits::Principal;
+use crate::server::state::{Gateway, Routes};
+use crate::token::Token;
+use gaggle_base::id::UserId;
+use gaggle_base::time::micros;
+use gaggle_client::v2::Operation;
+use gaggle_client::v2::access::Mail;
+use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
 
 /// An account gets one e-mail in each such period, however often somebody asks.
 const PERIOD: Duration = Duration::from_mins(15);

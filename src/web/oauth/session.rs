@@ -5,17 +5,17 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::post;
 use serde::Deserialize;
 
-use crate::id::UserName;
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::login::{self, Credentials, SignedUp, name_device, session_user};
-use crate::web::oauth::pages;
-use crate::web::params::Params;
-use crate::web::response::empty_object;
-use crate::web::server::browser::{is_cross_origin, is_same_origin, set_cookie};
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::state::Routes;
-use crate::web::token::Token;
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::login::{self, Credentials, SignedUp, name_device, session_user};
+use crate::oauth::pages;
+use crate::params::Params;
+use crate::response::empty_object;
+use crate::server::browser::{is_cross_origin, is_same_origin, set_cookie};
+use crate::server::caller::{Caller, Visitor};
+use crate::server::state::Routes;
+use crate::token::Token;
+use gaggle_base::id::UserName;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use crate::client::v2::access::SignUp;
-use crate::client::v2::{Collection, Operation, RecordKey, Stored, Value};
-use crate::client::{AckLevel, ClientError, ErrorCode};
-use crate::id::UserId;
-use crate::limits;
-use crate::topology::Registration;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::oauth::mail;
-use crate::web::server::state::Gateway;
-use crate::web::token::typed_code;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::oauth::mail;
+use crate::server::state::Gateway;
+use crate::token::typed_code;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::topology::Registration;
+use gaggle_client::v2::access::SignUp;
+use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value};
+use gaggle_client::{AckLevel, ClientError, ErrorCode};
 
 /// How long the invite is valid with which a gateway registers an approved account.
 const INVITE_LIFETIME: Duration = Duration::from_secs(600);

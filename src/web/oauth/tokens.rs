@@ -9,22 +9,22 @@ use ring::digest;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::client::v2::Operation;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::oauth::apps::{App, find_app};
-use crate::web::oauth::codes::{device_code, parse_code};
-use crate::web::oauth::error::{Values, check_unambiguous, oauth_error};
-use crate::web::oauth::login::{Credentials, add_device, log_in, log_out, name_device};
-use crate::web::oauth::redirects;
-use crate::web::params::{Params, required};
-use crate::web::response::{empty_object, json};
-use crate::web::scopes::Scopes;
-use crate::web::server::app_tokens::{self, AppToken};
-use crate::web::server::bearer::authorization;
-use crate::web::server::browser::is_cross_origin;
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::state::Routes;
-use crate::web::token::{Token, app_of_secret};
+use crate::error::{ApiError, ApiResult};
+use crate::oauth::apps::{App, find_app};
+use crate::oauth::codes::{device_code, parse_code};
+use crate::oauth::error::{Values, check_unambiguous, oauth_error};
+use crate::oauth::login::{Credentials, add_device, log_in, log_out, name_device};
+use crate::oauth::redirects;
+use crate::params::{Params, required};
+use crate::response::{empty_object, json};
+use crate::scopes::Scopes;
+use crate::server::app_tokens::{self, AppToken};
+use crate::server::bearer::authorization;
+use crate::server::browser::is_cross_origin;
+use crate::server::caller::{Caller, Visitor};
+use crate::server::state::Routes;
+use crate::token::{Token, app_of_secret};
+use gaggle_client::v2::Operation;
 
 const INVALID_CODE: &str = "The authorization code is invalid, expired, already used, or was issued to another app";
 

@@ -24,7 +24,7 @@ use rustls::RootCertStore;
 use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
 
-use crate::files::http_client::{HttpClient, HttpClientBuilder, machine_roots, with_causes};
+use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder, machine_roots, with_causes};
 
 /// How long a request may take, with all its redirects and its body.
 const TIME_MAX: Duration = Duration::from_secs(10);

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 
-use crate::web::params::input::Input;
+use crate::params::input::Input;
 
 /// Why the input does not fit the type.
 #[derive(Debug, thiserror::Error)]

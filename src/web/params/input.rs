@@ -8,7 +8,7 @@ use axum::extract::{FromRequest, Multipart, Request};
 use axum::http::header::CONTENT_TYPE;
 use serde_json::Value;
 
-use crate::web::error::ApiError;
+use crate::error::ApiError;
 
 /// The longest name of a JSON value, in bytes. Nested values repeat their parent's name, which multiplies its memory.
 const NAME_BYTES_MAX: usize = 200;

@@ -28,7 +28,7 @@ use serde::de::{DeserializeOwned, value};
 use serde::{Deserialize, Deserializer};
 
 pub(crate) use self::de::is_true;
-use crate::web::error::{ApiError, ApiResult};
+use crate::error::{ApiError, ApiResult};
 
 /// Extracts `T` from the query string and the body.
 pub(crate) struct Params<T>(pub(crate) T);

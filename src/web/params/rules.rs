@@ -1,8 +1,8 @@
 //! Rules for documented parameters of which Gaggle supports only the default.
 
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::de::is_true;
-use crate::web::params::input::Input;
+use crate::error::{ApiError, ApiResult};
+use crate::params::de::is_true;
+use crate::params::input::Input;
 
 /// The values of a parameter that match what Gaggle does. An empty value always does.
 #[derive(Debug, Clone, Copy)]

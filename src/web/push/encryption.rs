@@ -11,7 +11,7 @@ use ring::hkdf;
 use ring::rand::{SystemRandom, generate};
 
 use super::keys::Keys;
-use crate::jobs::PushSubscription;
+use gaggle_engine::jobs::PushSubscription;
 
 /// The length of an uncompressed P-256 key.
 const KEY_BYTES: u8 = 65;

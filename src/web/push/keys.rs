@@ -13,9 +13,9 @@ use serde_json::json;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
-use crate::client::{ClientError, ErrorCode};
-use crate::jobs::PushKey;
+use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::{ClientError, ErrorCode};
+use gaggle_engine::jobs::PushKey;
 
 /// How long a signature is valid, in seconds. Push services allow a day, and clocks differ.
 const SIGNATURE_LIFETIME: u64 = 12 * 3_600;

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::client::v2::{Client, Query, SitePictures};
-use crate::web::entities::account::{Account, Accounts};
-use crate::web::error::ApiResult;
+use crate::entities::account::{Account, Accounts};
+use crate::error::ApiResult;
+use gaggle_client::v2::{Client, Query, SitePictures};
 
 /// How long an account stays in the cache.
 const TTL: Duration = Duration::from_secs(5);

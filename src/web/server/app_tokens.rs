@@ -7,13 +7,13 @@ use std::net::IpAddr;
 
 use axum::http::StatusCode;
 
-use crate::client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
-use crate::client::{AckLevel, token_key};
-use crate::id::UserId;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::rate_limits::Principal;
-use crate::web::server::state::Gateway;
-use crate::web::token::{app_of_secret, secret};
+use crate::error::{ApiError, ApiResult};
+use crate::server::rate_limits::Principal;
+use crate::server::state::Gateway;
+use crate::token::{app_of_secret, secret};
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
+use gaggle_client::{AckLevel, token_key};
 
 const VALID: &str = "valid";
 const REVOKED: &str = "revoked";

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 use axum::response::Response;
 
-use crate::web::token::Token;
+use crate::token::Token;
 
 /// The name of the session cookie, whose value is an access token. Release 2f6f3f83 used it with HTTPS too.
 const COOKIE: &str = "gaggle";

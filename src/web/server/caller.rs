@@ -10,20 +10,20 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
-use crate::client::v2::{Client, PostView, Profile};
-use crate::client::{Place, token_key};
-use crate::topology::Readers;
-use crate::web::entities::account::Accounts;
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::server::app_tokens::AppToken;
-use crate::web::server::bearer::explicit_token;
-use crate::web::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
-use crate::web::server::rate_limits::{Principal, address};
-use crate::web::server::state::Gateway;
-use crate::web::server::status_cache::StatusJson;
-use crate::web::token::Token;
+use crate::entities::account::Accounts;
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::server::app_tokens::AppToken;
+use crate::server::bearer::explicit_token;
+use crate::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
+use crate::server::rate_limits::{Principal, address};
+use crate::server::state::Gateway;
+use crate::server::status_cache::StatusJson;
+use crate::token::Token;
+use gaggle_base::topology::Readers;
+use gaggle_client::v2::{Client, PostView, Profile};
+use gaggle_client::{Place, token_key};
 
 /// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
 const ACCOUNT: &str = "x-account";

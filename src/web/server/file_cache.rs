@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use axum::body::Bytes;
 use tokio::sync::Mutex as AsyncMutex;
 
-use crate::client::v2::FileHash;
+use gaggle_client::v2::FileHash;
 
 /// The largest file that is kept in memory. It covers nearly all pictures.
 pub(crate) const CACHED_FILE_BYTES_MAX: u64 = 2 << 20;

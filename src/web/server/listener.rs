@@ -15,9 +15,9 @@ use socket2::{Domain, Socket, Type};
 use tokio::net::TcpStream;
 use tower::Layer;
 
-use crate::client::{Alarm, Place, Places};
-use crate::topology::Web;
-use crate::{convert, limits};
+use gaggle_base::topology::Web;
+use gaggle_base::{convert, limits};
+use gaggle_client::{Alarm, Place, Places};
 
 /// The most HTTP connections to one gateway. A connection that becomes a WebSocket counts as a WebSocket instead.
 const CONNECTIONS_MAX: usize = 32_768;

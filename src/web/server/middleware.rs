@@ -19,12 +19,12 @@ use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
 
-use crate::client::Place;
-use crate::convert::to_usize;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
-use crate::web::server::state::{Gateway, Routes};
-use crate::web::server::{bearer, rate_headers};
+use crate::error::{ApiError, ApiResult};
+use crate::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
+use crate::server::state::{Gateway, Routes};
+use crate::server::{bearer, rate_headers};
+use gaggle_base::convert::to_usize;
+use gaggle_client::Place;
 
 /// The most bytes in a request body: a post, with a generous margin.
 pub(crate) const BODY_MAX: usize = 64 << 10;

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-use crate::client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_password};
-use crate::id::{PostText, UserName};
-use crate::topology::Topology;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::rate_limits::Principal;
+use crate::error::{ApiError, ApiResult};
+use crate::server::rate_limits::Principal;
+use gaggle_base::id::{PostText, UserName};
+use gaggle_base::topology::Topology;
+use gaggle_client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_password};
 
 /// The most passwords that wait to be hashed. Each takes about 30 ms.
 const WAITING_MAX: usize = 50;

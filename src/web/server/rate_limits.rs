@@ -12,14 +12,14 @@ use axum::http::{Extensions, HeaderMap};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-use crate::budget::Budget;
-use crate::client::{Place, Places};
-use crate::convert;
-use crate::id::{PublicKey, UserId};
-use crate::limits;
-use crate::topology::Web;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::rate_headers::{self, Allowance};
+use crate::error::{ApiError, ApiResult};
+use crate::server::rate_headers::{self, Allowance};
+use gaggle_base::budget::Budget;
+use gaggle_base::convert;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::limits;
+use gaggle_base::topology::Web;
+use gaggle_client::{Place, Places};
 
 /// The most streams per user or address, and also the most WebSockets.
 const STREAMS_MAX: usize = limits::PERSON_FEEDS_MAX;
@@ -102,8 +102,8 @@ impl RateLimits {
         limits::DOOR_FEEDS_MAX - self.sockets.free()
     }
 
-    fn now(&self) -> crate::time::Instant {
-        crate::time::Instant::default() + self.start.elapsed()
+    fn now(&self) -> gaggle_base::time::Instant {
+        gaggle_base::time::Instant::default() + self.start.elapsed()
     }
 
     /// Takes one unit, or fails with the time to wait.

@@ -9,7 +9,7 @@ use axum_server::Handle;
 use tokio::time::{sleep, timeout};
 
 use super::tls::CurrentCertificate;
-use crate::client::Handover;
+use gaggle_client::Handover;
 
 /// How long new connections wait for a certificate that the gateway reads from the cluster.
 const CERTIFICATE_WAIT: Duration = Duration::from_secs(2);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::client::ClientError;
+use gaggle_client::ClientError;
 
 /// How long a copy is used before it is read again.
 const TTL: Duration = Duration::from_secs(2);

@@ -7,12 +7,12 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 
-pub(crate) use crate::client::v2::admin_model::Event;
-use crate::client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
-use crate::id::UserId;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::{Caller, User};
-use crate::web::server::state::Gateway;
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::{Caller, User};
+use crate::server::state::Gateway;
+use gaggle_base::id::UserId;
+pub(crate) use gaggle_client::v2::admin_model::Event;
+use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
 
 /// A user with a role.
 pub(crate) struct Staff {

@@ -11,23 +11,23 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
-use crate::client::v2::admin_model::{AdminQuery, SiteInfo};
-use crate::client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
-use crate::client::{ClientError, ErrorCode, HostStatus, Refusal};
-use crate::files::Files;
-use crate::id::{PublicKey, UserId};
-use crate::topology::{Email, Settings, Topology};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::outbound::Outbound;
-use crate::web::push::KeyCache;
-use crate::web::server::account_cache::AccountCache;
-use crate::web::server::file_cache::{FileCache, SharedLookups};
-use crate::web::server::passwords::PasswordHasher;
-use crate::web::server::rate_limits::{Principal, RateLimits};
-use crate::web::server::site_cache::SiteCache;
-use crate::web::server::status_cache::StatusCache;
-use crate::web::server::upload_slots::UploadSlots;
-use crate::web::token::Token;
+use crate::error::{ApiError, ApiResult};
+use crate::outbound::Outbound;
+use crate::push::KeyCache;
+use crate::server::account_cache::AccountCache;
+use crate::server::file_cache::{FileCache, SharedLookups};
+use crate::server::passwords::PasswordHasher;
+use crate::server::rate_limits::{Principal, RateLimits};
+use crate::server::site_cache::SiteCache;
+use crate::server::status_cache::StatusCache;
+use crate::server::upload_slots::UploadSlots;
+use crate::token::Token;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::topology::{Email, Settings, Topology};
+use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
+use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
+use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
+use gaggle_node::files::Files;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
 /// every request made on the user's behalf.
@@ -249,7 +249,7 @@ fn without_port(name: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::{Digest, Epoch, VersionVector};
+    use gaggle_base::id::{Digest, Epoch, VersionVector};
 
     #[test]
     fn the_configured_url_and_names_without_a_default_port_come_first() {

@@ -8,12 +8,12 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::client::v2::PostView;
-use crate::time::Hlc;
-use crate::web::entities::account::Accounts;
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::account_cache::AccountRef;
+use crate::entities::account::Accounts;
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::server::account_cache::AccountRef;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::PostView;
 
 /// The most memory for statuses: about 4,000 short ones. At the limit, those of the oldest posts are dropped.
 const BYTES_MAX: usize = 16 << 20;
@@ -99,7 +99,7 @@ impl Entry {
 }
 
 /// Whether two posts are equal apart from their cursors, which no status contains.
-fn is_same(PostView { id, author, timestamp, seq, text, cursor: _, details }: &PostView, other: &PostView) -> bool {
+fn is_same(PostView { id, author, timestamp, seq, text, cursor: _, details, .. }: &PostView, other: &PostView) -> bool {
     (id, author, timestamp, seq, text, details)
         == (&other.id, &other.author, &other.timestamp, &other.seq, &other.text, &other.details)
 }
@@ -118,26 +118,23 @@ fn is_reusable(post: &PostView) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::v2::{Collection, PostDetails, Profile, Timestamp};
-    use crate::id::{Seq, VersionVector};
-    use crate::web::entities::account::Account;
+    use crate::entities::account::Account;
+    use gaggle_base::build;
+    use gaggle_base::id::{Seq, VersionVector};
+    use gaggle_client::v2::{Collection, PostDetails, Profile, Timestamp};
 
     fn post(number: u64, text: &str) -> PostView {
         let timestamp = Timestamp::first_of(Hlc(number)).unwrap();
         let (id, author, text) = ("a".parse().unwrap(), "Ann".to_owned(), text.to_owned());
-        PostView {
-            id,
-            author,
-            timestamp,
-            seq: Seq::ZERO,
-            text,
+        build!(PostView {
             cursor: VersionVector::new(),
             details: PostDetails::default(),
-        }
+            ..PostView::from_parts(id, author, timestamp, Seq::ZERO, text)
+        })
     }
 
     fn render(cache: &StatusCache, post: &PostView) -> Option<StatusJson> {
-        let profile = Profile { name: "Ann".to_owned(), ..Profile::default() };
+        let profile = build!(Profile { name: "Ann".to_owned(), ..Profile::default() });
         let ann = Arc::new(Account::new(profile, "http://g", Arc::default()).unwrap());
         cache.render(post, &Accounts::from([("ann".to_owned(), Some(ann))]), &"http://g".into()).unwrap()
     }
@@ -152,9 +149,9 @@ mod tests {
         let json = render(&cache, &first);
         assert!(json.is_some());
         assert_eq!(get(&cache, &first), json);
-        let with = |details| PostView { details, ..first.clone() };
-        let liked = with(PostDetails { likes: 1, ..PostDetails::default() });
-        let bookmarked = with(PostDetails { marks: vec![Collection::Bookmark], ..PostDetails::default() });
+        let with = |details| build!(PostView { details, ..first.clone() });
+        let liked = with(build!(PostDetails { likes: 1, ..PostDetails::default() }));
+        let bookmarked = with(build!(PostDetails { marks: vec![Collection::Bookmark], ..PostDetails::default() }));
         assert_eq!([&post(1, "edited"), &liked, &bookmarked].map(|post| get(&cache, post)), [None, None, None]);
         assert_ne!(render(&cache, &bookmarked), json);
         assert_eq!(get(&cache, &first), json, "one reader's version displaces nothing");

@@ -15,9 +15,9 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use webpki::{EndEntityCert, KeyUsage};
 
-use crate::client::Alarm;
-use crate::convert::text::read_pem;
-use crate::topology::Web;
+use gaggle_base::convert::text::read_pem;
+use gaggle_base::topology::Web;
+use gaggle_client::Alarm;
 
 /// The pause between checks for a changed file.
 const RENEW_PAUSE: Duration = Duration::from_secs(2);
@@ -34,16 +34,16 @@ pub(crate) fn unix_now() -> u64 {
 }
 
 /// A time in seconds since 1970, for a message.
-pub(crate) fn shown_time(seconds: u64) -> String {
+pub fn shown_time(seconds: u64) -> String {
     let time = i64::try_from(seconds).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
     time.map_or_else(|| seconds.to_string(), |time| time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string())
 }
 
 /// The period in which a certificate is valid, in seconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Validity {
-    pub(crate) from: u64,
-    pub(crate) until: u64,
+pub struct Validity {
+    pub from: u64,
+    pub until: u64,
 }
 
 impl Validity {
@@ -55,10 +55,10 @@ impl Validity {
 
 /// A certificate chain with its matching private key.
 #[derive(Debug, Clone)]
-pub(crate) struct KeyedChain {
+pub struct KeyedChain {
     key: Arc<CertifiedKey>,
     /// `None` if the dates cannot be parsed.
-    pub(crate) validity: Option<Validity>,
+    pub validity: Option<Validity>,
 }
 
 impl KeyedChain {
@@ -70,7 +70,7 @@ impl KeyedChain {
     }
 
     /// Whether this is the first certificate of the chain.
-    pub(crate) fn starts_with(&self, der: &[u8]) -> bool {
+    pub fn starts_with(&self, der: &[u8]) -> bool {
         self.key.cert.first().is_some_and(|first| first.as_ref() == der)
     }
 
@@ -172,7 +172,8 @@ impl Certificate {
         web.tls.as_ref().map(|(cert, key)| Self { cert: base.join(cert), key: base.join(key) })
     }
 
-    pub(crate) fn load(&self) -> io::Result<KeyedChain> {
+    #[doc(hidden)]
+    pub fn load(&self) -> io::Result<KeyedChain> {
         let load = || -> Result<KeyedChain, Box<dyn Error>> {
             let chain = CertificateDer::pem_slice_iter(&read_pem(&self.cert)?).collect::<Result<_, _>>()?;
             Ok(KeyedChain::new(chain, PrivateKeyDer::from_pem_slice(&read_pem(&self.key)?)?)?)

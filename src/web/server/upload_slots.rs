@@ -8,12 +8,12 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use crate::budget::Budget;
-use crate::client::{Place, Places};
-use crate::id::UserId;
-use crate::media::Job;
-use crate::topology::MediaConfig;
-use crate::web::error::{ApiError, ApiResult};
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::budget::Budget;
+use gaggle_base::id::UserId;
+use gaggle_base::topology::MediaConfig;
+use gaggle_client::{Place, Places};
+use gaggle_media::Job;
 
 /// The most uploads in progress, in total and per user. Each has a file on disk.
 const UPLOADS_MAX: usize = 64;
@@ -92,7 +92,7 @@ impl UploadSlots {
 
     /// Counts bytes that are about to be stored against the user's hourly limit.
     pub(crate) fn store(&self, user: UserId, bytes: u64) -> ApiResult<()> {
-        let now = crate::time::Instant::default() + self.start.elapsed();
+        let now = gaggle_base::time::Instant::default() + self.start.elapsed();
         let taken = self.stored.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, bytes);
         taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
     }

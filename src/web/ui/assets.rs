@@ -16,12 +16,12 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use maud::html;
 
-use crate::web::error::ApiError;
-use crate::web::server::browser::has_cookie;
+use crate::error::ApiError;
+use crate::server::browser::has_cookie;
 
 macro_rules! embed {
     ($($name:literal),*) => {
-        &[$(($name, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/web/static/", $name)))),*]
+        &[$(($name, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/static/", $name)))),*]
     };
 }
 
@@ -249,7 +249,7 @@ mod tests {
     use super::*;
 
     async fn ask(path: &str, known: &str) -> (StatusCode, HeaderMap, String) {
-        let router = routes().layer(axum::middleware::from_fn(crate::web::server::middleware::security_headers));
+        let router = routes().layer(axum::middleware::from_fn(crate::server::middleware::security_headers));
         let request = Request::get(path).header(header::IF_NONE_MATCH, known).body(Body::empty()).unwrap();
         let response = router.oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
@@ -313,7 +313,7 @@ mod tests {
     fn the_ui_has_the_same_post_length_limit() {
         let counter = String::from_utf8_lossy(find("length.js").unwrap());
         for (name, limit) in
-            [("CHARS_MAX", crate::limits::POST_CHARS_MAX), ("BYTES_MAX", crate::limits::TEXT_BYTES_MAX)]
+            [("CHARS_MAX", gaggle_base::limits::POST_CHARS_MAX), ("BYTES_MAX", gaggle_base::limits::TEXT_BYTES_MAX)]
         {
             assert!(counter.contains(&format!("const {name} = {limit};")), "{name}");
         }

@@ -5,9 +5,9 @@ use axum::http::header;
 use axum::response::IntoResponse;
 use axum::routing::get;
 
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::Visitor;
-use crate::web::server::state::Routes;
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Visitor;
+use crate::server::state::Routes;
 
 /// The width and height of an avatar, in pixels. It has four tiles.
 const SIZE: usize = 200;

@@ -7,10 +7,10 @@ use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 
-use crate::client::v2::operator_id;
-use crate::web::entities::attachment::original_url;
-use crate::web::server::state::{Gateway, Routes};
-use crate::web::ui::assets;
+use crate::entities::attachment::original_url;
+use crate::server::state::{Gateway, Routes};
+use crate::ui::assets;
+use gaggle_client::v2::operator_id;
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/favicon.ico", get(icon)).route("/icon.png", get(icon)).route("/icon.svg", get(icon))

@@ -8,8 +8,8 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use serde_json::Value;
 
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::state::{Gateway, Routes};
+use crate::error::{ApiError, ApiResult};
+use crate::server::state::{Gateway, Routes};
 
 /// The manifest of a site without settings.
 const DEFAULT: &str = include_str!("../static/manifest.webmanifest");

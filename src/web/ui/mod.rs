@@ -6,7 +6,7 @@ mod icon;
 mod manifest;
 pub(crate) mod previews;
 
-use crate::web::server::state::Routes;
+use crate::server::state::Routes;
 
 /// The routes of the web UI, including the fallback for every unknown path.
 pub(crate) fn routes() -> Routes {

@@ -15,18 +15,18 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::client::PageOf;
-use crate::client::v2::{PostRef, PostView, Profile, Timeline, Visibility};
-use crate::web::entities::account::{account, handle};
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::browser::has_cookie;
-use crate::web::server::caller::{Caller, Visitor};
-use crate::web::server::state::Routes;
-use crate::web::ui::assets;
+use crate::entities::account::{account, handle};
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::json;
+use crate::server::browser::has_cookie;
+use crate::server::caller::{Caller, Visitor};
+use crate::server::state::Routes;
+use crate::ui::assets;
+use gaggle_client::PageOf;
+use gaggle_client::v2::{PostRef, PostView, Profile, Timeline, Visibility};
 
 /// How long a page waits for its tags. The web UI must load while the cluster is unavailable.
 const WAIT: Duration = Duration::from_secs(2);

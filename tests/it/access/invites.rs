@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::{Browser, PASSWORD, admin, start};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 const INVITES: &str = "/api/gaggle/admin/invites";
 const PENDING: &str = "/api/v2/admin/accounts?status=pending";

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 
 use super::totp::turn_on;
 use super::{Browser, PASSWORD, admin, parameter, start};
-use crate::harness::app::text;
-use crate::harness::{PATIENCE, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{PATIENCE, skip};
 
 /// Requires a login, defers the first message for `late@`, and prints its port and then each message as a line of JSON.
 const SERVER: &str = "

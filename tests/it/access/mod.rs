@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use ureq::Agent;
 use ureq::http::Request;
 
-use crate::harness::PATIENCE;
-use crate::harness::app::text;
-use crate::harness::single::Single;
-use crate::harness::site::eventually;
+use gaggle_testkit::processes::PATIENCE;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::site::eventually;
 
 pub(crate) use totp::code_at;
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Browser, admin, start};
-use crate::harness::app::text;
+use gaggle_testkit::processes::app::text;
 
 const REPORTS: &str = "/api/v1/admin/reports";
 

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{Browser, start};
-use crate::harness::app::text;
+use gaggle_testkit::processes::app::text;
 
 fn post(user: &mut Browser, status: &str, visibility: &str, warning: &str) -> String {
     let form = json!({"status": status, "visibility": visibility, "spoiler_text": warning});

@@ -6,7 +6,7 @@ use ring::hmac;
 use serde_json::json;
 
 use super::{Browser, PASSWORD, admin, parameter, start};
-use crate::harness::app::text;
+use gaggle_testkit::processes::app::text;
 
 /// What an authenticator app shows so many steps of 30 seconds from now.
 pub(crate) fn code_at(secret: &str, steps: i64) -> String {

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
 use super::{Reply, act, send, start, with_scopes, with_token};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 const ADMIN_SCOPES: &str = "read+write+admin:read+admin:write";
 

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{act, send, start};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timeline_shows_every_change_at_once() {

@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use super::{act, register_app, send, start};
-use crate::harness::App;
-use crate::harness::app::text;
 use crate::media::{samples, upload};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 const TABLE: &str = include_str!("decoding.txt");
 

@@ -6,9 +6,9 @@ use serde_json::Value;
 use tokio::task::block_in_place;
 
 use super::{Reply, act, authorize, code_of, cookie_of, log_in, register_app, send, start, with_scopes, with_token};
-use crate::harness::App;
-use crate::harness::app::text;
 use crate::media::samples;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 /// One route.
 pub(super) struct Row {

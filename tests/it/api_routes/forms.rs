@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{act, send, start, with_scopes};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 fn update(user: &App, form: &str) -> Value {
     let reply = send(user, "PATCH", "/api/v1/accounts/update_credentials", &[], form);

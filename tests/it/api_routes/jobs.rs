@@ -11,10 +11,10 @@ use serde_json::Value;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{Reply, act, register_app, send, start, with_token};
-use crate::harness::App;
-use crate::harness::app::text;
-use crate::harness::site::{Site, eventually};
 use crate::media::samples;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::{Site, eventually};
 
 const LATER: &str = "scheduled_at=2090-01-01T00:00:00Z";
 

@@ -21,9 +21,9 @@ use tokio::time::Instant;
 use ureq::Agent;
 use ureq::http::{HeaderMap, Request};
 
-use crate::harness::app::text;
-use crate::harness::site::Site;
-use crate::harness::{App, LOOK, PATIENCE};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::Site;
+use gaggle_testkit::processes::{App, LOOK, PATIENCE};
 
 const OWN_PAGE: (&str, &str) = ("sec-fetch-site", "same-origin");
 

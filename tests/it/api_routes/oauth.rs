@@ -3,8 +3,8 @@
 use data_encoding::BASE64;
 
 use super::{OWN_PAGE, Reply, authorize, code_of, cookie_of, log_in, register_app, send, start, with_token};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 const ME: &str = "/api/v1/accounts/verify_credentials";
 const APP: &str = "/api/v1/apps/verify_credentials";

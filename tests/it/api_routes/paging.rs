@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::documented::rows;
 use super::{Reply, act, send, start};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 /// Checks lists of five items, and remembers their routes.
 struct Checker<'a> {

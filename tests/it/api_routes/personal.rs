@@ -7,8 +7,8 @@ use tokio::task::block_in_place;
 use tokio::time::Instant;
 
 use super::{act, send, start};
-use crate::harness::app::text;
-use crate::harness::{App, LOOK, PATIENCE};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, LOOK, PATIENCE};
 
 fn call(app: &App, method: &str, path: &str, form: &str) -> Value {
     let reply = send(app, method, &format!("/api/{path}"), &[], form);

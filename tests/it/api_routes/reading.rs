@@ -5,9 +5,9 @@ use tokio::task::block_in_place;
 
 use super::jobs::upload;
 use super::start;
-use crate::harness::App;
-use crate::harness::app::text;
 use crate::polls::{path, post};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 fn ancestors(reader: &App, status: &Value) -> Vec<Value> {
     let context = reader.get(&path(status, "/context"));

@@ -5,9 +5,9 @@ use tokio::task::block_in_place;
 
 use super::samples::{ACTOR, Files, zip};
 use super::{check_counts, column, download, import, start, statuses};
-use crate::harness::App;
-use crate::harness::app::text;
 use crate::media::samples::jpeg;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 fn script(items: &Value) -> Vec<u8> {
     format!("window.YTD.items.part0 = {items:#}").into()

@@ -8,10 +8,10 @@ use std::io::{Cursor, Read};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use crate::harness::App;
-use crate::harness::app::text;
-use crate::harness::single::Single;
-use crate::harness::site::eventually;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::site::eventually;
 use samples::{ACTOR, mastodon, tar_gz, twitter, zip};
 
 /// Starts a cluster with the accounts ann and ben, and waits until it accepts the writes of version 7.

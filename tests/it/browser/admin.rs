@@ -4,9 +4,9 @@ use serde_json::json;
 
 use super::{Driver, PASSWORD, Page};
 use crate::api_routes::wait_for_current_version;
-use crate::harness::App;
-use crate::harness::single::Single;
 use crate::media::samples;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::single::Single;
 
 impl Page {
     pub(super) fn wait_for_text(&self, text: &str) {

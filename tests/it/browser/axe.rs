@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use serde_json::json;
 
 use super::Page;
-use crate::harness::skip;
+use gaggle_testkit::processes::skip;
 
 /// The source of axe-core, if it is installed.
 static AXE: LazyLock<Option<String>> = LazyLock::new(|| {

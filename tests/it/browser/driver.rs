@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use crate::harness::skip;
+use gaggle_testkit::processes::skip;
 
 /// A running chromedriver. Dropping it ends it; each browser ends with its `Page`.
 pub(super) struct Driver {

@@ -4,7 +4,7 @@ use tokio::task::block_in_place;
 
 use super::{Driver, PASSWORD, Page};
 use crate::access::{code_at, start};
-use crate::harness::app::text;
+use gaggle_testkit::processes::app::text;
 
 /// What the first page load may transfer, with headers.
 const FIRST_LOAD_BYTES_MAX: u64 = 150_000;

@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::{PASSWORD, Page, in_browser};
-use crate::harness::PATIENCE;
+use gaggle_testkit::processes::PATIENCE;
 
 /// Replaces the browser's push service, which is on the internet. Nothing is sent to the endpoint.
 const FAKE_PUSH_SERVICE: &str = "

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Driver, PASSWORD, Page, answer, in_browser};
-use crate::harness::{Cluster, Ups};
+use gaggle_testkit::processes::{Cluster, Ups};
 
 /// No request is answered from now on. `pass` ends all pauses, and tells which methods are asked for again.
 const CUT: &str = "

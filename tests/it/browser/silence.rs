@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{Driver, PASSWORD, Page, answer};
-use crate::harness::{Cluster, Ups};
+use gaggle_testkit::processes::{Cluster, Ups};
 
 /// Forwards connections to the gateway. After `silence`, those that were open still deliver requests but no responses, and
 /// TCP never reports an error.

@@ -9,9 +9,9 @@ use tokio::task::block_in_place;
 
 use super::durability::{Posted, gauge, kill, move_data_away, start, until};
 use super::{fetch, samples, send_form};
-use crate::harness::app::text;
-use crate::harness::garage::Garage;
-use crate::harness::{App, Cluster, HOSTS, Status, cli, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::garage::Garage;
+use gaggle_testkit::processes::{App, Cluster, HOSTS, Status, cli, skip};
 
 struct Site {
     cluster: Cluster,

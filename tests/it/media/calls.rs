@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{samples, send_form, upload};
-use crate::harness::App;
-use crate::harness::app::text;
-use crate::harness::single::Single;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::single::Single;
 
 const STATUSES: &str = "/api/v1/statuses";
 const PROFILE: &str = "/api/v1/accounts/update_credentials";

@@ -11,10 +11,10 @@ use tokio::task::block_in_place;
 use super::samples::{self, SECRET, has_secret};
 use super::{at_gateway, download, send_form, upload};
 use crate::api_routes::wait_for_current_version;
-use crate::harness::app::text;
-use crate::harness::cli::GAGGLE;
-use crate::harness::site::Site;
-use crate::harness::{App, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::binary;
+use gaggle_testkit::processes::site::Site;
+use gaggle_testkit::processes::{App, skip};
 
 struct Uploader {
     app: App,
@@ -148,7 +148,7 @@ async fn usual_formats_are_converted_or_ask_for_ffmpeg() {
     let processes = ["A1", "A2"].map(|id| (id, Some(Ipv4Addr::LOCALHOST)));
     let mut site = Site::new(&processes, "behind_proxy = true\n[people]\nregistration = \"open\"");
     site.start(&["A1"]).await;
-    site.start_with(&["env", "PATH=/nonexistent", GAGGLE].map(str::to_owned), &["A2"]).await;
+    site.start_with(&["env", "PATH=/nonexistent", binary()].map(str::to_owned), &["A2"]).await;
     block_in_place(|| {
         let [with, without] = ["A1", "A2"].map(|id| vec![site.gateway(id).to_string()]);
         wait_for_current_version(&App::at(without.clone(), ""));

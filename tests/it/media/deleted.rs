@@ -5,8 +5,8 @@ use tokio::task::block_in_place;
 
 use super::{at_gateway, download, fetch, samples, upload};
 use crate::api_routes::{start, with_scopes};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 /// Posts a picture. Returns the status and its path.
 fn post_picture(app: &App, status: &str) -> (Value, String) {

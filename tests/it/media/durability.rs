@@ -12,8 +12,8 @@ use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use super::{download, fetch, samples, send_form, site, upload};
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
 
 /// The host of all gateways.
 const GATEWAYS: &str = "lenss1";

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::samples::{self, BLUE, RED, has_secret};
 use super::{download, fetch, send_form, upload};
-use crate::harness::app::text;
-use crate::harness::{App, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, skip};
 
 pub(super) fn check_all(app: &App, folder: &Path) {
     check_orientations(app);

@@ -17,8 +17,8 @@ use serde_json::Value;
 use tokio::time::Instant;
 use ureq::http::{Request, Response};
 
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, LOOK, PATIENCE, Ups};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE, Ups};
 
 /// Sends a multipart form to the app's first gateway. The files have a misleading name and type.
 fn send_form(app: &App, method: &str, path: &str, files: &[(&str, &[u8])], texts: &[(&str, &str)]) -> (u16, Value) {

@@ -8,11 +8,11 @@ use tokio::task::block_in_place;
 
 use super::{at_gateway, download, samples, send_form};
 use crate::api_routes::start;
-use crate::harness::app::text;
-use crate::harness::keeper::Up;
-use crate::harness::ports::Ports;
-use crate::harness::site::{NAME, eventually};
-use crate::harness::{App, PATIENCE, https, skip};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::ports::Ports;
+use gaggle_testkit::processes::site::{NAME, eventually};
+use gaggle_testkit::processes::{App, PATIENCE, https, skip};
 
 /// The page's configuration with local paths and addresses. Port 1 has TLS, and port 2 serves the same without it. Two of the
 /// three gateways are down.

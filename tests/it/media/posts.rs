@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{download, fetch, samples, send_form, upload};
-use crate::harness::App;
-use crate::harness::app::text;
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 
 pub(super) fn check_all(ann: &App, bob: &App) {
     check_post_and_edits(ann, bob);

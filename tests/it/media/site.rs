@@ -5,8 +5,8 @@ use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use super::{download, fetch, samples};
-use crate::harness::app::text;
-use crate::harness::{App, Cluster, LOOK, PATIENCE};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE};
 
 /// Polls a resource until the gateway's cache has caught up.
 async fn get_when(app: &App, path: &str, is_current: impl Fn(&Value) -> bool) -> Value {

@@ -11,10 +11,10 @@ use tokio::task::block_in_place;
 use tokio::time::timeout;
 
 use super::{PROCESSES, check_restricted_posts_are_rejected};
-use crate::harness::cli::{self, Ended, GAGGLE};
-use crate::harness::keeper::Up;
-use crate::harness::{Cluster, HOSTS, PATIENCE, Status, Ups};
 use crate::released::{self, columns, once_upgraded, read};
+use gaggle_testkit::processes::cli::{self, Ended, binary};
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::{Cluster, HOSTS, PATIENCE, Status, Ups};
 
 const LENSS3: [&str; 3] = ["W5", "W6", "W7"];
 
@@ -42,7 +42,7 @@ async fn old_read(cluster: &Cluster, arguments: &str, keys: &[&str]) -> Value {
 /// Starts these processes: those of lenss3 with the program of the release.
 fn start_nodes(cluster: &Cluster, ids: &[&'static str]) -> BTreeMap<&'static str, Up> {
     let node = |id: &&'static str| {
-        let program = if LENSS3.contains(id) { release() } else { GAGGLE.to_owned() };
+        let program = if LENSS3.contains(id) { release() } else { binary().to_owned() };
         (*id, Up::node(&[program], &cluster.topology(), id, cluster.path(&format!("{id}.log"))))
     };
     ids.iter().map(node).collect()

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::cli::context::{Context, TopologyFile};
-use crate::cli::failure::Failure;
-use crate::cli::session::{Credentials, Session};
-use crate::cli::verbs::device::{login_link, offer_code};
-use crate::id::HostId;
+use crate::context::{Context, TopologyFile, TopologyFileExt as _};
+use crate::failure::Failure;
+use crate::session::{Credentials, Session};
+use crate::verbs::device::{login_link, offer_code};
+use gaggle_base::id::HostId;
 
 /// How long the code may take: without one, the link still opens the page.
 const CODE_WAIT: Duration = Duration::from_secs(5);

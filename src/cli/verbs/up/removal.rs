@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::cli::context::TopologyFile;
-use crate::cli::failure::Failure;
-use crate::topology::Topology;
+use crate::context::TopologyFile;
+use crate::failure::Failure;
+use gaggle_base::topology::Topology;
 
 /// The pause between two reads of the topology file.
 const POLL: Duration = Duration::from_secs(1);
@@ -18,7 +18,7 @@ pub(super) fn check_member(file: &TopologyFile) -> Result<(), Failure> {
 pub(super) async fn removed(file: &TopologyFile) -> Failure {
     while file.settings.this_host.is_some() {
         tokio::time::sleep(POLL).await;
-        let current = crate::topology::load(&file.path);
+        let current = gaggle_base::topology::load(&file.path);
         if let Some(Err(failure)) = current.map(|(topology, _)| check(file, &topology)) {
             return failure;
         }

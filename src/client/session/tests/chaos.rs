@@ -26,7 +26,7 @@ struct World {
     chance: u64,
     micros: u64,
     conns: BTreeMap<ConnId, (ProcessId, Side)>,
-    requests: Vec<(ConnId, crate::wire::client::Request)>,
+    requests: Vec<(ConnId, gaggle_engine::wire::client::Request)>,
     stream: Option<(StreamId, u64)>,
     asked: BTreeSet<CallId>,
     answered: BTreeSet<CallId>,
@@ -142,9 +142,8 @@ impl World {
                 }
                 Output::CloseFeed { .. } => self.stream = None,
                 Output::FeedItems { items, .. } => {
-                    self.told.extend(
-                        items.into_iter().filter_map(crate::client::v2::StreamEvent::into_post).map(|post| post.seq.0),
-                    );
+                    self.told
+                        .extend(items.into_iter().filter_map(crate::v2::StreamEvent::into_post).map(|post| post.seq.0));
                 }
                 Output::FeedRefused { error, .. } => panic!("seed {seed}: {error}"),
                 Output::Answer { call, .. } => {

@@ -1,10 +1,10 @@
 //! Live feeds over a change of servers.
 
 use super::*;
-use crate::service::query::{Notification, NotificationKind};
-use crate::time::Wall;
+use gaggle_base::time::Wall;
+use gaggle_engine::service::query::{Notification, NotificationKind};
 
-fn events(items: Vec<FeedItem>) -> Vec<crate::client::v2::StreamEvent> {
+fn events(items: Vec<FeedItem>) -> Vec<crate::v2::StreamEvent> {
     items.into_iter().map(Into::into).collect()
 }
 

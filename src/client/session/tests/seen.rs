@@ -1,7 +1,7 @@
 //! Which own writes are repeated when they are missing.
 
 use super::*;
-use crate::service::post::PostId;
+use gaggle_engine::service::post::PostId;
 
 /// As after a restore, which is meant to undo them all.
 #[test]
@@ -24,7 +24,7 @@ fn a_post_is_not_repeated_once_a_feed_has_told_of_its_delete() {
         rig.call(1, post_body("a"));
         rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
         rig.input(want(feed, vector("h3", 7)));
-        let post = PostId { author: crate::id::UserId([author; 16]), request: "a".parse().unwrap() };
+        let post = PostId { author: gaggle_base::id::UserId([author; 16]), request: "a".parse().unwrap() };
         let items = vec![FeedItem::Deleted { post, made: Hlc::ZERO, cursor: vector("h3", 8) }];
         let frame = FeedFrame::Items { items, cursor: vector("h3", 8), token: token("h3", 8) };
         rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });

@@ -1,8 +1,9 @@
 //! A version 2 call to a process that knows only the version 1 protocol.
 
 use super::*;
-use crate::social::model::operation::Operation;
-use crate::social::model::post::{AUDIENCES_SINCE, NewPost, Visibility};
+use gaggle_base::build;
+use gaggle_engine::social::model::operation::Operation;
+use gaggle_engine::social::model::post::{AUDIENCES_SINCE, NewPost, Visibility};
 
 /// A session whose server, on connection 2, is of the release before audiences.
 fn with_old_server() -> Rig {
@@ -18,7 +19,7 @@ fn with_old_server() -> Rig {
 }
 
 fn execute(visibility: Visibility) -> RequestBody {
-    let post = NewPost { visibility: Some(visibility), ..NewPost::new("hello".parse().unwrap()) };
+    let post = build!(NewPost { visibility: Some(visibility), ..NewPost::new("hello".parse().unwrap()) });
     RequestBody::Execute { id: "a".parse().unwrap(), op: Operation::Post(post), ack: None }
 }
 

@@ -5,20 +5,21 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
-use crate::client::v2::{Collection, Operation, Role, Value};
-use crate::convert;
-use crate::web::api::admin::listing::{self, find_account};
-use crate::web::api::admin::reports;
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::invites;
-use crate::web::entities::{admin, role};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::{empty_list, empty_object, json};
-use crate::web::server::staff::{Event, Moderator, Staff};
-use crate::web::server::state::Routes;
+use crate::api::admin::listing::{self, find_account};
+use crate::api::admin::reports;
+use crate::api::common::paging::PageParams;
+use crate::api::invites;
+use crate::entities::{admin, role};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::{empty_list, empty_object, json};
+use crate::server::staff::{Event, Moderator, Staff};
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_base::convert;
+use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use gaggle_client::v2::{Collection, Operation, Role, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -106,12 +107,13 @@ impl Filter {
         };
         // No name is that long, and the cluster's keys have a limit.
         let shorten = |text: &str| text.trim().chars().take(100).collect::<String>();
-        AccountFilter {
+        build!(AccountFilter {
             is_suspended: (is_suspended || self.has(Status::Active, self.active)).then_some(is_suspended),
             roles,
             name: self.username.map(|name| shorten(name.trim().trim_start_matches('@'))),
             display_name: self.display_name.as_deref().map(shorten),
-        }
+            ..AccountFilter::default()
+        })
     }
 }
 

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use axum::http::Uri;
 use serde::Serialize;
 
-use crate::client::v2::admin_model::{AccountView, AdminQuery, Listing};
-use crate::client::v2::{PostView, TimeRange};
-use crate::time::{Hlc, Wall};
-use crate::web::api::common::paging::{Links, PageParams, PageSize, with_links};
-use crate::web::api::common::users::user_ref;
-use crate::web::entities::account::{Account, Accounts, named};
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::response::json;
-use crate::web::server::staff::Staff;
+use crate::api::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::api::common::users::user_ref;
+use crate::entities::account::{Account, Accounts, named};
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::response::json;
+use crate::server::staff::Staff;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::v2::admin_model::{AccountView, AdminQuery, Listing};
+use gaggle_client::v2::{PostView, TimeRange};
 
 const PAGE: PageSize = PageSize { default: 100, max: 200 };
 

@@ -3,14 +3,14 @@
 use axum::http::Uri;
 use axum::routing::get;
 
-use crate::client::v2::admin_model::{AdminQuery, EventView, Listing};
-use crate::web::api::admin::listing;
-use crate::web::api::common::paging::PageParams;
-use crate::web::entities::admin::event;
-use crate::web::error::ApiResult;
-use crate::web::params::Params;
-use crate::web::server::staff::Moderator;
-use crate::web::server::state::Routes;
+use crate::api::admin::listing;
+use crate::api::common::paging::PageParams;
+use crate::entities::admin::event;
+use crate::error::ApiResult;
+use crate::params::Params;
+use crate::server::staff::Moderator;
+use crate::server::state::Routes;
+use gaggle_client::v2::admin_model::{AdminQuery, EventView, Listing};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/gaggle/admin/log", get(list))

@@ -1,7 +1,7 @@
 //! Administration: Mastodon's admin API for accounts and reports, and the web UI's own routes under `/api/gaggle/admin`.
 //!
-//! Handlers take a [`Moderator`](crate::web::server::staff::Moderator) or an [`Admin`](crate::web::server::staff::Admin),
-//! and write through [`Staff::act`](crate::web::server::staff::Staff::act), so that every change is in the audit log.
+//! Handlers take a [`Moderator`](crate::server::staff::Moderator) or an [`Admin`](crate::server::staff::Admin),
+//! and write through [`Staff::act`](crate::server::staff::Staff::act), so that every change is in the audit log.
 
 mod accounts;
 mod listing;
@@ -11,7 +11,7 @@ mod reports;
 mod roles;
 mod site;
 
-use crate::web::server::state::Routes;
+use crate::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -4,16 +4,16 @@ use axum::extract::Path;
 use axum::http::{StatusCode, Uri};
 use axum::routing::{get, put};
 
-use crate::client::v2::admin_model::{AdminQuery, Listing, ModeratedPost};
-use crate::client::v2::{Collection, Operation, PostView, Value};
-use crate::web::api::admin::listing;
-use crate::web::api::common::paging::PageParams;
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::empty_object;
-use crate::web::server::staff::{Event, Moderator, Staff};
-use crate::web::server::state::Routes;
+use crate::api::admin::listing;
+use crate::api::common::paging::PageParams;
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::empty_object;
+use crate::server::staff::{Event, Moderator, Staff};
+use crate::server::state::Routes;
+use gaggle_client::v2::admin_model::{AdminQuery, Listing, ModeratedPost};
+use gaggle_client::v2::{Collection, Operation, PostView, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

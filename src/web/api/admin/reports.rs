@@ -5,19 +5,20 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 use serde::Deserialize;
 
-use crate::client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
-use crate::client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value, if_upgraded};
-use crate::time::Hlc;
-use crate::web::api::admin::listing;
-use crate::web::api::common::paging::PageParams;
-use crate::web::api::reports::ClassificationParams;
-use crate::web::entities::admin::{self, Lookups};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::params::Params;
-use crate::web::response::json;
-use crate::web::server::staff::{Event, Moderator, Staff};
-use crate::web::server::state::Routes;
+use crate::api::admin::listing;
+use crate::api::common::paging::PageParams;
+use crate::api::reports::ClassificationParams;
+use crate::entities::admin::{self, Lookups};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::params::Params;
+use crate::response::json;
+use crate::server::staff::{Event, Moderator, Staff};
+use crate::server::state::Routes;
+use gaggle_base::build;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
+use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value, if_upgraded};
 
 pub(super) fn routes() -> Routes {
     let mut routes = Routes::new()
@@ -54,11 +55,12 @@ async fn list(
     // The empty name matches no account.
     let name = |id: Option<String>| id.map(|id| ids::user_ref(&id).unwrap_or_default());
     let is_resolved = filter.resolved == Some(true);
-    let filter = ReportFilter {
+    let filter = build!(ReportFilter {
         is_resolved: (!is_resolved || filter.unresolved != Some(true)).then_some(is_resolved),
         by: name(filter.account_id),
         about: name(filter.target_account_id),
-    };
+        ..ReportFilter::default()
+    });
     let range = listing::range(&params);
     let page = read(&staff, filter, range).await?;
     let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
@@ -91,7 +93,8 @@ pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)
     let Hlc(id) = listing::timestamp(id)?;
     let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
     let mut page =
-        read(staff, ReportFilter::default(), TimeRange { before, after, from_oldest: false, limit: 1 }).await?;
+        read(staff, ReportFilter::default(), build!(TimeRange { before, after, limit: 1, ..TimeRange::default() }))
+            .await?;
     page.found.pop().filter(|(_, view)| staff.may_decide_about(view.report.account)).ok_or_else(ApiError::not_found)
 }
 

@@ -4,15 +4,15 @@ use axum::extract::Path;
 use axum::routing::{post, put};
 use serde::Deserialize;
 
-use crate::client::v2::{Collection, Operation, Profile, Role, Value};
-use crate::web::api::admin::listing::find_account;
-use crate::web::api::common::writes::toggle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::Params;
-use crate::web::response::empty_object;
-use crate::web::server::caller::User;
-use crate::web::server::staff::{Admin, Staff};
-use crate::web::server::state::Routes;
+use crate::api::admin::listing::find_account;
+use crate::api::common::writes::toggle;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::empty_object;
+use crate::server::caller::User;
+use crate::server::staff::{Admin, Staff};
+use crate::server::state::Routes;
+use gaggle_client::v2::{Collection, Operation, Profile, Role, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -6,22 +6,22 @@ use axum::extract::{DefaultBodyLimit, Path, Request};
 use axum::routing::{get, post, put};
 use serde::Deserialize;
 
-use crate::client::text::graphemes;
-use crate::client::v2::admin_model::{AccountView, AdminQuery, Announcement, SiteInfo, Text};
-use crate::client::v2::{Attachment, Collection, Operation, RecordKey, Value, shortcode};
-use crate::media::Purpose;
-use crate::time::Hlc;
-use crate::web::api::admin::listing;
-use crate::web::api::common::users::local_name;
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::media::{form, uploads};
-use crate::web::params::{Params, Verbatim};
-use crate::web::response::{empty_object, json};
-use crate::web::server::staff::{Admin, Event, Staff};
-use crate::web::server::state::Routes;
-use crate::{convert, limits};
+use crate::api::admin::listing;
+use crate::api::common::users::local_name;
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::media::{form, uploads};
+use crate::params::{Params, Verbatim};
+use crate::response::{empty_object, json};
+use crate::server::staff::{Admin, Event, Staff};
+use crate::server::state::Routes;
+use gaggle_base::time::Hlc;
+use gaggle_base::{convert, limits};
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::{AccountView, AdminQuery, Announcement, SiteInfo, Text};
+use gaggle_client::v2::{Attachment, Collection, Operation, RecordKey, Value, shortcode};
+use gaggle_media::Purpose;
 
 /// The setting that names an account. It holds the account's id, because a name can change.
 const CONTACT_ACCOUNT: &str = "contact_account";

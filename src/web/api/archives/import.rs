@@ -14,13 +14,13 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
-use crate::archive::{self, Destination, ListKind, Options, Picture, Report, UploadError};
-use crate::client::v2::{Attachment, Collection, Operation, Value, Visibility};
-use crate::limits;
-use crate::media::Purpose;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::media::{form, uploads};
-use crate::web::server::caller::{Caller, User};
+use crate::error::{ApiError, ApiResult};
+use crate::media::{form, uploads};
+use crate::server::caller::{Caller, User};
+use gaggle_archive::{self as archive, Destination, ListKind, Options, Picture, Report, UploadError};
+use gaggle_base::limits;
+use gaggle_client::v2::{Attachment, Collection, Operation, Value, Visibility};
+use gaggle_media::Purpose;
 
 /// The interval between two lines of the response.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);

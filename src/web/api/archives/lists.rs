@@ -1,13 +1,13 @@
 //! The user's lists of accounts and bookmarks, as Mastodon writes them in CSV.
 
-use crate::archive::ListKind;
-use crate::client::v2::personal::{AccountOptions, PersonalQuery};
-use crate::client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline};
-use crate::limits;
-use crate::time::Hlc;
-use crate::web::entities::account::handle;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::Caller;
+use crate::entities::account::handle;
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Caller;
+use gaggle_archive::ListKind;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::personal::{AccountOptions, PersonalQuery};
+use gaggle_client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline};
 
 /// The posts that are read at once.
 const PAGE_POSTS: u32 = 100;
@@ -59,7 +59,7 @@ pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
 async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Profile, AccountOptions)>> {
     let (mut all, mut before) = (Vec::new(), None);
     loop {
-        let query = Query::Related { accounts: Related::Of(None, collection), before, limit: u32::MAX };
+        let query = Query::new_related(Related::Of(None, collection), before, u32::MAX);
         let page = caller.client.profiles(query).await?;
         let Some(last) = page.last() else { return Ok(all) };
         before = Some(last.user);

@@ -10,10 +10,10 @@ use axum::http::header;
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 
-use crate::archive::ListKind;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::User;
-use crate::web::server::state::Routes;
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::User;
+use crate::server::state::Routes;
+use gaggle_archive::ListKind;
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/gaggle/import", post(import::start)).route("/api/gaggle/export/{file}", get(download))

@@ -13,15 +13,15 @@ use zip::ZipWriter;
 use zip::write::{SimpleFileOptions, StreamWriter};
 
 use super::lists::{marked, next_page, uri_of};
-use crate::client::Place;
-use crate::client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Timeline, Visibility};
-use crate::id::UserId;
-use crate::time::Hlc;
-use crate::web::entities::account::{Accounts, account};
-use crate::web::entities::attachment::{ORIGINAL, file_name};
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::Caller;
+use crate::entities::account::{Accounts, account};
+use crate::entities::attachment::{ORIGINAL, file_name};
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Caller;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_client::Place;
+use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Timeline, Visibility};
 
 const CONTEXT: &str = "https://www.w3.org/ns/activitystreams";
 const PUBLIC: &str = "https://www.w3.org/ns/activitystreams#Public";
@@ -162,7 +162,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
         Visibility::Unlisted => (vec![followers], [everybody].into_iter().chain(mentioned).collect()),
         Visibility::Private => (vec![followers], mentioned.collect()),
-        Visibility::Direct => (mentioned.collect(), Vec::new()),
+        Visibility::Direct | _ => (mentioned.collect(), Vec::new()),
     };
     let tag = |kind: &str, sign: char, name: &Value, url: &Value| json!({"type": kind, "href": url, "name": format!("{sign}{}", name.as_str().unwrap_or_default())});
     let mentions = items(&entity["mentions"]).map(|one| tag("Mention", '@', &one["acct"], &one["url"]));

@@ -2,11 +2,11 @@
 
 use serde::Deserialize;
 
-use crate::client::v2::{Attachment, Focus, MediaChoice, MediaId};
-use crate::error::Reason;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::params::{Records, Verbatim};
-use crate::{convert, limits};
+use crate::error::{ApiError, ApiResult};
+use crate::params::{Records, Verbatim};
+use gaggle_base::error::Reason;
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::{Attachment, Focus, MediaChoice, MediaId};
 
 /// The alt text and the focus of one attachment. What is missing stays, and what is empty is cleared.
 #[derive(Default, Deserialize)]

@@ -1,14 +1,14 @@
 //! Sends a handler's command, and presents its errors and its result.
 
-use crate::client::v2::{Action, Outcome, PostRef, PostView, QueryResponse, Scope};
-use crate::client::{ClientError, ErrorCode};
-use crate::error::Reason;
-use crate::id::RequestId;
-use crate::limits;
-use crate::web::api::common::posts::{RETRY_PAUSE, is_recent};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::server::caller::Caller;
+use crate::api::common::posts::{RETRY_PAUSE, is_recent};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::server::caller::Caller;
+use gaggle_base::error::Reason;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_client::v2::{Action, Outcome, PostRef, PostView, QueryResponse, Scope};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// The scope that a token needs if a response has a restricted post.
 const READ_SCOPE: &str = "read:statuses";

@@ -1,8 +1,8 @@
 //! Durations in requests.
 
-use crate::time::Wall;
-use crate::web::entities::dates::now;
-use crate::web::error::{ApiError, ApiResult};
+use crate::entities::dates::now;
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::time::Wall;
 
 /// Ten years.
 const SECONDS_MAX: u64 = 3_650 * 86_400;

@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use crate::client::ReadOnes;
-use crate::client::v2::personal::key;
-use crate::client::v2::{
+use crate::api::common::paging::{Links, Page, PageParams, PageSize};
+use crate::api::common::users;
+use crate::entities::notification::{KINDS, has_numeric_id, type_name};
+use crate::error::ApiResult;
+use crate::ids;
+use crate::server::caller::Caller;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_client::ReadOnes;
+use gaggle_client::v2::personal::key;
+use gaggle_client::v2::{
     Client, Collection, Notification, PersonalQuery, Query, QueryResponse, Value, first_of, if_upgraded,
 };
-use crate::convert::to_usize;
-use crate::limits;
-use crate::time::Hlc;
-use crate::web::api::common::paging::{Links, Page, PageParams, PageSize};
-use crate::web::api::common::users;
-use crate::web::entities::notification::{KINDS, has_numeric_id, type_name};
-use crate::web::error::ApiResult;
-use crate::web::ids;
-use crate::web::server::caller::Caller;
 
 /// After this many queries, a filtered page is returned incomplete, unless it is still empty.
 const QUERIES_MAX: usize = 10;

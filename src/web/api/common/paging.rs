@@ -7,12 +7,13 @@ use axum::http::{HeaderValue, Uri, header};
 use axum::response::Response;
 use serde::Deserialize;
 
-use crate::client::v2::TimeRange;
-use crate::convert::to_usize;
-use crate::time::{Hlc, micros};
-use crate::web::ids;
-use crate::web::params::{Cursor, Number};
-use crate::web::server::caller::Caller;
+use crate::ids;
+use crate::params::{Cursor, Number};
+use crate::server::caller::Caller;
+use gaggle_base::build;
+use gaggle_base::convert::to_usize;
+use gaggle_base::time::{Hlc, micros};
+use gaggle_client::v2::TimeRange;
 
 /// How much later than a newer post an older post from another host may arrive.
 const LATE: Duration = Duration::from_millis(500);
@@ -88,7 +89,13 @@ impl Page {
     /// The page as the cluster takes it.
     pub(crate) fn range(&self) -> TimeRange {
         let before = self.until.map(|until| Hlc(until.0.saturating_add(1))).or(self.max);
-        TimeRange { before, after: self.min.or(self.since), from_oldest: self.is_upwards(), limit: self.limit }
+        build!(TimeRange {
+            before,
+            after: self.min.or(self.since),
+            from_oldest: self.is_upwards(),
+            limit: self.limit,
+            ..TimeRange::default()
+        })
     }
 
     /// The links of the items that [`Self::range`] selected. The last page has no `next`.
@@ -176,7 +183,7 @@ pub(crate) fn with_links(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Wall;
+    use gaggle_base::time::Wall;
 
     #[tokio::test(start_paused = true)]
     async fn a_page_read_upwards_waits_for_late_items() {

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use axum::http::Uri;
 
-use crate::client::PageOf;
-use crate::client::v2::{Client, PostRef, PostView, Timeline, Visibility};
-use crate::convert::to_usize;
-use crate::limits;
-use crate::time::{Hlc, micros};
-use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
-use crate::web::entities::status;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::response::{json, json_list};
-use crate::web::server::caller::Caller;
+use crate::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::entities::status;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::response::{json, json_list};
+use crate::server::caller::Caller;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, micros};
+use gaggle_client::PageOf;
+use gaggle_client::v2::{Client, PostRef, PostView, Timeline, Visibility};
 
 /// A post older than this is assumed to have reached every host.
 const REPLICATING: Duration = Duration::from_secs(5);

@@ -2,19 +2,19 @@
 
 use axum::http::Uri;
 
-use crate::client::v2::personal::{AccountOptions, PersonalQuery};
-use crate::client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship, if_upgraded};
-use crate::convert::to_usize;
-use crate::limits;
-use crate::time::Hlc;
-use crate::web::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
-use crate::web::entities::account::account;
-use crate::web::entities::dates::expiry;
-use crate::web::entities::relationship::relationship;
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::response::{empty_list, json};
-use crate::web::server::caller::Caller;
+use crate::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::entities::account::account;
+use crate::entities::dates::expiry;
+use crate::entities::relationship::relationship;
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::response::{empty_list, json};
+use crate::server::caller::Caller;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::personal::{AccountOptions, PersonalQuery};
+use gaggle_client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship, if_upgraded};
 
 /// The reference to the user with this account id. A malformed id is a 404.
 pub(crate) fn user_ref(id: &str) -> ApiResult<String> {
@@ -120,7 +120,7 @@ async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts
     }
     let limit = params.limit(PageSize::ACCOUNTS);
     let before = params.max_id.0.and_then(|id| ids::first_user(&id.to_string()));
-    let found = caller.client.profiles(Query::Related { accounts, before, limit }).await?;
+    let found = caller.client.profiles(Query::new_related(accounts, before, limit)).await?;
     let id = |profile: &Profile| ids::of_user(profile.user);
     // The `prev` link is always empty, but some libraries fail on a page without links.
     let links = Links {

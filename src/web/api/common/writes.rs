@@ -1,11 +1,11 @@
 //! Idempotent writes of toggles and text settings.
 
-use crate::client::text::compose;
-use crate::client::v2::{Client, Collection, Operation, Value};
-use crate::client::{ClientError, ErrorCode};
-use crate::id::PostText;
-use crate::time::Hlc;
-use crate::web::error::{ApiError, ApiResult};
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::id::PostText;
+use gaggle_base::time::Hlc;
+use gaggle_client::text::compose;
+use gaggle_client::v2::{Client, Collection, Operation, Value};
+use gaggle_client::{ClientError, ErrorCode};
 
 /// Turns something on or off. Returns the timestamp of the change, or `None` if it was already in that state.
 pub(crate) async fn toggle(client: &Client, op: Operation) -> ApiResult<Option<Hlc>> {

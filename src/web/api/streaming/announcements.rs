@@ -5,11 +5,11 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::client::v2::SitePictures;
-use crate::client::v2::admin_model::{Announcement, SiteInfo};
-use crate::web::entities::site;
-use crate::web::ids;
-use crate::web::server::caller::Caller;
+use crate::entities::site;
+use crate::ids;
+use crate::server::caller::Caller;
+use gaggle_client::v2::SitePictures;
+use gaggle_client::v2::admin_model::{Announcement, SiteInfo};
 
 /// How often a stream compares the announcements with those that it knows.
 const INTERVAL: Duration = Duration::from_secs(3);

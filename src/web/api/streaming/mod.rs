@@ -10,7 +10,7 @@ mod subscription;
 
 use axum::routing::get;
 
-use crate::web::server::state::Routes;
+use crate::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

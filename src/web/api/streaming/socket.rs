@@ -13,11 +13,11 @@ use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
-use crate::convert;
-use crate::web::api::streaming::announcements::Watcher;
-use crate::web::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::server::caller::Caller;
+use crate::api::streaming::announcements::Watcher;
+use crate::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
+use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Caller;
+use gaggle_base::convert;
 
 /// The most streams on one connection.
 const STREAMS_MAX: usize = 16;

@@ -9,12 +9,12 @@ use axum::response::sse::{Event as SseEvent, KeepAlive, Sse};
 use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 
-use crate::convert;
-use crate::web::api::streaming::announcements::Watcher;
-use crate::web::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
-use crate::web::error::ApiResult;
-use crate::web::server::caller::Caller;
-use crate::web::server::restart::EndlessResponse;
+use crate::api::streaming::announcements::Watcher;
+use crate::api::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
+use crate::error::ApiResult;
+use crate::server::caller::Caller;
+use crate::server::restart::EndlessResponse;
+use gaggle_base::convert;
 
 /// `GET /api/v1/streaming/*stream`. The path `public/local` selects the stream `public:local`.
 pub(super) async fn events(

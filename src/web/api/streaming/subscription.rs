@@ -4,15 +4,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
-use crate::convert;
-use crate::id::Hashtag;
-use crate::web::api::common::posts::{is_reply, is_unlisted, passes_media_filter};
-use crate::web::entities::conversation::conversation;
-use crate::web::entities::{notification, status};
-use crate::web::error::{ApiError, ApiResult};
-use crate::web::ids;
-use crate::web::server::caller::Caller;
+use crate::api::common::posts::{is_reply, is_unlisted, passes_media_filter};
+use crate::entities::conversation::conversation;
+use crate::entities::{notification, status};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::server::caller::Caller;
+use gaggle_base::build;
+use gaggle_base::convert;
+use gaggle_base::id::Hashtag;
+use gaggle_client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 
 /// The interval of keep-alives, which show proxies and apps that the connection is alive.
 pub(super) const PING: Duration = Duration::from_secs(15);
@@ -83,7 +84,7 @@ impl Subscription {
         }
         if let StreamKind::List(id) = list {
             caller.me()?;
-            crate::web::api::lists::find(caller, &id.to_string()).await?;
+            crate::api::lists::find(caller, &id.to_string()).await?;
         }
         let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
             Some(since) => {
@@ -165,6 +166,7 @@ async fn event(
                 None => None,
             }
         }
+        _ => None,
     })
 }
 
@@ -173,7 +175,7 @@ async fn event(
 async fn conversation_payload(caller: &Caller, message: &PostView) -> ApiResult<Option<String>> {
     let Some(id) = message.conversation() else { return Ok(None) };
     let Some(current) = caller.client.conversation(id).await? else { return Ok(None) };
-    let updated = Conversation { last: message.clone(), ..current };
+    let updated = build!(Conversation { last: message.clone(), ..current });
     let accounts = caller.accounts(status::names([message])).await?;
     conversation(&updated, caller.me()?.user, &accounts, &caller.base).as_ref().map(text).transpose()
 }

@@ -1,0 +1,109 @@
+//! The names of things: newtypes with only the operations that make sense.
+//!
+//! Invariants: a `ProcessId` and a `HostId` are 1 to 16 characters of `[A-Za-z0-9_-]`; a `RequestId` is 1 to 64
+//! printable ASCII characters without spaces; a `UserName` is 1 to 32 characters of `[A-Za-z0-9_-]`. Decoding
+//! checks the same rules as parsing, so a peer cannot bring in a name that a person could not type. Tests stand below.
+
+mod entry;
+mod name;
+#[doc(hidden)]
+pub mod spelling;
+mod vector;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::time::Hlc;
+pub use entry::{EntryId, Epoch, Origin, Seq};
+#[doc(hidden)]
+pub use name::is_word;
+pub use name::{Hashtag, HostId, InvalidName, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName};
+pub use vector::VersionVector;
+
+/// What a client has seen: reads and writes wait until a host holds it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct SessionToken {
+    /// The entries seen.
+    pub vector: VersionVector,
+    /// In an answer, the time of the host. No host goes by what a client sends.
+    pub hlc: Hlc,
+}
+
+impl SessionToken {
+    /// Takes in what another token has seen.
+    pub fn merge(&mut self, other: &Self) {
+        self.vector.merge(&other.vector);
+        self.hlc = self.hlc.max(other.hlc);
+    }
+}
+
+/// The order-free sum of the hashes of all rows: hosts with the same entries have the same digest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+pub struct Digest(pub u128);
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", self.0)
+    }
+}
+
+impl fmt::Debug for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:08x}", self.0 >> 96)
+    }
+}
+
+/// A client's connection to one process, numbered by that process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ClientId(pub u64);
+
+/// A live feed of one process, numbered by that process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FeedId(pub u64);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::Wall;
+
+    #[test]
+    fn entries_of_two_hosts_never_have_the_same_clock() {
+        let origin = |incarnation| Origin { host: "h".parse().unwrap(), incarnation };
+        let (mut one, mut two) = (Hlc::ZERO, Hlc::ZERO);
+        let mut seen = std::collections::BTreeSet::new();
+        for round in 0..100 {
+            for (clock, origin) in [(&mut one, origin(0x70)), (&mut two, origin(0x3f))] {
+                let next = clock.tick_at(Wall(round / 30), origin);
+                assert!(next > *clock && seen.insert(next), "{next:?}");
+                *clock = next;
+            }
+        }
+    }
+
+    #[test]
+    fn a_hashtag_that_was_stored_in_another_form_can_be_read() {
+        let stored = "\u{9b8}\u{9ae}\u{9df}";
+        assert_eq!(stored.parse::<Hashtag>().unwrap().as_str(), stored);
+        assert_ne!(Hashtag::fold(stored), stored);
+        assert!("Big".parse::<Hashtag>().is_err());
+    }
+
+    #[test]
+    fn names_keep_their_rules_when_decoded() {
+        assert!("a b".parse::<HostId>().is_err());
+        assert!("seventeen-letters".parse::<ProcessId>().is_err());
+        let host: HostId = "lenss3".parse().unwrap();
+        assert_eq!(HostId::from_bytes(host.to_bytes()), Ok(host));
+        let bytes = crate::convert::encode("bad name");
+        assert!(postcard::from_bytes::<UserName>(&bytes).is_err());
+        assert!(postcard::from_bytes::<PostText>(&crate::convert::encode("a\rb")).is_err());
+    }
+
+    #[test]
+    fn posts_are_counted_in_characters() {
+        assert!("é".repeat(1000).parse::<PostText>().is_ok());
+        assert!("é".repeat(1001).parse::<PostText>().is_err());
+        assert!("".parse::<PostText>().is_err());
+    }
+}

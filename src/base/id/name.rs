@@ -1,0 +1,405 @@
+//! Validated names and texts, request ids, public keys and account ids.
+//!
+//! Decoding checks the same rules as parsing, so a peer cannot introduce a name that a user could not type.
+
+use std::fmt;
+use std::str::FromStr;
+
+use data_encoding::{BASE32HEX_NOPAD, HEXLOWER, HEXLOWER_PERMISSIVE};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use uuid::{Uuid, Variant};
+
+use super::spelling;
+use crate::limits;
+
+/// A text that is not allowed as a name of its kind.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{what} must be {rule}, not {found:?}")]
+pub struct InvalidName {
+    what: &'static str,
+    rule: &'static str,
+    found: String,
+}
+
+impl InvalidName {
+    fn new(what: &'static str, rule: &'static str, found: &str) -> Self {
+        let found = found.chars().take(80).collect();
+        Self { what, rule, found }
+    }
+}
+
+/// Whether a text has only what the names of people, hosts and processes may have.
+pub fn is_word(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
+}
+
+/// Decodes a name without a copy of its text: a timeline has eighty names of hosts.
+struct Parser<T>(fn(&str) -> Result<T, InvalidName>);
+
+impl<T> de::Visitor<'_> for Parser<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        self.0(text).map_err(E::custom)
+    }
+}
+
+/// Up to 16 ASCII bytes, padded with zeros: `Copy`, fixed in width on disk, ordered as text.
+macro_rules! short_name {
+    ($(#[$doc:meta])* $name:ident, $what:literal) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub struct $name([u8; 16]);
+
+        impl $name {
+            fn as_str(&self) -> &str {
+                let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(self.0.len());
+                std::str::from_utf8(&self.0[..end]).unwrap_or("?")
+            }
+
+            /// The fixed form, for keys on disk.
+            pub fn to_bytes(self) -> [u8; 16] {
+                self.0
+            }
+
+            /// The inverse of [`Self::to_bytes`].
+            pub fn from_bytes(bytes: [u8; 16]) -> Result<Self, InvalidName> {
+                let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
+                if bytes[end..].iter().any(|byte| *byte != 0) {
+                    return Err(InvalidName::new($what, Self::RULE, "trailing bytes"));
+                }
+                std::str::from_utf8(&bytes[..end]).unwrap_or("").parse()
+            }
+
+            const RULE: &str = "1 to 16 letters, digits, '_' or '-'";
+        }
+
+        impl FromStr for $name {
+            type Err = InvalidName;
+            fn from_str(text: &str) -> Result<Self, InvalidName> {
+                if text.is_empty() || text.len() > 16 || !is_word(text) {
+                    return Err(InvalidName::new($what, Self::RULE, text));
+                }
+                let mut bytes = [0; 16];
+                bytes[..text.len()].copy_from_slice(text.as_bytes());
+                Ok(Self(bytes))
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_str(Parser(Self::from_str))
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.pad(self.as_str())
+            }
+        }
+
+        impl fmt::Debug for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Display::fmt(self, f)
+            }
+        }
+    };
+}
+
+short_name!(
+    /// A machine with one data folder, as the topology names it.
+    HostId, "a host name"
+);
+short_name!(
+    /// A process of the topology.
+    ProcessId, "a process id"
+);
+
+/// Text checked by a rule, kept as it was written.
+macro_rules! checked_text {
+    ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $check:expr) => {
+        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        $(#[$doc])*
+        pub struct $name(String);
+
+        impl $name {
+            /// The text as it was written.
+            pub fn as_str(&self) -> &str {
+                &self.0
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = InvalidName;
+            fn from_str(text: &str) -> Result<Self, InvalidName> {
+                text.to_owned().try_into()
+            }
+        }
+
+        impl TryFrom<String> for $name {
+            type Error = InvalidName;
+            fn try_from(text: String) -> Result<Self, InvalidName> {
+                let check: fn(&str) -> bool = $check;
+                if check(&text) { Ok(Self(text)) } else { Err(InvalidName::new($what, $rule, &text)) }
+            }
+        }
+
+        impl From<$name> for String {
+            fn from(name: $name) -> String {
+                name.0
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.pad(&self.0)
+            }
+        }
+
+        impl fmt::Debug for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Debug::fmt(&self.0, f)
+            }
+        }
+    };
+}
+
+checked_text!(
+    /// What a person is called, compared without case (see [`UserName::folded`]).
+    #[serde(try_from = "String")]
+    UserName,
+    "a name",
+    "1 to 32 ASCII letters, digits, '_' or '-'",
+    |text| !text.is_empty() && text.len() <= 32 && is_word(text)
+);
+checked_text!(
+    /// The idempotency key of one request of one person: a UUIDv7 unless the person chose it.
+    #[serde(try_from = "String")]
+    RequestId,
+    "an id",
+    "1 to 64 printable ASCII characters without spaces",
+    |text| !text.is_empty() && text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_graphic())
+);
+checked_text!(
+    /// What a person says: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
+    ///
+    /// Parsing counts code points. [`compose`](gaggle_client::text::compose()) counts as apps do, and so accepts longer texts.
+    #[serde(try_from = "StoredText")]
+    PostText,
+    "a text",
+    "1 to 1,000 characters, with no control characters except line breaks",
+    |text| is_printable(text) && text.chars().nth(limits::POST_CHARS_MAX).is_none()
+);
+
+checked_text!(
+    /// A language as ISO 639 names it, perhaps with a region: `en`, `pt-BR`.
+    #[serde(try_from = "String")]
+    Language,
+    "a language",
+    "a code such as en or pt-BR",
+    |text| (2..=12).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+);
+checked_text!(
+    /// A hashtag, without `#` and in small letters.
+    #[serde(try_from = "String")]
+    Hashtag,
+    "a hashtag",
+    "1 to 100 lowercase letters, digits or '_', including at least one letter",
+    spelling::is_valid
+);
+
+/// Whether a text is not empty, and has no control characters except line breaks.
+fn is_printable(text: &str) -> bool {
+    !text.is_empty() && !text.chars().any(|char| char.is_control() && char != '\n')
+}
+
+/// A [`PostText`] as it is decoded.
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct StoredText(String);
+
+impl TryFrom<StoredText> for PostText {
+    type Error = InvalidName;
+    fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
+        Self::stored(text)
+    }
+}
+
+impl PostText {
+    /// Accepts any text that an entry can hold. It counts bytes, because hosts may have different Unicode tables; admission
+    /// checks the length.
+    pub fn stored(text: String) -> Result<Self, InvalidName> {
+        if is_printable(&text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text)) } else { text.try_into() }
+    }
+
+    /// Whether it has more code points than a process before version 6 can decode.
+    pub fn is_long(&self) -> bool {
+        self.0.chars().nth(limits::POST_CHARS_MAX).is_some()
+    }
+}
+
+impl UserName {
+    /// The name that somebody has registered who is shown as this: without the suffix of a contested name.
+    pub fn of_shown(shown: &str) -> Result<Self, InvalidName> {
+        shown.split('~').next().unwrap_or_default().parse()
+    }
+}
+
+impl Hashtag {
+    /// Whether a hashtag may hold this character: also the marks without which Thai, Hindi and others are not readable, and what
+    /// keeps Persian letters apart.
+    pub fn may_hold(char: char) -> bool {
+        spelling::is_word_char(char)
+    }
+
+    /// The stored form of a hashtag that was written with or without `#`: lowercase and composed. The cluster treats hashtags
+    /// that differ only in width or Latin accents as one.
+    pub fn fold(text: &str) -> String {
+        spelling::normalize(text)
+    }
+
+    /// Whether it has a character such as the middle dot, which a process before version 6 cannot decode.
+    pub fn has_joiner(&self) -> bool {
+        !self.0.chars().all(Self::may_hold)
+    }
+}
+
+impl RequestId {
+    /// That of every trim: nobody asks for one again.
+    pub fn of_trim() -> Self {
+        Self("trim".to_owned())
+    }
+
+    /// How programs write a UUIDv7 as an id: as now, and as older ones, whose ids are in stores and still come from clients. The ids
+    /// of each form are in the order of time.
+    pub const FORMS: [fn(Uuid) -> Self; 2] = [Self::from, |uuid| Self(uuid.hyphenated().to_string())];
+
+    /// The UUIDv7 that this is; none if a person chose it.
+    pub fn uuid(&self) -> Option<Uuid> {
+        let decoded = || BASE32HEX_NOPAD.decode(self.0.to_ascii_uppercase().as_bytes()).ok();
+        let uuid = Uuid::try_parse(&self.0).ok().or_else(|| Uuid::from_slice(&decoded()?).ok())?;
+        let is_v7 = uuid.get_version_num() == 7 && uuid.get_variant() == Variant::RFC4122;
+        let is_made = is_v7 && Self::FORMS.iter().any(|form| form(uuid) == *self);
+        is_made.then_some(uuid)
+    }
+}
+
+/// Shorter than as usual, and still in the order of time.
+impl From<Uuid> for RequestId {
+    fn from(uuid: Uuid) -> Self {
+        Self(BASE32HEX_NOPAD.encode(uuid.as_bytes()).to_ascii_lowercase())
+    }
+}
+
+impl UserName {
+    /// The form in which names are compared.
+    pub fn folded(&self) -> String {
+        self.0.to_ascii_lowercase()
+    }
+}
+
+/// An Ed25519 public key: the identity of a person or a process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PublicKey(pub [u8; 32]);
+
+/// A person: the first 16 bytes of the BLAKE3 hash of the person's public key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+pub struct UserId(pub [u8; 16]);
+
+impl UserId {
+    /// Who writes what no person asked for.
+    pub const NOBODY: Self = Self([0; 16]);
+
+    /// The person whom this key proves.
+    pub fn of(key: &PublicKey) -> Self {
+        let mut id = [0; 16];
+        id.copy_from_slice(&blake3::hash(&key.0).as_bytes()[..16]);
+        Self(id)
+    }
+}
+
+/// Writes bytes as lower-case hexadecimal.
+fn hex(bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    // `encode_write` would clear a kilobyte for each id.
+    let mut digits = [0; 64];
+    bytes.chunks(32).try_for_each(|bytes| f.write_str(HEXLOWER.encode_mut_str(bytes, &mut digits[..2 * bytes.len()])))
+}
+
+/// Reads so many bytes in hexadecimal.
+fn unhex<const BYTES: usize>(text: &str, what: &'static str, rule: &'static str) -> Result<[u8; BYTES], InvalidName> {
+    let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
+    bytes.ok_or_else(|| InvalidName::new(what, rule, text))
+}
+
+impl FromStr for PublicKey {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
+        unhex(text, "a key", "64 hexadecimal digits").map(Self)
+    }
+}
+
+impl FromStr for UserId {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
+        unhex(text, "an account id", "32 hexadecimal digits").map(Self)
+    }
+}
+
+impl fmt::Display for PublicKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        hex(&self.0, f)
+    }
+}
+
+impl fmt::Debug for PublicKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        hex(&self.0[..4], f)
+    }
+}
+
+impl fmt::Display for UserId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        hex(&self.0, f)
+    }
+}
+
+impl fmt::Debug for UserId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        hex(&self.0[..4], f)
+    }
+}
+
+/// Names that readers would take for those of the site's operators.
+const RESERVED: [&str; 14] = [
+    "abuse",
+    "admin",
+    "administrator",
+    "gaggle",
+    "help",
+    "mod",
+    "moderator",
+    "official",
+    "operator",
+    "root",
+    "security",
+    "staff",
+    "support",
+    "system",
+];
+
+impl UserName {
+    /// Whether no account of this cluster may take it.
+    pub fn is_reserved_in(&self, cluster: &str) -> bool {
+        RESERVED.contains(&self.folded().as_str()) || self.as_str().eq_ignore_ascii_case(cluster)
+    }
+}

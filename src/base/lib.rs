@@ -1,0 +1,12 @@
+//! The vocabulary that all other crates of Gaggle share: ids, time, errors, limits and the parsed topology.
+//!
+//! This crate is internal. Programs use it through `gaggle` or `gaggle-client`.
+
+pub mod budget;
+pub mod convert;
+pub mod error;
+pub mod id;
+pub mod limits;
+mod macros;
+pub mod time;
+pub mod topology;

@@ -1,0 +1,48 @@
+//! Macros that the crates of the workspace share.
+
+use crate::error::Refusal;
+use crate::id::{HostId, PostText, ProcessId, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
+use crate::time::{Hlc, Wall};
+
+/// Struct update syntax for a `#[non_exhaustive]` struct of another crate, where Rust allows only assignments.
+///
+/// The base is evaluated first, and is moved.
+#[macro_export]
+macro_rules! build {
+    ($($type:ident)::+ { $($field:ident $(: $value:expr)?,)+ ..$base:expr }) => {{
+        let mut built: $($type)::+ = $base;
+        $(built.$field = $crate::build!(@value $field $($value)?);)+
+        built
+    }};
+    (@value $field:ident) => { $field };
+    (@value $field:ident $value:expr) => { $value };
+}
+
+/// Embeds types whose layout is frozen in tagged values, as their postcard bytes.
+#[macro_export]
+macro_rules! positional {
+    ($($type:ty),* $(,)?) => {$(
+        impl<C> minicbor::Encode<C> for $type {
+            fn encode<W: minicbor::encode::Write>(
+                &self,
+                out: &mut minicbor::Encoder<W>,
+                _: &mut C,
+            ) -> Result<(), minicbor::encode::Error<W::Error>> {
+                // Most values are short ids, and a page of posts has hundreds of them: avoid an allocation for each.
+                match postcard::to_slice(self, &mut [0; 96]) {
+                    Ok(bytes) => out.bytes(bytes)?.ok(),
+                    Err(_) => out.bytes(&$crate::convert::encode(self))?.ok(),
+                }
+            }
+        }
+
+        impl<'b, C> minicbor::Decode<'b, C> for $type {
+            fn decode(input: &mut minicbor::Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+                $crate::convert::decode(input.bytes()?).map_err(minicbor::decode::Error::message)
+            }
+        }
+    )*};
+}
+
+positional!(Refusal);
+positional!(HostId, PostText, ProcessId, PublicKey, RequestId, Seq, UserId, UserName, VersionVector, Hlc, Wall);

@@ -1,0 +1,36 @@
+//! The topology: the hosts and processes of a cluster, and its settings.
+//!
+//! A [`Topology`] has 1 to `HOSTS_MAX` hosts with 1 to `HOST_PROCESSES_MAX` processes each, and no host name, process
+//! id or address twice. [`Topology::parse`] checks that, and names file, line and reason of what it refuses.
+
+mod acme;
+mod address;
+#[expect(missing_docs, reason = "public only for the other members of the workspace")]
+mod bucket;
+mod dns;
+#[expect(missing_docs, reason = "public only for the other members of the workspace")]
+mod email;
+mod file;
+mod media;
+mod model;
+mod parse;
+mod settings;
+mod source;
+mod typed;
+
+#[doc(hidden)]
+pub use acme::Acme;
+#[doc(hidden)]
+pub use address::{dns_name, is_dns_name, origin, socket_addr};
+#[doc(hidden)]
+pub use bucket::BucketConfig;
+#[doc(hidden)]
+pub use email::{Email, SmtpSecurity};
+#[doc(hidden)]
+pub use file::{expand_paths, load, read_text};
+#[doc(hidden)]
+pub use media::MediaConfig;
+pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
+#[doc(hidden)]
+pub use settings::Settings;
+pub use source::TopologyError;

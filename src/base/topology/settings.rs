@@ -1,0 +1,122 @@
+//! The parts of a topology file that [`Topology`] does not hold. That struct is released and cannot gain fields.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use super::acme::Acme;
+use super::address::{LOCALHOST, unresolved};
+use super::bucket::BucketConfig;
+use super::dns::Dns;
+use super::email::Email;
+use super::media::MediaConfig;
+use super::model::{ProcessSpec, Topology};
+use crate::id::{HostId, ProcessId};
+
+/// The settings of a topology file beyond its [`Topology`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Settings {
+    /// This machine's host, in a file that `gaggle init` wrote. `gaggle up` maintains the hosts of such a file.
+    pub this_host: Option<HostId>,
+    /// Automatic certificates.
+    pub acme: Option<Acme>,
+    /// The cluster's own DNS service.
+    pub dns: Option<Dns>,
+    /// The SMTP server for invites and password resets.
+    pub email: Option<Email>,
+    /// The address that keepalived moves to a machine whose gateway is ready.
+    pub floating_address: Option<IpAddr>,
+    /// The limits and the maintenance of media files.
+    pub media: MediaConfig,
+    /// The bucket for media files, if they are not kept on the hosts' disks.
+    pub bucket: Option<BucketConfig>,
+    /// Whether requests to URLs that users choose may reach private and loopback addresses.
+    pub allows_private_outbound: bool,
+    /// Whether gateways fetch the pages that posts link to.
+    pub has_link_previews: bool,
+    /// The `public` address of each host that has one.
+    pub(super) public: BTreeMap<HostId, IpAddr>,
+    /// The `listen` address of each process that has one.
+    pub(super) listen: BTreeMap<ProcessId, SocketAddr>,
+    /// The DNS name in the `addr` of each process that has one.
+    pub(super) names: BTreeMap<ProcessId, String>,
+}
+
+impl Settings {
+    /// Whether gateways terminate TLS themselves, with certificate files or by ACME.
+    pub fn is_https(&self, topology: &Topology) -> bool {
+        topology.web.tls.is_some() || self.acme.is_some()
+    }
+
+    /// The address at which apps reach a gateway: its host's `public`, else the IP address of its `http` or `addr`.
+    #[allow(dead_code, reason = "the DNS service is its first user")]
+    pub fn public_ip(&self, process: &ProcessSpec) -> IpAddr {
+        let http = process.http.map(|http| http.ip()).filter(|ip| !ip.is_unspecified());
+        self.public.get(&process.host).copied().or(http).unwrap_or(process.addr.ip())
+    }
+
+    /// The UDP address that a process binds. A process with a DNS name binds all addresses by default, because a machine's
+    /// own name often resolves to loopback on that machine. `localhost` binds loopback.
+    pub fn listen(&self, process: &ProcessSpec) -> SocketAddr {
+        let default = match (self.names.get(&process.id).map(String::as_str), process.addr) {
+            (None, addr) => addr,
+            (Some(LOCALHOST), SocketAddr::V4(addr)) => (Ipv4Addr::LOCALHOST, addr.port()).into(),
+            (Some(LOCALHOST), SocketAddr::V6(addr)) => (Ipv6Addr::LOCALHOST, addr.port()).into(),
+            (Some(_), SocketAddr::V4(addr)) => (Ipv4Addr::UNSPECIFIED, addr.port()).into(),
+            (Some(_), SocketAddr::V6(addr)) => (Ipv6Addr::UNSPECIFIED, addr.port()).into(),
+        };
+        self.listen.get(&process.id).copied().unwrap_or(default)
+    }
+
+    /// Whether a process is addressed by a loopback address or as `localhost`.
+    pub(super) fn is_on_loopback(&self, process: &ProcessSpec) -> bool {
+        process.addr.ip().is_loopback() || self.names.get(&process.id).is_some_and(|name| name == LOCALHOST)
+    }
+
+    /// Whether any process is addressed by a DNS name.
+    pub fn has_names(&self) -> bool {
+        !self.names.is_empty()
+    }
+
+    /// The topology with each process at the address that it binds, for checks of this machine's ports.
+    pub fn bound(&self, topology: &Topology) -> Topology {
+        readdressed(topology, |process| self.listen(process))
+    }
+
+    /// The topology as it was parsed, before its DNS names were resolved. Names may resolve differently on each machine, so
+    /// hosts compare the hash of this.
+    pub fn unresolved(&self, topology: &Topology) -> Topology {
+        let is_named = |process: &ProcessSpec| self.names.contains_key(&process.id);
+        readdressed(topology, |process| if is_named(process) { unresolved(process.addr.port()) } else { process.addr })
+    }
+
+    /// The topology with its DNS names resolved by `lookup`, which is called once for each name. A process keeps its address if
+    /// its name does not resolve: the name of a stopped container disappears, and that must not stop the other hosts.
+    pub fn resolved(&self, topology: &Topology, lookup: impl Fn(&str) -> Vec<IpAddr>) -> Topology {
+        let mut found: BTreeMap<&str, Vec<IpAddr>> = BTreeMap::new();
+        for name in self.names.values() {
+            found.entry(name).or_insert_with(|| lookup(name));
+        }
+        // All processes must use one address family: that of the literal addresses, else IPv4 if any name has it.
+        let literal = topology.processes().find(|process| !self.names.contains_key(&process.id));
+        let is_v4 = literal.map_or_else(
+            || found.values().flatten().any(IpAddr::is_ipv4),
+            |process| process.addr.ip().to_canonical().is_ipv4(),
+        );
+        readdressed(topology, |process| {
+            let ips = self.names.get(&process.id).and_then(|name| found.get(name.as_str()));
+            let usable = ips.into_iter().flatten().copied().filter(|ip| ip.is_ipv4() == is_v4);
+            // Resolvers rotate their responses. The current address stays while it is among them.
+            let ip = usable.min_by_key(|ip| (*ip != process.addr.ip(), *ip));
+            ip.map_or(process.addr, |ip| SocketAddr::new(ip, process.addr.port()))
+        })
+    }
+}
+
+fn readdressed(topology: &Topology, addr: impl Fn(&ProcessSpec) -> SocketAddr) -> Topology {
+    let mut topology = topology.clone();
+    for process in topology.hosts.iter_mut().flat_map(|host| &mut host.processes) {
+        process.addr = addr(process);
+    }
+    topology
+}

@@ -1,0 +1,34 @@
+//! Log filters name modules by their released paths, such as `gaggle::core`, while events name the crate that has them.
+
+/// The crates that hold several top-level modules. Every other module is a crate of its own.
+const CRATES: [(&str, &[&str]); 3] = [
+    ("base", &["budget", "convert", "error", "id", "limits", "time", "topology"]),
+    ("engine", &["core", "jobs", "replica", "service", "social", "wire"]),
+    ("node", &["files", "runtime", "store"]),
+];
+
+/// Rewrites the released paths in a filter to the targets that events have.
+pub(crate) fn with_crate_names(filter: &str) -> String {
+    let mut parts = filter.split("gaggle::");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |done, path| {
+        match CRATES.iter().find(|(_, modules)| modules.iter().any(|module| path.starts_with(module))) {
+            Some((name, _)) => format!("{done}gaggle_{name}::{path}"),
+            None => format!("{done}gaggle_{path}"),
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_paths_select_the_same_modules() {
+        assert_eq!(with_crate_names("info,gaggle=debug,quinn=warn"), "info,gaggle=debug,quinn=warn");
+        assert_eq!(
+            with_crate_names("gaggle::core::election=debug,gaggle::web::jobs=off"),
+            "gaggle_engine::core::election=debug,gaggle_web::jobs=off"
+        );
+    }
+}

@@ -1,0 +1,318 @@
+//! What is wrong with a cluster, each in a line that names the next command.
+//!
+//! Everything here follows from what hosts tell of themselves, so it does not matter which process is asked. Where two hosts
+//! disagree, the one that disagrees with most others is named.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::core::membership::ClusterView;
+use crate::wire::client::{HostStatus, ProcessStatus};
+use crate::wire::heartbeat::{Fitness, HostView, Life};
+use crate::wire::report::{DiskSpace, HeardHost, HostHealth};
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_base::id::{EntryId, HostId, ProcessId, Seq};
+use gaggle_base::limits;
+use gaggle_base::time::{DAY, Wall};
+use gaggle_base::topology::{Role, Topology};
+
+/// All alarms. `differences` are places where the logs of two hosts differ.
+pub(crate) fn alarms(
+    cluster: &ClusterView,
+    hosts: &[HostStatus],
+    differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
+) -> Vec<String> {
+    let mut alarms = Vec::new();
+    let files = topology_files(&cluster.hosts);
+    let cut = cut_links(hosts, &files);
+    let is_hidden = |host: &HostStatus| !host.up && cut.iter().any(|(one, other)| [*one, *other].contains(&host.name));
+    for host in hosts.iter().filter(|host| !is_hidden(host)) {
+        let view = cluster.hosts.iter().find(|view| view.record.host == host.name);
+        host_alarms(host, view.map(|view| view.record.fitness), &mut alarms);
+    }
+    let next = "run `gaggle doctor` on both machines";
+    alarms.extend(cut.iter().map(|(one, other)| format!("{one} and {other} cannot reach each other: {next}")));
+    // Nobody can see from here what runs there.
+    if !hosts.iter().any(is_hidden) {
+        alarms.extend(masters_alarm(cluster.topology, hosts));
+        alarms.extend(gateways_alarm(cluster.topology, hosts));
+    }
+    topology_alarms(&files, &mut alarms);
+    network_alarms(hosts, &files, &mut alarms);
+    difference_alarms(hosts, differences, &mut alarms);
+    alarms.extend(date_alarm(&cluster.hosts));
+    alarms.extend(origins_alarm(&cluster.hosts));
+    alarms
+}
+
+/// Processes that die start again by themselves, and others take over meanwhile.
+const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle doctor` on its machine";
+
+/// Links over which nothing comes at one end at least, though both hosts are up. A host that seems down here may be heard by
+/// others. One that has just come back hears nobody yet, and says nothing.
+fn cut_links(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>) -> Vec<(HostId, HostId)> {
+    let hears = |by: &HostStatus, of: &HostStatus| {
+        let told = by.report.iter().flat_map(|report| &report.health.heard);
+        told.filter(|_| by.up).find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
+    };
+    let is_cut = |one: &HostStatus, other: &HostStatus| {
+        // What is sent to a wrong address arrives nowhere.
+        if other.up && files.get(&one.name) != files.get(&other.name) {
+            return false;
+        }
+        let is_alive = || hosts.iter().any(|third| hears(third, other) == Some(true));
+        hears(one, other) == Some(false) && if other.up { hears(other, one).is_some() } else { is_alive() }
+    };
+    let pairs =
+        hosts.iter().enumerate().flat_map(|(place, one)| hosts[place + 1..].iter().map(move |other| (one, other)));
+    let cut = pairs.filter(|(one, other)| is_cut(one, other) || is_cut(other, one));
+    cut.map(|(one, other)| (one.name, other.name)).collect()
+}
+
+fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
+    let mut processes = hosts.iter().flat_map(|host| &host.processes);
+    let runs = processes.any(|process| process.role == Role::Master && process.life == Life::Up);
+    (topology.has_masters() && !runs)
+        .then(|| "no master is running, so other processes route clients: start the masters with `gaggle up`".into())
+}
+
+/// Browsers and apps need a gateway: a process with `http`.
+fn gateways_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
+    let gateways = topology.processes().filter(|process| process.http.is_some());
+    let gateways: Vec<ProcessId> = gateways.map(|process| process.id).collect();
+    let mut processes = hosts.iter().filter(|host| host.up).flat_map(|host| &host.processes);
+    let is_open = processes.any(|process| process.life == Life::Up && gateways.contains(&process.id));
+    (!gateways.is_empty() && !is_open).then(|| {
+        "no gateway is running, so the web UI and the API are unavailable: start a process that has `http`, or add `http` on another host"
+            .into()
+    })
+}
+
+fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<String>) {
+    let name = host.name;
+    if !host.up {
+        return alarms.push(format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
+    }
+    let nothing = HostHealth::default();
+    let health = host.report.as_ref().map_or(&nothing, |report| &report.health);
+    if host.serving.is_none() {
+        alarms.push(format!("{name} has no primary, so it serves no clients: {IF_IT_LASTS}"));
+    }
+    if host.relaying.is_none() {
+        alarms.push(format!("{name} has no relay, so its writes do not reach other hosts: {IF_IT_LASTS}"));
+    }
+    alarms.extend(host.processes.iter().filter_map(|process| process_alarm(host, process, health)));
+    let missing = health.missing.max(if host.lag > limits::LAG_ALARM { host.lag } else { 0 });
+    // A host that begins with an empty disk learns only after a moment that others have entries.
+    let lacks_most = host.lacks_most();
+    if missing > 0 {
+        alarms.push(format!(
+            "{name} is missing {missing} of the entries that other hosts have: watch LAG in `gaggle status --watch`, or DISK if it is receiving a snapshot. If there is no progress, run `gaggle doctor` on the other machines"
+        ));
+    } else if (lacks_most || fitness == Some(Fitness::CatchingUp)) && host.serving.is_some() {
+        alarms.push(format!("{name} is catching up: `gaggle status --watch` shows its progress"));
+    }
+    if health.disk == DiskSpace::Full || fitness == Some(Fitness::DiskFull) {
+        alarms.push(format!(
+            "the disk of {name} is full or damaged, so the host rejects writes: check `df -h`, and free some space"
+        ));
+    } else if health.disk == DiskSpace::Low {
+        let free = health.disk_free >> 20;
+        alarms.push(format!("the disk of {name} has only {free} MiB left: free some space (see `df -h`)"));
+    }
+    if health.is_slow {
+        let ms = health.commit_us / 1_000;
+        alarms.push(format!(
+            "the disk of {name} is slow ({ms} ms per write): on its machine, check the load with `iostat -x 1` and look for errors in `dmesg`"
+        ));
+    }
+}
+
+fn process_alarm(host: &HostStatus, process: &ProcessStatus, health: &HostHealth) -> Option<String> {
+    let (id, name) = (process.id, host.name);
+    Some(match process.life {
+        Life::Up if health.drained.contains(&id) => {
+            format!(
+                "{id} of {name} is drained, and takes duties only as a last resort: run `gaggle restart` on its machine to undo this"
+            )
+        }
+        Life::Up => return None,
+        Life::Stopped => format!("{id} of {name} is stopped: resume it with `kill -CONT PID` on its machine"),
+        Life::Dead => format!("{id} of {name} is dead: {IF_IT_LASTS}"),
+        Life::Left => {
+            format!(
+                "{id} of {name} was shut down: start it with `systemctl start gaggle.target` or `gaggle up` on its machine"
+            )
+        }
+    })
+}
+
+/// Who is in the wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Odd {
+    /// This host disagrees with most others.
+    One(HostId),
+    /// Nobody can say which of these.
+    Pair(HostId, HostId),
+}
+
+/// Who is in the wrong, and by how much, if hosts differ so. `differ` tells what the second has more than the first.
+fn odd_ones(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) -> BTreeMap<Odd, i64> {
+    let is_odd = |host: HostId| {
+        let differing = hosts.iter().filter(|other| **other != host && differ(**other, host).is_some());
+        differing.count() * 2 > hosts.len() - 1
+    };
+    let mut found = BTreeMap::new();
+    for (place, one) in hosts.iter().enumerate() {
+        for other in &hosts[place + 1..] {
+            let Some(more) = differ(*one, *other) else { continue };
+            let (odd, more) = match (is_odd(*one), is_odd(*other)) {
+                (true, false) => (Odd::One(*one), -more),
+                (false, true) => (Odd::One(*other), more),
+                (true, true) | (false, false) => (Odd::Pair(*one, *other), more),
+            };
+            let most = found.entry(odd).or_insert(more);
+            if more.abs() > most.abs() {
+                *most = more;
+            }
+        }
+    }
+    found
+}
+
+/// A hash of the topology file of each host that is up.
+fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
+    views.iter().filter(|view| view.up).map(|view| (view.record.host, view.record.topology)).collect()
+}
+
+fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
+    let hosts: Vec<HostId> = files.keys().copied().collect();
+    let next = "if this lasts more than a few seconds, compare the output of `gaggle config check` on each machine, and copy the correct file to the others. If the files match, a process could not apply the new file; see its log";
+    alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(
+        |odd| match odd {
+            Odd::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
+            Odd::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
+        },
+    ));
+}
+
+fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
+    let mut heard: BTreeMap<(HostId, HostId), HeardHost> = BTreeMap::new();
+    for host in hosts.iter().filter(|host| host.up) {
+        let told = host.report.iter().flat_map(|report| &report.health.heard);
+        heard.extend(told.filter(|other| !other.is_silent()).map(|other| ((host.name, other.host), *other)));
+    }
+    let up: Vec<HostId> = hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
+    let lost = |one, other| {
+        // What is sent to a wrong address seems lost on the way.
+        if files.get(&one) != files.get(&other) {
+            return None;
+        }
+        let both = [heard.get(&(one, other)), heard.get(&(other, one))];
+        both.into_iter().flatten().map(|heard| i64::from(heard.lost_percent)).max().filter(|lost| *lost > 0)
+    };
+    let next = "locate the loss with `ip -s link` and `ping`";
+    alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| match (odd, lost.abs()) {
+        (Odd::One(host), lost) => {
+            let next = format!("{next}, and check that no second machine uses its keys");
+            format!("the network of {host} loses {lost} % of all packets: {next}")
+        }
+        (Odd::Pair(one, other), lost) => format!("{lost} % of the packets between {one} and {other} are lost: {next}"),
+    }));
+    let next = "check time synchronization with `timedatectl`";
+    alarms.extend(odd_ones(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(odd, us)| {
+        let by = jiff::SignedDuration::from_secs(us.saturating_abs().saturating_add(500_000) / 1_000_000);
+        let way = if us > 0 { "ahead" } else { "behind" };
+        match odd {
+            Odd::One(host) => format!("the clock of {host} is {by:#} {way}: {next}"),
+            Odd::Pair(one, other) => format!("the clocks of {one} and {other} differ by {by:#}: {next}"),
+        }
+    }));
+}
+
+/// The second host's clock less the first one's, in microseconds, if that is too much. What both say of each other is off by
+/// the same time on the way, in opposite directions.
+fn skew(heard: &BTreeMap<(HostId, HostId), HeardHost>, one: HostId, other: HostId) -> Option<i64> {
+    let clock = |one, other| heard.get(&(one, other)).map(|heard| heard.clock_us);
+    let skew = match (clock(one, other), clock(other, one)) {
+        (Some(there), Some(back)) => there / 2 - back / 2,
+        (Some(there), None) => there,
+        (None, Some(back)) => back.saturating_neg(),
+        (None, None) => return None,
+    };
+    let max = i64::try_from(limits::CLOCK_SKEW_MAX.as_micros()).unwrap_or(i64::MAX);
+    (skew.saturating_abs() > max).then_some(skew)
+}
+
+/// By how many days new posts may be off before that is told of. What is less passes by itself.
+const DATE_OFF_DAYS: i64 = 2;
+
+/// The cluster's time never goes back, and a host that is alone believes no clock that is far ahead of it.
+fn date_alarm(hosts: &[HostView]) -> Option<String> {
+    let micros = |wall: Wall| i64::try_from(wall.0).unwrap_or(i64::MAX);
+    let up = hosts.iter().filter(|view| view.up).map(|view| &view.record);
+    let mut ahead: Vec<i64> = up.map(|record| micros(record.version.wall()) - micros(record.wall)).collect();
+    ahead.sort_unstable();
+    // If half of all clocks say that it is right, nobody knows.
+    let (low, high) = (ahead.get(ahead.len().checked_sub(1)? / 2)?, ahead.get(ahead.len() / 2)?);
+    let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
+    let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
+    if days >= DATE_OFF_DAYS {
+        Some(format!(
+            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. If a new post has the correct date, stop all machines at the same time, then start them. Otherwise wait {by} days, or move to a new cluster with `gaggle export` and `gaggle import`"
+        ))
+    } else if days <= -DATE_OFF_DAYS {
+        Some(format!(
+            "new posts are dated {by} days behind most clocks: {next}. A correct clock is accepted as soon as another host is reachable"
+        ))
+    } else {
+        None
+    }
+}
+
+/// A host begins a new log when its disk was lost or put back, and every vector names every log that ever was.
+fn origins_alarm(hosts: &[HostView]) -> Option<String> {
+    let origins = hosts.iter().map(|view| view.record.vector.len()).max().unwrap_or(0);
+    (origins >= limits::ORIGINS_ALARM).then(|| {
+        format!(
+            "lost or restored disks have created {origins} origins: with more than {}, client requests are rejected",
+            limits::TOKEN_ORIGINS_MAX
+        )
+    })
+}
+
+/// Places where hosts differ that should be the same.
+fn difference_alarms(
+    hosts: &[HostStatus],
+    differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
+    alarms: &mut Vec<String>,
+) {
+    let hosts: Vec<HostId> = hosts.iter().map(|host| host.name).collect();
+    let mut states = BTreeSet::new();
+    for (one, other, EntryId { origin, seq }) in differences {
+        if one == other {
+            alarms.push(format!("the data of {one} is damaged: {REPLACE_DATA}"));
+        } else if seq == Seq::ZERO {
+            states.insert((one, other));
+        } else {
+            let block = format!("in the block that ends at {}", seq.0);
+            alarms.push(format!(
+                "{one} and {other} hold different entries of {origin} {block}, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
+            ));
+        }
+    }
+    let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
+    alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| match odd {
+        Odd::One(host) => format!(
+            "{host} has diverged from the other hosts, although it holds the same entries: {KEEP_DATA}. Then, {REPLACE_DATA}"
+        ),
+        Odd::Pair(one, other) => format!(
+            "{one} and {other} hold the same entries but different state, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
+        ),
+    }));
+}
+
+/// What only the wrong host has goes with its data.
+const KEEP_DATA: &str = "save the wrong host's data with `gaggle export --via HOST`";
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,276 @@
+//! How wrong this machine's clock may be, by those of the other hosts.
+//!
+//! The cluster's time never goes back. So one post that is dated ten years ahead would date all later ones so, at every host. A
+//! clock that most hosts contradict is not believed. A host that hears no other, or one, believes its own, unless that is far ahead of
+//! the other one and of all entries. The only host of a cluster has nobody who could ever tell, and believes it always.
+//!
+//! What others tell is kept by a clock that nobody sets. So this machine's clock is judged anew each time it is read: it counts again as
+//! soon as it is set right, and no more as soon as it is set wrong, also while the others are silent.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::core::io::{Output, Outputs};
+use crate::wire::heartbeat::HostView;
+use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_base::time::{ClockBounds, Hlc, Instant, Now, Wall, micros};
+
+/// Each heartbeat is a little later or earlier. Bounds are told anew only if they change by more.
+const JITTER: u64 = 1_000_000;
+/// A heartbeat that was late says that the other clock is behind. Only one that still is after this time is.
+const LATE_MAX: Duration = Duration::from_secs(5);
+
+/// Another host's clock, in microseconds ahead of the clock that nobody sets.
+#[derive(Debug, Clone, Copy)]
+struct Heard {
+    ahead: i64,
+    /// Since when it seems to be behind that.
+    behind: Option<Instant>,
+}
+
+impl Heard {
+    fn hear(&mut self, now: Now, ahead: i64) {
+        if ahead.saturating_add_unsigned(JITTER) >= self.ahead {
+            *self = Self { ahead: ahead.max(self.ahead), behind: None };
+        } else if now.boot.since(*self.behind.get_or_insert(now.boot)) > LATE_MAX {
+            *self = Self { ahead, behind: None };
+        }
+    }
+}
+
+/// What is known of the other hosts' clocks.
+#[derive(Debug, Default)]
+pub(crate) struct ClockError {
+    /// The time of the newest entry, as it was known last.
+    newest: Option<i64>,
+    /// How many the cluster has.
+    hosts: usize,
+    others: BTreeMap<HostId, Heard>,
+    bounds: ClockBounds,
+    /// What was last logged.
+    logged: i64,
+}
+
+impl ClockError {
+    /// For a host whose store has entries up to this time.
+    pub(crate) fn new(now: Now, newest: Hlc, hosts: usize) -> Self {
+        let mut new = Self { hosts, ..Self::default() };
+        new.on_newest(now, newest);
+        new
+    }
+
+    fn on_newest(&mut self, now: Now, newest: Hlc) {
+        let known = Some(newest.wall()).filter(|wall| self.hosts != 1 && *wall > Wall(0)).map(|wall| now.ahead(wall));
+        self.newest = self.newest.max(known);
+        self.bounds = self.find_bounds();
+    }
+
+    /// This process is to write to the store, which has entries up to this time.
+    pub(crate) fn on_epoch_taken(&mut self, now: Now, newest: Hlc, out: &mut Outputs) {
+        self.on_newest(now, newest);
+        out.push(Output::BoundClock(self.bounds));
+    }
+
+    fn find_bounds(&self) -> ClockBounds {
+        let mut others: Vec<i64> = self.others.values().map(|heard| heard.ahead).collect();
+        others.sort_unstable();
+        // A clock beyond these is contradicted by more than half of all hosts, this one included.
+        if let Some(low) = others.len().checked_sub(2).map(|others| others / 2) {
+            return ClockBounds { low: others[low], high: others[others.len() - 1 - low], ..ClockBounds::default() };
+        }
+        let Some(newest) = self.newest else { return ClockBounds::default() };
+        let high = others.into_iter().fold(newest, i64::max);
+        ClockBounds { high, tolerance: limits::CLOCK_LEAP_MAX, ..ClockBounds::default() }
+    }
+
+    /// Somebody tells of another host.
+    pub(crate) fn on_view(&mut self, now: Now, view: &HostView, out: &mut Outputs) {
+        // The last record of a host that is down is old.
+        if !view.up {
+            return;
+        }
+        let ahead = now.ahead(view.record.wall);
+        self.others.entry(view.record.host).or_insert(Heard { ahead, behind: None }).hear(now, ahead);
+        let bounds = self.find_bounds();
+        let is_near = |one: i64, other: i64| one.abs_diff(other) < JITTER;
+        let is_same = is_near(bounds.low, self.bounds.low) && is_near(bounds.high, self.bounds.high);
+        if !is_same || bounds.tolerance != self.bounds.tolerance {
+            self.bounds = bounds;
+            out.push(Output::BoundClock(bounds));
+        }
+        let error = self.bounds.error(now);
+        if error.abs_diff(self.logged) > micros(limits::CLOCK_ERROR_MAX) {
+            tracing::warn!(ahead_s = error / 1_000_000, "this machine's clock differs from most hosts");
+            self.logged = error;
+        }
+    }
+
+    /// The time as most hosts have it.
+    pub(crate) fn wall(&self, now: Now) -> Wall {
+        self.bounds.wall(now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::core::testing::{at, record};
+    use crate::wire::heartbeat::HostRecord;
+
+    const HOUR: i64 = 3_600 * 1_000_000;
+    /// Some fifty-seven years after 1970.
+    const START: u64 = 1_800_000_000_000;
+
+    /// What is said of another host.
+    #[derive(PartialEq, Eq)]
+    enum Is {
+        Up,
+        Down,
+    }
+
+    /// A host, and by how much its clock is ahead.
+    #[derive(Default)]
+    struct Host {
+        clock: ClockError,
+        hosts: usize,
+        told: ClockBounds,
+        ahead: i64,
+        /// Since the start.
+        ms: u64,
+    }
+
+    impl Host {
+        fn right(&self) -> Now {
+            at(START + self.ms)
+        }
+
+        fn now(&self) -> Now {
+            Now { wall: self.right().wall.less(-self.ahead), ..self.right() }
+        }
+
+        /// Begins to write to a store whose newest entry was made so long ago.
+        fn begin(&mut self, off: i64) {
+            let newest = Hlc::at(self.right().wall.less(off));
+            self.clock = ClockError::new(self.now(), newest, self.hosts);
+            let mut out = Outputs::new();
+            self.clock.on_epoch_taken(self.now(), newest, &mut out);
+            let [Output::BoundClock(bounds)] = out[..] else { panic!("{out:?}") };
+            self.told = bounds;
+        }
+
+        /// Hears of others whose clocks are ahead by so much.
+        fn hear(&mut self, others: &[i64]) {
+            others.iter().zip(["b", "c", "d", "e"]).for_each(|(ahead, name)| self.take(name, *ahead, Is::Up));
+        }
+
+        fn take(&mut self, name: &str, ahead: i64, is: Is) {
+            let wall = self.right().wall.less(-ahead);
+            let record = HostRecord { wall, ..record(name.parse().unwrap(), None) };
+            let mut out = Outputs::new();
+            self.clock.on_view(self.now(), &HostView { record, up: is == Is::Up }, &mut out);
+            for output in out {
+                let Output::BoundClock(bounds) = output else { panic!("{output:?}") };
+                assert_ne!(self.told, bounds, "it is told once");
+                self.told = bounds;
+            }
+        }
+
+        /// By how much that is ahead by which it dates posts.
+        fn dates(&self) -> i64 {
+            let (right, dated) = (self.right().wall, self.told.wall(self.now()));
+            assert_eq!(dated, self.clock.wall(self.now()));
+            i64::try_from(dated.0).unwrap() - i64::try_from(right.0).unwrap()
+        }
+    }
+
+    #[test]
+    fn a_clock_counts_unless_most_hosts_contradict_it() {
+        let dates = |ahead: i64, others: &[i64]| {
+            let mut host = Host { ahead, ..Host::default() };
+            host.hear(others);
+            host.dates()
+        };
+        let minute = i64::try_from(micros(limits::CLOCK_ERROR_MAX)).unwrap();
+        assert_eq!(dates(HOUR, &[]), HOUR, "it is alone");
+        assert_eq!(dates(HOUR, &[0]), HOUR, "one of two is wrong");
+        assert_eq!(dates(0, &[0, HOUR]), 0, "the other one is wrong");
+        assert_eq!(dates(0, &[HOUR, HOUR + 5]), HOUR, "this clock is behind");
+        assert_eq!(dates(0, &[-3, 0, -HOUR, HOUR]), 0);
+        assert_eq!(dates(0, &[-HOUR, -HOUR, 0]), 0, "two against two");
+        assert_eq!(dates(0, &[-HOUR, -HOUR, -HOUR, 0]), -HOUR, "this clock is ahead");
+        assert_eq!(dates(0, &[minute, minute]), 0, "it is a little wrong");
+    }
+
+    #[test]
+    fn a_clock_that_is_set_counts_as_it_is_now_though_the_others_are_silent() {
+        let mut host = Host { ahead: -5 * HOUR, ..Host::default() };
+        host.hear(&[0, 0]);
+        for ahead in [-5 * HOUR, 0, 3 * HOUR, 0] {
+            host.ahead = ahead;
+            assert_eq!(host.dates(), 0, "{ahead}");
+        }
+        ["b", "c"].iter().for_each(|name| host.take(name, HOUR, Is::Down));
+        assert_eq!(host.dates(), 0, "what is said of a host that is down is old");
+    }
+
+    /// One entry of the year 2067 would date all later ones so, at every host.
+    #[test]
+    fn a_host_that_is_alone_believes_no_clock_that_is_far_ahead_of_all_entries() {
+        let (day, off) = (24 * HOUR, 3 * HOUR);
+        let dates = |ahead: i64, off: i64, others: &[i64]| {
+            let mut host = Host { ahead, ..Host::default() };
+            host.begin(off);
+            host.hear(others);
+            host.dates()
+        };
+        assert_eq!(dates(41 * 365 * day, off, &[]), -off, "it goes on from the newest entry");
+        assert_eq!(dates(30 * day, off, &[]), -off);
+        assert_eq!(dates(10 * day, off, &[]), 10 * day, "all may have been off for so long");
+        assert_eq!(
+            dates(-56 * 365 * day, off, &[]),
+            -56 * 365 * day,
+            "no clock goes back: an entry is above all others"
+        );
+        assert_eq!(dates(41 * 365 * day, off, &[0]), 0, "another one contradicts it");
+        let long = 60 * day;
+        assert_eq!(dates(0, long, &[]), -long, "all were off for two months, and this one is alone");
+        assert_eq!(dates(0, long, &[-HOUR]), 0, "another one agrees");
+        assert_eq!(dates(0, long, &[41 * 365 * day]), 0);
+        assert_eq!(dates(41 * 365 * day, long, &[0, 0]), 0);
+        let mut only = Host { hosts: 1, ..Host::default() };
+        only.begin(long);
+        assert_eq!(only.dates(), 0, "nobody else could ever tell");
+    }
+
+    /// What waited while the process was stopped says what time it was then.
+    #[test]
+    fn late_heartbeats_put_no_clock_back() {
+        let mut host = Host::default();
+        host.hear(&[0, 0]);
+        for (ms, dates) in [(1_000, 0), (5_000, 0), (6_001, -HOUR)] {
+            host.ms = ms;
+            host.hear(&[-HOUR, -HOUR]);
+            assert_eq!(host.dates(), dates, "{ms}");
+        }
+        host.hear(&[0, 0]);
+        assert_eq!(host.dates(), 0);
+    }
+
+    #[test]
+    fn clocks_that_were_all_wrong_are_set_right_one_after_the_other() {
+        let behind = -2 * HOUR;
+        let mut clocks = [behind; 3];
+        let mut hosts = [Host::default(), Host::default(), Host::default()];
+        for right in 0..=3 {
+            for (place, host) in hosts.iter_mut().enumerate() {
+                host.ahead = clocks[place];
+                let others: Vec<i64> = (0..3).filter(|other| *other != place).map(|other| clocks[other]).collect();
+                assert!((behind..=0).contains(&host.dates()), "{clocks:?}");
+                host.hear(&others);
+                assert_eq!(host.dates(), if right < 2 { behind } else { 0 }, "{clocks:?}");
+            }
+            clocks.iter_mut().take(right + 1).for_each(|clock| *clock = 0);
+        }
+    }
+}

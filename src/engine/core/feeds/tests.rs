@@ -1,0 +1,172 @@
+//! What a feed is told at a host that is not the one where it was before.
+
+use super::*;
+use crate::core::testing::at;
+use crate::service::entry::Timestamp;
+use crate::service::feed::FeedStep;
+use crate::service::query::LiveList;
+use crate::service::query::{FeedItem, PostDetails, ShownPost};
+use crate::service::step_from_v1;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{Origin, PublicKey, Seq};
+use gaggle_base::time::Hlc;
+
+const FEED: FeedId = FeedId(1);
+
+/// A client of this person.
+fn whose(client: u64, person: u64) -> (ClientId, UserId, Share) {
+    let user = UserId::of(&PublicKey(blake3::hash(&person.to_le_bytes()).into()));
+    (ClientId(client), user, Share::Person(user))
+}
+
+/// So many entries of the hosts `a` and `b`.
+fn held(a: u64, b: u64) -> VersionVector {
+    let origin = |host: &str| Origin { host: host.parse().unwrap(), incarnation: 1 };
+    [(origin("a"), Seq(a)), (origin("b"), Seq(b))].into_iter().collect()
+}
+
+/// The feeds of a primary with this epoch: one, whose client has seen what the token names, and which goes on after `since`.
+fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
+    let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
+    feeds.open(at(0).mono, (FEED, LiveList::Home.into()), whose(1, 1), token, since);
+    feeds
+}
+
+/// From where the log is read when this is shown, if it is.
+fn advance(feeds: &mut Feeds, high_watermark: &VersionVector) -> Option<(ReadId, VersionVector)> {
+    let mut out = Outputs::new();
+    feeds.advance(.., high_watermark, &mut out);
+    match &out[..] {
+        [] => None,
+        [Output::ReadStreams { read, from, .. }] => Some((*read, from.clone())),
+        _ => panic!("{out:?}"),
+    }
+}
+
+/// Otherwise it is told a post again that it was shown under another entry, or posts of somebody whom its reader has left.
+#[test]
+fn a_feed_that_comes_from_a_host_that_is_ahead_waits_for_what_it_has_seen_there() {
+    let (seen, before) = (held(3, 0), held(2, 0));
+    for (token, since) in [(VersionVector::new(), seen.clone()), (seen, before)] {
+        let mut feeds = feeds(1, token, since.clone());
+        assert_eq!(advance(&mut feeds, &held(2, 5)), None);
+        assert_eq!(advance(&mut feeds, &held(3, 5)).map(|(_, from)| from), Some(since));
+    }
+}
+
+/// A primary was stopped, woke up and came to serve again: then the answer to a read from before was still under way.
+#[test]
+fn an_answer_to_a_read_of_an_earlier_epoch_tells_a_feed_nothing() {
+    let open = |epoch| feeds(epoch, VersionVector::new(), VersionVector::new());
+    let (mut before, mut now, shown) = (open(1), open(3), held(1, 0));
+    let [(late, _), (current, _)] = [&mut before, &mut now].map(|feeds| advance(feeds, &shown).unwrap());
+    let post = ShownPost {
+        id: "hello".parse().unwrap(),
+        author: "ann".into(),
+        timestamp: Timestamp { hlc: Hlc::ZERO, origin: Origin { host: "a".parse().unwrap(), incarnation: 1 } },
+        seq: Seq(1),
+        text: "hello".into(),
+        cursor: shown.clone(),
+        details: PostDetails::default(),
+    };
+    let told = [late, current].map(|read| {
+        let mut out = Outputs::new();
+        now.on_read(
+            read,
+            Ok(step_from_v1((
+                vec![FeedStep { feed: FEED, items: Ok(vec![FeedItem::Post(post.clone())]) }],
+                shown.clone(),
+            ))),
+            &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
+            &mut out,
+        );
+        out.len()
+    });
+    assert_eq!(told, [0, 1]);
+}
+
+/// A front door has one token for all its people: what a stranger makes up must not get into it.
+#[test]
+fn what_only_a_cursor_names_was_not_seen() {
+    let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
+    let (read, _) = advance(&mut feeds, &shown).unwrap();
+    let mut cursor = shown.clone();
+    cursor.set(Origin { host: "x".parse().unwrap(), incarnation: 9 }, Seq(5));
+    let (steps, mut out) = (vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }], Outputs::new());
+    feeds.on_read(
+        read,
+        Ok(step_from_v1((steps, cursor))),
+        &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
+        &mut out,
+    );
+    let [Output::Feed { frame: FeedFrame::Items { token, .. }, .. }] = &out[..] else { panic!("{out:?}") };
+    assert_eq!(token.vector, shown);
+}
+
+#[test]
+fn feeds_that_cannot_be_read_here_go_on_elsewhere() {
+    let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
+    let (read, _) = advance(&mut feeds, &shown).unwrap();
+    let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "a row"), Outputs::new());
+    feeds.on_read(read, Err(refusal.clone()), &SessionToken::default(), &mut out);
+    assert_eq!(out, [Output::Feed { feed: FEED, frame: FeedFrame::Ended(refusal) }]);
+    assert_eq!(advance(&mut feeds, &held(2, 0)), None, "it is closed");
+}
+
+/// Who may read is checked by a read. A cursor beyond everything must not keep a feed from it for ever.
+#[test]
+fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
+    let since = held(u64::MAX, u64::MAX);
+    let (mut feeds, shown) = (feeds(1, VersionVector::new(), since.clone()), held(1, 0));
+    let nowhere = |_: &VersionVector| Availability::Nowhere;
+    let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "elsewhere"), Outputs::new());
+    feeds.handle_timeout(at(1_000).mono, &shown, nowhere, &refusal, &mut out);
+    let [Output::ReadStreams { read, from, .. }] = &out[..] else { panic!("{out:?}") };
+    assert_eq!(*from, since);
+    feeds.on_read(*read, Ok((Vec::new(), since)), &SessionToken::default(), &mut Outputs::new());
+    assert_eq!(advance(&mut feeds, &shown), None);
+    assert!(advance(&mut feeds, &held(2, 0)).is_some(), "that entry may have revoked its key");
+}
+
+/// Anybody can have many keys.
+#[test]
+fn who_has_no_name_cannot_take_all_places() {
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    let places = u64::try_from(limits::NAMELESS_FEEDS_MAX).unwrap();
+    for number in 0..=places {
+        feeds.open(
+            at(0).mono,
+            (FeedId(number), LiveList::Everybody.into()),
+            whose(number, number),
+            VersionVector::new(),
+            VersionVector::new(),
+        );
+    }
+    let mut out = Outputs::new();
+    feeds.advance(.., &held(1, 0), &mut out);
+    let [Output::ReadStreams { streams: feeds, .. }] = &out[..] else { panic!("{out:?}") };
+    let last = feeds.iter().filter(|feed| feed.readers == Readers::People).map(|feed| feed.feed);
+    assert_eq!(last.collect::<Vec<_>>(), [FeedId(places)]);
+}
+
+/// Each one that is opened queues a read, in front of those of everybody else.
+#[test]
+fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
+    let (mut feeds, shown) = (Feeds::new(Epoch(1), Readers::Everybody), held(1, 0));
+    let (share, mut reads) = (whose(0, 1).2, Vec::new());
+    for number in (0..).take(limits::PERSON_FEEDS_MAX) {
+        let (feed, client) = (FeedId(number), ClientId(number));
+        feeds.open(
+            at(0).mono,
+            (feed, LiveList::Home.into()),
+            whose(number, 1),
+            VersionVector::new(),
+            VersionVector::new(),
+        );
+        reads.extend(advance(&mut feeds, &shown));
+        if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
+    }
+    assert!(!feeds.has_room(share));
+    feeds.on_read(reads[0].0, Ok((Vec::new(), shown)), &SessionToken::default(), &mut Outputs::new());
+    assert!(feeds.has_room(share));
+}

@@ -1,0 +1,580 @@
+//! The node: one process's decisions. It dispatches inputs to the machines of this room and lets none see another's fields.
+//!
+//! | machine | decides |
+//! |---|---|
+//! | [`Membership`] | who is there, and which hosts are up |
+//! | [`Duties`] | which duties this process has |
+//! | [`Serving`] | as the primary: requests, copies, what comes from other hosts |
+//! | [`Relay`] | as the relay: what other hosts are sent |
+//! | [`Director`], [`Sessions`] | where clients go, and who they are |
+//! | [`Reports`], [`StoppedReaders`] | what hosts say of themselves; who blocks the store |
+//! | [`Monitor`], [`Hearing`] | how this host is, and how it hears others |
+//!
+//! Call `handle_input` for what happens, and `handle_timeout` when `poll_timeout` is reached. Both append to the outputs,
+//! which the shell performs in order. The node reads no clock and draws chance only from its seed, so that a run replays.
+//!
+//! Invariant: a message of a node to itself takes the same path as one from another process.
+
+use std::time::Duration;
+
+use crate::core::blockers::StoppedReaders;
+use crate::core::clock_error::ClockError;
+use crate::core::director::Director;
+use crate::core::duties::Duties;
+use crate::core::election::Verdict;
+use crate::core::health::Monitor;
+use crate::core::hearing::Hearing;
+use crate::core::io::{CommitError, Input, Output, Outputs};
+use crate::core::membership::{Ended, Membership};
+use crate::core::process_reports::ProcessReports;
+use crate::core::relay::Relay;
+use crate::core::reports::Reports;
+use crate::core::retention::{Agreement, SteadyClock};
+use crate::core::serving::Serving;
+use crate::core::sessions::Sessions;
+use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
+use crate::service::step_from_v1;
+use crate::social::model::query::Scope;
+use crate::wire::Versions;
+use crate::wire::client::{Response, ServerFrame, StreamRequest};
+use crate::wire::heartbeat::{Duty, HostView};
+use crate::wire::peer::PeerMessage;
+use gaggle_base::id::{Epoch, HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Instant, Now};
+use gaggle_base::topology::{Role, Topology};
+
+mod clients;
+mod health;
+mod heartbeats;
+mod peers;
+mod schedule;
+mod versions;
+
+/// What a node is told at its start.
+#[derive(Debug, Clone)]
+pub struct NodeConfig {
+    /// Who is in the cluster.
+    pub topology: Topology,
+    /// A hash of the topology file.
+    pub topology_hash: u32,
+    /// Which process this is.
+    pub me: ProcessId,
+    /// Drawn at random for this start.
+    pub boot_id: u64,
+    /// The operating system's number of this process.
+    pub pid: u32,
+    /// Seeds every choice that the node makes by chance.
+    pub seed: u64,
+    /// What this process understands: nothing newer is written, nor expected.
+    pub versions: Versions,
+    /// Entries of the log that have one digest: the same everywhere, and in its store.
+    pub block: u64,
+    /// The time of the newest entry in its store.
+    pub newest: Hlc,
+}
+
+/// Plain data about a node, for tests and logs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeStatus {
+    /// Which process.
+    pub me: ProcessId,
+    /// Its host.
+    pub host: HostId,
+    /// The duties that it holds.
+    pub duties: Vec<Duty>,
+    /// Its epoch if it serves, else the newest that it knows.
+    pub epoch: Epoch,
+}
+
+/// Whether the node is on its way out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// No.
+    Running,
+    /// It has said goodbye, and waits for its successors until then.
+    Leaving { until: Instant },
+    /// `Exit` was given out.
+    Gone,
+}
+
+/// How long a leaving process waits for its successors.
+const HANDOVER_WAIT: Duration = Duration::from_millis(400);
+
+/// One process's decisions.
+#[derive(Debug)]
+pub struct Node {
+    config: NodeConfig,
+    host: HostId,
+    /// The masters of other hosts, if this process is a master, too.
+    remote_masters: Vec<ProcessId>,
+    hlc: Hlc,
+    phase: Phase,
+    members: Membership,
+    duties: Duties,
+    serving: Serving,
+    relay: Relay,
+    sessions: Sessions,
+    director: Director,
+    reports: Reports,
+    process_reports: ProcessReports,
+    stopped_readers: StoppedReaders,
+    monitor: Monitor,
+    hearing: Hearing,
+    clock_error: ClockError,
+    steady_clock: SteadyClock,
+    heartbeats: schedule::Schedule,
+    /// When timeouts were last looked at: silences that were suspicious then are not news.
+    looked_at: Instant,
+}
+
+impl Node {
+    /// A node that knows nothing yet. The process must be in the topology.
+    pub fn new(config: NodeConfig, now: Now) -> Self {
+        let (me, topology, at) = (config.me, &config.topology, now.mono);
+        #[expect(clippy::panic, reason = "the caller must name a process of the topology")]
+        let Some(process) = topology.process(me) else { panic!("{me} is not in the topology") };
+        let (host, role) = (process.host, process.role);
+        let masters = topology.processes().filter(|other| other.role == Role::Master && other.host != host);
+        let remote_masters = masters.filter(|_| role == Role::Master).map(|master| master.id).collect();
+        let others = topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != host).collect();
+        Self {
+            host,
+            remote_masters,
+            hlc: config.newest,
+            phase: Phase::Running,
+            members: Membership::new(topology, me, host, at),
+            duties: Duties::new(topology, me, host, at),
+            serving: Serving::new(topology, me, host, config.seed),
+            relay: Relay::new(host, others, config.boot_id, config.block),
+            sessions: Sessions::new(topology.budgets),
+            director: Director::default(),
+            reports: Reports::new(host, config.versions, at),
+            process_reports: ProcessReports::new(host),
+            stopped_readers: StoppedReaders::default(),
+            monitor: Monitor::new(at),
+            hearing: Hearing::default(),
+            clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
+            steady_clock: SteadyClock::new(now),
+            heartbeats: schedule::Schedule::new(at),
+            looked_at: at,
+            config,
+        }
+    }
+
+    /// Takes an input.
+    pub fn handle_input(&mut self, now: Now, input: Input, out: &mut Outputs) {
+        if self.phase == Phase::Gone {
+            return;
+        }
+        let first = out.len();
+        self.notice_own_pause(now);
+        self.dispatch(now, input, out);
+        self.finish(now, first, out);
+    }
+
+    /// Does what is due.
+    pub fn handle_timeout(&mut self, now: Now, out: &mut Outputs) {
+        if self.phase == Phase::Gone {
+            return;
+        }
+        let first = out.len();
+        self.notice_own_pause(now);
+        self.looked_at = now.mono;
+        self.send_heartbeats(now, out);
+        self.serving.watch_disk(now.mono, &self.monitor, &self.members, out);
+        self.serving.compare_with_others(&self.members);
+        self.serving.handle_timeout(now, &self.members, out);
+        self.trim_posts(now, out);
+        self.relay.handle_timeout(now.mono, out);
+        for host in self.members.take_silent_hosts(now.mono) {
+            tracing::info!(%host, "host is down: no heartbeats");
+            self.on_host_changed(now, host, out);
+        }
+        self.decide(now, out);
+        self.finish(now, first, out);
+    }
+
+    /// Heartbeats alone make a timeout every `QUIET_HEARTBEAT`: a longer gap means that this process did not run.
+    fn notice_own_pause(&mut self, now: Now) {
+        if now.mono >= self.looked_at + limits::QUIET_HEARTBEAT * 2 {
+            self.members.on_own_pause(now.mono);
+            self.looked_at = now.mono;
+        }
+    }
+
+    /// When something is due next.
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        let leaving = match self.phase {
+            Phase::Running => None,
+            Phase::Leaving { until } => Some(until),
+            Phase::Gone => return None,
+        };
+        let parts = [
+            leaving,
+            Some(self.next_heartbeat()),
+            self.members.poll_timeout(self.looked_at),
+            self.duties.poll_timeout(),
+            self.serving.poll_timeout(),
+            self.relay.poll_timeout(),
+            self.director.poll_timeout(),
+        ];
+        parts.into_iter().flatten().min()
+    }
+
+    /// What it is doing.
+    pub fn snapshot(&self) -> NodeStatus {
+        let (me, host, duties) = (self.config.me, self.host, self.held_duties());
+        NodeStatus { me, host, duties, epoch: self.duties.epoch() }
+    }
+
+    fn held_duties(&self) -> Vec<Duty> {
+        let serves = self.serving.primary().is_some();
+        let held = |duty: &Duty| if *duty == Duty::Serve { serves } else { self.duties.leads(*duty) };
+        [Duty::Direct, Duty::Serve, Duty::Relay].into_iter().filter(held).collect()
+    }
+
+    /// What must always hold; for tests and the simulator.
+    pub fn check_invariants(&self) {
+        if let Some(primary) = self.serving.primary() {
+            primary.check_invariants();
+            assert!(self.duties.leads(Duty::Serve), "serves without the duty");
+        }
+        assert_eq!(self.relay.is_active(), self.duties.leads(Duty::Relay), "relays without the duty, or the reverse");
+    }
+
+    fn dispatch(&mut self, now: Now, input: Input, out: &mut Outputs) {
+        match input {
+            Input::PeerUp { peer, hello } => self.on_link_up(now, peer, &hello, out),
+            Input::PeerDown { peer } => self.on_link_down(now, peer, out),
+            Input::Peer { from, message } => self.on_message(now, from, message, out),
+            Input::Heartbeat { from, heartbeat } => self.on_heartbeat(now, from, heartbeat, out),
+            Input::Pulse { from, boot_id, pulse } => self.on_pulse(now, from, boot_id, pulse, out),
+            Input::Sibling { process, life, pid } => {
+                if self.members.on_life(now.mono, process, life, pid) == Ended::Yes {
+                    self.duties.on_gone(process);
+                }
+                self.decide(now, out);
+            }
+            Input::ClientOpened { client, key, rank, addr } => self.sessions.open(client, key, rank, addr),
+            Input::ClientIdentified { client, share } => self.sessions.on_identified(client, share),
+            Input::Client { client, request } => self.on_request(now, client, request, out),
+            Input::FeedOpened { client, feed, list, token, since } => {
+                self.on_feed(now, client, (feed, list.into()), (token, since), out)
+            }
+            Input::StreamOpened { client, feed, key, kind, token, since } => {
+                self.on_feed(now, client, (feed, StreamRequest { key, kind, scope: Scope::All }), (token, since), out);
+            }
+            Input::FeedWritten { feed } => {
+                if let Some(primary) = self.serving.primary_mut() {
+                    primary.on_feed_written(feed, out);
+                }
+            }
+            Input::FeedClosed { feed } => {
+                if let Some(primary) = self.serving.primary_mut() {
+                    primary.on_feed_closed(feed);
+                }
+            }
+            Input::ClientClosed { client } => self.on_client_closed(client),
+            Input::EpochTaken(result) => self.on_epoch_taken(now, result, out),
+            Input::Persisted { writes, result } => self.on_persisted(now, &writes, result, out),
+            Input::LogRead { read, chunk } => self.relay.on_log_read(now.mono, read, chunk, self.hlc, out),
+            Input::SnapshotRead { read, chunk, store_state } => {
+                self.relay.on_snapshot_read(now.mono, read, chunk, store_state, out);
+            }
+            Input::StoreStateRead { asker, store_state } => {
+                let vector = store_state.vector;
+                if asker == self.config.me {
+                    self.relay.on_committed(now.mono, &vector, out);
+                } else {
+                    out.push(Output::Send { to: asker, message: PeerMessage::VectorResponse { vector } });
+                }
+            }
+            Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read, out),
+            Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
+            Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),
+            Input::QueryDone { client, number, epoch, result } => {
+                self.on_query_done(now, client, number, (epoch, result.map(Response::Answer)), out);
+            }
+            Input::Evaluated { client, number, epoch, result } => {
+                self.on_query_done(now, client, number, (epoch, result.map(Response::Queried)), out);
+            }
+            Input::FeedsRead { read, epoch, result } => {
+                self.on_streams_read(now, read, (epoch, result.map(step_from_v1)), out)
+            }
+            Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, (epoch, result), out),
+            Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
+            Input::Damaged => self.reports.on_damaged(),
+            Input::Reported(report) => self.on_own_report(report, out),
+            Input::Terminate => self.on_terminate(now, out),
+        }
+    }
+
+    fn on_disk_space(&mut self, free: u64, size: u64, out: &mut Outputs) {
+        self.monitor.on_disk(free, size);
+        if let Some(primary) = self.serving.primary_mut() {
+            primary.on_disk(free, out);
+        }
+    }
+
+    /// The last step of every call. In order, it
+    /// - turns "not known" into `Behind` if another host may know it,
+    /// - tells clients if this process begins or ceases to serve,
+    /// - tells the monitor of the last write,
+    /// - puts the time into each answer's token,
+    /// - drops messages that their receiver's version does not understand.
+    fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
+        self.doubt_refusals(now.mono, &mut out[first..]);
+        self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
+        let written = |output: &Output| if let Output::Persist { id, .. } = output { Some(*id) } else { None };
+        if let Some(last) = out[first..].iter().rev().find_map(written) {
+            self.monitor.on_persist(now.mono, last);
+        }
+        let time = Hlc::at(self.clock_error.wall(now));
+        for output in &mut out[first..] {
+            if let Output::Reply { frame: ServerFrame::Response { token, .. }, .. } = output {
+                token.hlc = time;
+            }
+        }
+        let reports = &self.reports;
+        let unknown = |output: &mut Output| matches!(output, Output::Send { to, message } if message.since() > reports.version_of(*to));
+        out.extract_if(first.., unknown).for_each(drop);
+    }
+
+    /// Handles this node's messages to itself until there are none, then amends the outputs.
+    fn finish(&mut self, now: Now, first: usize, out: &mut Outputs) {
+        let me = self.config.me;
+        // A message to oneself may cause another, but no chain is longer than committed, read, progress, committed.
+        for _ in 0..16 {
+            let to_me = |output: &mut Output| matches!(output, Output::Send { to, .. } if *to == me);
+            let mine: Vec<Output> = out.extract_if(first.., to_me).collect();
+            if mine.is_empty() {
+                return self.amend_outputs(now, first, out);
+            }
+            for output in mine {
+                if let Output::Send { message, .. } = output {
+                    self.on_message(now, me, message, out);
+                }
+            }
+        }
+        debug_assert!(false, "messages to oneself go round in circles");
+    }
+
+    /// As the primary: tells the relay what is committed, with the entries that this host has just made.
+    fn notify_relay(&self, made: Option<EntryBatch>, out: &mut Outputs) {
+        if let (Some(primary), Some(to)) = (self.serving.primary(), self.duties.leader(Duty::Relay)) {
+            let vector = primary.store_state().vector.clone();
+            out.push(Output::Send { to, message: PeerMessage::Committed { vector, made } });
+        }
+    }
+
+    /// Looks at every election, and does what follows from it.
+    fn decide(&mut self, now: Now, out: &mut Outputs) {
+        for duty in Duties::ALL {
+            let verdict = self.duties.evaluate(now.mono, duty, &self.members, out);
+            self.on_verdict(now, duty, verdict, out);
+        }
+        self.spread_changes(now, out);
+        self.spread_versions(now, out);
+        self.leave_if_done(now, out);
+    }
+
+    /// Tells other hosts' relays and the clients what has changed for them.
+    fn spread_changes(&mut self, now: Now, out: &mut Outputs) {
+        let director = self.current_director(now);
+        let has_audience = self.director.has_audience(director);
+        if self.relay.is_active() || has_audience {
+            let own = self.own_record(now);
+            self.relay.announce(&own, &self.members, out);
+            if has_audience {
+                let cluster = self.members.cluster(&self.config.topology, own, director);
+                self.director.update(now.mono, &cluster, &self.sessions, out);
+            }
+        }
+    }
+
+    fn on_verdict(&mut self, now: Now, duty: Duty, verdict: Verdict, out: &mut Outputs) {
+        match verdict {
+            // A primary tells of itself once the store has given it the epoch.
+            Verdict::Won if duty != Duty::Serve => tracing::info!(?duty, "won the election"),
+            Verdict::Lost => tracing::info!(?duty, "stepped down"),
+            Verdict::Won | Verdict::Follow | Verdict::Same => {}
+        }
+        match (duty, verdict) {
+            (_, Verdict::Same) => {}
+            (Duty::Serve, Verdict::Won) => self.serving.take_epoch(now.mono, out),
+            (Duty::Serve, Verdict::Lost | Verdict::Follow) => {
+                self.serving.step_down(out);
+                self.relay.report_progress(self.duties.leader(Duty::Serve), out);
+            }
+            (Duty::Relay, Verdict::Won) => {
+                self.duties.announce(Duty::Relay, out);
+                let others = self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host);
+                self.members.on_relay_begins(now.mono, others);
+                self.relay.begin(now.mono, self.config.me, &self.members, out);
+            }
+            (Duty::Relay, Verdict::Lost) => {
+                self.relay.end();
+                self.members.on_relay_ends();
+            }
+            (Duty::Relay, Verdict::Follow) => {
+                self.notify_relay(None, out);
+                self.spread_reports(self.process_reports.to_repeat(now.mono), out);
+            }
+            (Duty::Direct, Verdict::Won) => self.duties.announce(Duty::Direct, out),
+            (Duty::Direct, Verdict::Lost | Verdict::Follow) => {}
+        }
+    }
+
+    fn on_epoch_taken(&mut self, now: Now, result: Result<StoreState, CommitError>, out: &mut Outputs) {
+        match result {
+            Err(CommitError::Failed(reason)) => return self.fail(reason, out),
+            Ok(state) if state.version > self.config.versions.newest => {
+                return self.fail(too_old(state.version, self.config.versions.newest), out);
+            }
+            Err(CommitError::Full | CommitError::Fenced(_)) => self.on_deposed(now, Epoch::ZERO, out),
+            // Drained or leaving meanwhile: the successor need not wait for this process.
+            Ok(state) if self.members.is_drained(self.config.me) && self.members.has_successor(now.mono) => {
+                self.on_deposed(now, state.epoch, out);
+            }
+            Ok(state) => {
+                self.hlc = self.hlc.max(state.hlc);
+                self.clock_error.on_epoch_taken(now, state.hlc, out);
+                self.duties.on_epoch_taken(state.epoch, out);
+                self.stopped_readers = StoppedReaders::default();
+                self.serving.lead(now, state, &self.members, out);
+                self.relay.report_progress(Some(self.config.me), out);
+                self.notify_relay(None, out);
+            }
+        }
+        self.decide(now, out);
+    }
+
+    fn on_persisted(
+        &mut self,
+        now: Now,
+        writes: &[WriteId],
+        result: Result<Committed, CommitError>,
+        out: &mut Outputs,
+    ) {
+        let sync = result.as_ref().ok().map(|committed| committed.store_state.disk.sync);
+        self.monitor.on_persisted(now.mono, writes, sync);
+        match result {
+            Ok(mut committed) => {
+                let Some(primary) = self.serving.primary() else { return };
+                let (was_full, bytes) = (!primary.is_writable(), committed.store_state.disk.used);
+                let made = committed.made.take();
+                self.hlc = self.hlc.max(committed.store_state.hlc);
+                self.serving.on_persisted(now, committed, out);
+                self.report_store_version(out);
+                // The relay rarely sends what other hosts made, so a heartbeat tells it of that in time. But it passes on
+                // the last entries of a host where nobody serves, and somebody may wait for them.
+                let all_serve = self.members.views().all(|view| view.serving().is_some());
+                let has_news = made.is_some() || !all_serve || self.relay.is_active();
+                self.stopped_readers.kill(bytes, &self.members, out);
+                if has_news {
+                    self.notify_relay(made.filter(|made| made.bytes() <= limits::MADE_BYTES_MAX), out);
+                }
+                if was_full {
+                    self.decide(now, out);
+                }
+            }
+            Err(CommitError::Fenced(fenced)) => {
+                if self.serving.is_deposed_by(fenced.newest) {
+                    tracing::info!(newest = ?fenced.newest, "fenced");
+                    self.on_deposed(now, fenced.newest, out);
+                }
+            }
+            Err(CommitError::Full) => {
+                self.monitor.on_full(now.mono);
+                if let Some(primary) = self.serving.primary_mut() {
+                    primary.on_full(now, writes, out);
+                    self.decide(now, out);
+                }
+            }
+            Err(CommitError::Failed(reason)) => self.fail(reason, out),
+        }
+    }
+
+    /// This process does not get the epoch, or another one has a newer one and serves.
+    fn on_deposed(&mut self, now: Now, newest: Epoch, out: &mut Outputs) {
+        self.serving.step_down(out);
+        self.duties.on_epoch_lost(now.mono, newest);
+    }
+
+    /// The store cannot be believed any more: the host rejoins as after a crash.
+    fn fail(&mut self, reason: String, out: &mut Outputs) {
+        self.phase = Phase::Gone;
+        out.push(Output::Exit { failure: Some(reason) });
+    }
+
+    /// As the primary: has posts removed that need not be kept, if a look for them is due.
+    fn trim_posts(&mut self, now: Now, out: &mut Outputs) {
+        // What the clock does matters only to who removes posts by age.
+        let has_age = self.config.topology.posts.max_age.is_some() && self.serving.settled_primary().is_some();
+        let steady = if has_age { self.steady_clock.look(now) } else { Duration::ZERO };
+        let agreement = self.agreement(now);
+        if let Some(primary) = self.serving.settled_primary() {
+            primary.trim_posts(now, agreement, steady, out);
+        }
+    }
+
+    /// Whether every host is well and agrees with this one on the time and on the topology file, which says what is kept.
+    /// One host alone may have a wrong clock, or a setting that no other host knows of.
+    fn agreement(&self, now: Now) -> Agreement {
+        let agrees = |HostView { record, up }: &HostView| {
+            let offset = Duration::from_micros(record.wall.0.abs_diff(now.wall.0));
+            *up && record.topology == self.config.topology_hash && offset <= limits::TRIM_SKEW_MAX
+        };
+        let are_all = self.members.views().count() + 1 == self.config.topology.hosts.len();
+        let are_well = are_all && !self.monitor.has_hung(now.mono);
+        if are_well && self.members.views().all(agrees) { Agreement::All } else { Agreement::NotAll }
+    }
+
+    /// SIGTERM: hand the duties over and leave.
+    fn on_terminate(&mut self, now: Now, out: &mut Outputs) {
+        if self.phase == Phase::Running {
+            self.phase = Phase::Leaving { until: now.mono + HANDOVER_WAIT };
+            self.members.leave(self.config.me);
+            self.tell_candidates(&PeerMessage::Goodbye, out);
+            self.decide(now, out);
+        }
+    }
+
+    /// An operator moves this process's duties and clients away.
+    fn on_drain(&mut self, out: &mut Outputs) {
+        if !self.members.is_drained(self.config.me) {
+            self.members.drain(self.config.me);
+            self.tell_candidates(&PeerMessage::Drained, out);
+        }
+    }
+
+    /// Tells everybody who may take this process's duties. A sibling that starts may have its link before the kernel has
+    /// shown it, so all siblings are told, not only the living.
+    fn tell_candidates(&self, message: &PeerMessage, out: &mut Outputs) {
+        let siblings = self.members.siblings().map(|(process, _)| process);
+        let all = siblings.chain(self.remote_masters.iter().copied());
+        out.extend(all.map(|to| Output::Send { to, message: message.clone() }));
+    }
+
+    /// Leaves once the successors are there, or none can come.
+    fn leave_if_done(&mut self, now: Now, out: &mut Outputs) {
+        let Phase::Leaving { until } = self.phase else { return };
+        if now.mono >= until || self.serving.is_idle() || !self.members.has_successor(now.mono) {
+            self.serving.step_down(out);
+            self.phase = Phase::Gone;
+            out.push(Output::Exit { failure: None });
+        }
+    }
+}
+
+/// Why a process cannot serve a store that newer ones have written to.
+pub fn too_old(store: u16, program: u16) -> String {
+    format!(
+        "the cluster was upgraded to version {store}, and this program understands version {program} at most: start a \
+         newer program"
+    )
+}
+
+#[cfg(test)]
+mod tests;

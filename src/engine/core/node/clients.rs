@@ -1,0 +1,257 @@
+//! What clients ask, each question to its machine. Only the primary answers a person's requests.
+
+use super::Node;
+use crate::core::io::{Output, Outputs, Rank, ReadId};
+use crate::core::share::Share;
+use crate::core::waiting_requests::ClientRequest;
+use crate::service::feed::StreamStep;
+use crate::service::query::{Answer, Question};
+use crate::social::model::operation::Operation;
+use crate::social::model::query::{PostsQuery, Query};
+use crate::social::model::record::{operator_id, operator_key};
+use crate::social::model::response::QueryResponse;
+use crate::wire::client::{FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
+use crate::wire::heartbeat::Fitness;
+use crate::wire::peer::PeerMessage;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Instant, Now};
+
+/// Refuses tokens and cursors that no cluster gives out.
+fn check_length(vector: &VersionVector) -> Result<(), Refusal> {
+    let (length, max) = (vector.len(), limits::TOKEN_ORIGINS_MAX);
+    let refusal =
+        || Refusal::new(ErrorCode::BadRequest, format!("a token or cursor names {length} origins, more than {max}"));
+    if length <= max { Ok(()) } else { Err(refusal()) }
+}
+
+fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out: &mut Outputs) {
+    let frame = ServerFrame::Response { number, token: SessionToken::default(), result };
+    out.push(Output::Reply { client, frame });
+}
+
+impl Node {
+    /// A client asks. Its token's clock never moves ours: one client could set the whole cluster's to the end of time.
+    pub(super) fn on_request(&mut self, now: Now, client: ClientId, request: Request, out: &mut Outputs) {
+        let number = request.number;
+        let result = match &request.body {
+            RequestBody::Assign => {
+                let (own, director) = (self.own_record(now), self.current_director(now));
+                let cluster = self.members.cluster(&self.config.topology, own, director);
+                Ok(Response::Assigned(self.director.assign(now.mono, client, &cluster)))
+            }
+            RequestBody::Status => {
+                Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
+            }
+            RequestBody::Health if self.config.versions.knows(limits::VERSION_5) => {
+                let (status, mut health) = self.cluster_health(now, self.rank_of(client, &request));
+                // These are users' addresses, which no client may learn.
+                health.processes.iter_mut().for_each(|report| report.floating_clients.clear());
+                Ok(Response::Health(Box::new(status), health))
+            }
+            RequestBody::Drain { process } => self.drain_process(client, *process, out),
+            RequestBody::Health | RequestBody::Unsupported => Err(Refusal::new(
+                ErrorCode::BadRequest,
+                "this request is invalid, or needs a newer release of Gaggle on the server",
+            )),
+            RequestBody::Write { .. }
+            | RequestBody::Import { .. }
+            | RequestBody::Ask(_)
+            | RequestBody::Execute { .. }
+            | RequestBody::Replay { .. }
+            | RequestBody::Perform { .. }
+            | RequestBody::Query(_) => match self.on_person(now, client, request, out) {
+                Ok(()) => return,
+                Err(refusal) => Err(refusal),
+            },
+        };
+        respond(client, number, result, out);
+    }
+
+    fn on_person(
+        &mut self,
+        now: Now,
+        client: ClientId,
+        mut request: Request,
+        out: &mut Outputs,
+    ) -> Result<(), Refusal> {
+        check_length(&request.token.vector)?;
+        if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
+        | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
+        {
+            // More are not answered, and take a megabyte while the request waits.
+            names.truncate(limits::ANSWER_PEOPLE_MAX);
+            names.shrink_to_fit();
+        }
+        let (query, is_import) = (request.body.query(), request.body.is_import());
+        let (query, op) = (query.as_deref(), request.body.operation().filter(|_| !is_import));
+        if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
+            check_length(since)?;
+        }
+        if (is_import || query.is_some_and(Query::is_for_operators)) && !self.sessions.is_operator(client) {
+            let message =
+                "only operators may import, export, and read secret records: run it on a machine of the cluster";
+            return Err(Refusal::new(ErrorCode::NotOperator, message));
+        }
+        // Processes poll their own records. That opens no session, or the host would never be idle.
+        let (key, share) =
+            if matches!(query, Some(Query::ClusterRecords(..) | Query::Jobs(..))) && request.key.is_none() {
+                (operator_key(), Share::Key(operator_id()))
+            } else {
+                self.sessions.log_in(now.mono, client, request.key)?
+            };
+        let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
+        let presents_code = op.as_deref().is_some_and(Operation::presents_code);
+        let guess = op.as_deref().and_then(Operation::second_factor_guess);
+        // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
+        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
+            || request.body.action().is_some_and(|action| !action.tolerates_lag())
+            || query.is_some_and(Query::reads_secrets);
+        if needs_all && let Some(behind) = self.behind(now.mono) {
+            return Err(behind);
+        }
+        let is_cut_off = self.members.views().filter(|view| view.up).count() + 1 < self.config.topology.hosts.len();
+        let Some(primary) = self.serving.open_primary() else { return Err(self.not_serving()) };
+        if is_registration {
+            self.sessions.register(now.mono, client)?;
+        }
+        if presents_code {
+            self.sessions.show_code(now.mono, client)?;
+        }
+        guess.map_or(Ok(()), |password| self.sessions.show_second_factor(now.mono, password))?;
+        primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
+        Ok(())
+    }
+
+    fn not_serving(&self) -> Refusal {
+        let message = format!("{} is not the primary of {} now: try another process", self.config.me, self.host);
+        Refusal::new(ErrorCode::NotServing, message)
+    }
+
+    /// What is said instead of "unknown" while this host lacks what others hold. Only a host that lacks nothing is worth asking: where each
+    /// lacks something the answer stands, and nobody is sent to and fro.
+    fn behind(&self, now: Instant) -> Option<Refusal> {
+        let lacks = |host| self.reports.last(now, host).is_some_and(|report| report.health.missing > 0);
+        let is_behind = match self.serving.fitness(now)? {
+            Fitness::CatchingUp => true,
+            Fitness::Ready => lacks(self.host),
+            // Whoever is here all the same has nowhere else to go.
+            Fitness::DiskFull => false,
+        };
+        let has_other = is_behind && self.members.views().any(|view| view.is_ready() && !lacks(view.record.host));
+        let message = || format!("{} is still catching up: try another host", self.host);
+        has_other.then(|| Refusal::new(ErrorCode::Behind, message()))
+    }
+
+    /// Sends people elsewhere who would be told that something is not known, if it may be known there.
+    pub(super) fn doubt_refusals(&self, now: Instant, answers: &mut [Output]) {
+        for output in answers {
+            if let Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }
+            | Output::Feed { frame: FeedFrame::Ended(refusal), .. } = output
+                && refusal.code.is_of_unknown()
+                && let Some(behind) = self.behind(now)
+            {
+                *refusal = behind;
+            }
+        }
+    }
+
+    /// A gateway that acts for a user has that user's rank.
+    fn rank_of(&self, client: ClientId, request: &Request) -> Rank {
+        if self.sessions.is_operator(client) && request.key.is_none() { Rank::Operator } else { Rank::Person }
+    }
+
+    fn drain_process(&self, client: ClientId, process: ProcessId, out: &mut Outputs) -> Result<Response, Refusal> {
+        if !self.sessions.is_operator(client) {
+            let message = "only operators may drain a process: run it on a machine of the cluster";
+            return Err(Refusal::new(ErrorCode::NotOperator, message));
+        }
+        if process != self.config.me && !self.members.is_sibling(process) {
+            let message = format!("{process} is not a process of {}: use a process of its own host", self.host);
+            return Err(Refusal::new(ErrorCode::UnknownProcess, message));
+        }
+        out.push(Output::Send { to: process, message: PeerMessage::Drain });
+        Ok(Response::Draining)
+    }
+
+    /// The store has answered a query in this epoch.
+    pub(super) fn on_query_done(
+        &mut self,
+        now: Now,
+        client: ClientId,
+        number: u64,
+        (epoch, mut result): (Epoch, Result<Response, Refusal>),
+        out: &mut Outputs,
+    ) {
+        if self.serving.is_deposed_by(epoch) {
+            // What was read may be newer than what this process knows to be shown.
+            self.on_deposed(now, epoch, out);
+        }
+        // A read that began in an earlier epoch may have been for a command, whose response this primary does not have.
+        let may_be_result = matches!(result, Ok(Response::Queried(_)));
+        let primary = self.serving.primary_mut().filter(|primary| !may_be_result || primary.is_reading(client, number));
+        let Some(primary) = primary else {
+            return respond(client, number, Err(self.not_serving()), out);
+        };
+        if !self.sessions.is_operator(client) {
+            if let Ok(Response::Answer(Answer::People { people, .. })) = &mut result {
+                people.iter_mut().for_each(|profile| profile.preferences.clear());
+            } else if let Ok(Response::Queried(QueryResponse::Profiles { profiles, .. })) = &mut result {
+                profiles.iter_mut().for_each(|profile| profile.preferences.clear());
+            }
+        }
+        let result = primary.response_with(client, number, result);
+        let token = primary.on_query_done(client, number);
+        let frame = ServerFrame::Response { number, token, result };
+        out.push(Output::Reply { client, frame });
+    }
+
+    /// The store has advanced streams in this epoch.
+    pub(super) fn on_streams_read(
+        &mut self,
+        now: Now,
+        read: ReadId,
+        (epoch, result): (Epoch, Result<(Vec<StreamStep>, VersionVector), Refusal>),
+        out: &mut Outputs,
+    ) {
+        if self.serving.is_deposed_by(epoch) {
+            self.on_deposed(now, epoch, out);
+        } else if let Some(primary) = self.serving.primary_mut() {
+            primary.on_feeds_read(read, result, out);
+        }
+    }
+
+    /// A client wants a live feed.
+    pub(super) fn on_feed(
+        &mut self,
+        now: Now,
+        client: ClientId,
+        (feed, list): (FeedId, StreamRequest),
+        (token, since): (SessionToken, VersionVector),
+        out: &mut Outputs,
+    ) {
+        let checked = check_length(&token.vector).and_then(|()| check_length(&since));
+        let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
+        let refusal = match (speaker, self.serving.open_primary()) {
+            (Ok((key, share)), Some(primary)) => {
+                return primary.open_feed(now.mono, (feed, list), (client, key, share), (token, since), out);
+            }
+            (Ok(_), None) => self.not_serving(),
+            (Err(refusal), _) => refusal,
+        };
+        out.push(Output::Feed { feed, frame: FeedFrame::Ended(refusal) });
+    }
+
+    /// A client is gone.
+    pub(super) fn on_client_closed(&mut self, client: ClientId) {
+        self.sessions.close(client);
+        self.director.on_client_closed(client);
+        if let Some(primary) = self.serving.primary_mut() {
+            primary.on_client_closed(client);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

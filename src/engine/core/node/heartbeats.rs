@@ -1,0 +1,273 @@
+//! Heartbeats: when each kind is due, and what they tell.
+//!
+//! Those between relays are frequent and cross the network, but the record in them rarely changes. So a relay sends it
+//! when it has changed, and again with each report in case it was lost. In between it sends a [`Pulse`].
+
+use std::time::Duration;
+
+use super::Node;
+use super::schedule::Schedule;
+use crate::core::duties::Duties;
+use crate::core::io::{Output, Outputs};
+use crate::core::membership::{Changed, Ended, relay_order};
+use crate::core::status::all_entries;
+use crate::wire::heartbeat::{
+    Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord, Pulse,
+};
+use crate::wire::peer::PeerMessage;
+use crate::wire::report::HeardHost;
+use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Instant, Now};
+
+impl Node {
+    /// When the next heartbeat is due. The first person to come is told of at once.
+    pub(super) fn next_heartbeat(&self) -> Instant {
+        let Schedule { processes, relays, were_quiet, .. } = self.heartbeats;
+        if were_quiet && !self.is_quiet() {
+            return self.looked_at;
+        }
+        if self.relay.is_active() { processes.min(relays) } else { processes }
+    }
+
+    /// Sends the heartbeats that are due.
+    pub(super) fn send_heartbeats(&mut self, now: Now, out: &mut Outputs) {
+        if now.mono < self.next_heartbeat() {
+            return;
+        }
+        let primary = self.serving.primary();
+        self.sessions.rest(now.mono, |client| primary.is_some_and(|primary| primary.has_feeds_of(client)));
+        let is_quiet = self.is_quiet();
+        if self.heartbeats.were_quiet && !is_quiet {
+            self.heartbeats = Schedule { turn: self.heartbeats.turn, ..Schedule::new(now.mono) };
+        }
+        if now.mono >= self.heartbeats.processes {
+            self.heartbeats.were_quiet = is_quiet;
+            let interval = if is_quiet { limits::QUIET_HEARTBEAT } else { limits::HEARTBEAT };
+            self.heartbeats.processes = now.mono + now.until_beat(interval);
+            let heartbeat = self.heartbeat(now);
+            self.heartbeats.round += 1;
+            // Other masters expect one only at the quiet interval, and only the director's silence starts an election.
+            let is_due = is_quiet || self.duties.leads(Duty::Direct) || self.heartbeats.round % 2 == 1;
+            let masters = self.remote_masters.iter().filter(|_| is_due);
+            out.extend(masters.map(|to| Output::Heartbeat { to: *to, heartbeat: heartbeat.clone() }));
+            let view = if self.relay.is_active() { self.members.view_in_turn().cloned() } else { None };
+            let primary = self.serving.status(now.mono, self.sessions.count());
+            let heartbeat = Heartbeat { primary, view, ..heartbeat };
+            out.extend(self.members.living().map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
+            self.tell_reports(now, out);
+            self.relay.keep_links(now.mono, out);
+        }
+        if self.relay.is_active() && now.mono >= self.heartbeats.relays {
+            let record = self.own_record(now);
+            self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
+            let pulse = Pulse { number: self.heartbeats.turn as u64, is_quiet: record.sessions == 0 };
+            self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
+            self.send_to_relays(now, record, pulse, out);
+        }
+    }
+
+    fn heartbeat(&self, now: Now) -> Heartbeat {
+        Heartbeat {
+            boot_id: self.config.boot_id,
+            hlc: self.hlc.max(Hlc::at(self.clock_error.wall(now))),
+            duties: self.held_duties(),
+            epoch: self.duties.epoch(),
+            incarnation_settled: self.serving.is_incarnation_settled(),
+            primary: None,
+            number: 0,
+            view: None,
+        }
+    }
+
+    /// As the primary: says so to a sibling at once. The next heartbeat may be half a second away, and to a host whose relay does
+    /// not know its primary the others send nothing.
+    pub(super) fn introduce_primary(&self, now: Now, sibling: ProcessId, out: &mut Outputs) {
+        if let Some(status) = self.serving.status(now.mono, self.sessions.count()) {
+            let heartbeat = Heartbeat { primary: Some(status), ..self.heartbeat(now) };
+            out.push(Output::Heartbeat { to: sibling, heartbeat });
+        }
+    }
+
+    /// As the relay: one for every other host, to its relay if that is known, else to each of its processes in turn.
+    fn send_to_relays(&mut self, now: Now, record: HostRecord, pulse: Pulse, out: &mut Outputs) {
+        let is_repeat = self.heartbeats.repeats(&record);
+        let view = Some(HostView { record, up: true });
+        let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
+        for host in self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host) {
+            let known = self.members.view(host).filter(|view| view.up).and_then(|view| view.record.relaying);
+            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= limits::VERSION_8) {
+                out.push(Output::Pulse { to, pulse });
+                continue;
+            }
+            let order = relay_order(&self.config.topology, host);
+            let to = known.or_else(|| order.get(self.heartbeats.turn / 4 % order.len().max(1)).copied());
+            out.extend(to.map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
+        }
+    }
+
+    /// A heartbeat came.
+    pub(super) fn on_heartbeat(&mut self, now: Now, from: ProcessId, heartbeat: Heartbeat, out: &mut Outputs) {
+        self.hlc = self.hlc.max(heartbeat.hlc);
+        let is_sibling = self.members.is_sibling(from);
+        if is_sibling {
+            if self.members.on_boot_id(from, heartbeat.boot_id) == Ended::Yes {
+                self.duties.on_gone(from);
+            }
+            if heartbeat.incarnation_settled {
+                self.serving.on_incarnation_settled();
+            }
+            if let Some(primary) = &heartbeat.primary {
+                // Replaces a `Committed` that was lost.
+                self.relay.on_committed(now.mono, &primary.vector, out);
+            }
+        }
+        if is_sibling || self.is_remote_master(from) {
+            self.members.on_heartbeat(now.mono, from, &heartbeat);
+            for duty in Duties::ALL {
+                let verdict = self.duties.on_heartbeat(now.mono, from, (duty, &heartbeat), &self.members, out);
+                self.on_verdict(now, duty, verdict, out);
+            }
+        }
+        if let Some(host) = self.host_of(from).filter(|_| heartbeat.number > 0 && self.relay.is_active()) {
+            let record = heartbeat.view.as_ref().map(|view| &view.record);
+            let is_quiet = record.is_some_and(|record| record.sessions == 0);
+            self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
+            self.on_relay_heard(now, host, heartbeat.boot_id, Pulse { number: heartbeat.number, is_quiet });
+        }
+        if let Some(view) = heartbeat.view {
+            self.on_view(now, from, view, out);
+        }
+        self.decide(now, out);
+    }
+
+    /// A pulse came. It confirms the known record of its host only if that names the sender as the relay.
+    pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
+        let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
+        self.hearing.on_heartbeat(now, host, pulse.number, None);
+        self.on_relay_heard(now, host, boot_id, pulse);
+        let is_relay = self.members.view(host).is_some_and(|view| view.record.relaying == Some(from));
+        if is_relay && self.members.on_remote_relay(now.mono, host) == Changed::Yes {
+            tracing::info!(%host, "host is reachable");
+            self.on_host_changed(now, host, out);
+            self.decide(now, out);
+        }
+    }
+
+    /// As the relay: feeds the failure detector of another host.
+    fn on_relay_heard(&mut self, now: Now, host: HostId, boot_id: u64, pulse: Pulse) {
+        if !self.members.knows_relay(host, boot_id) {
+            self.heartbeats.call_relays(now.mono);
+        }
+        self.members.on_relay_heartbeat(now.mono, host, boot_id, relay_interval(pulse));
+    }
+
+    /// Tells what is reported of hosts, if that is due.
+    fn tell_reports(&mut self, now: Now, out: &mut Outputs) {
+        if !self.reports.take_due(now.mono) {
+            return;
+        }
+        if self.relay.is_active()
+            && let Some(to) = self.duties.leader(Duty::Serve)
+        {
+            let mut heard = self.hearing.report(now.mono);
+            heard.extend(self.members.silent_hosts(now.mono).map(HeardHost::silent));
+            out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
+        }
+        if self.serving.primary().is_some() {
+            let own = self.own_record(now);
+            let others = self.members.views().filter(|view| view.up).map(|view| &view.record);
+            self.reports.compare_states(now.mono, &own, others.clone());
+            self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
+            self.report_own(now);
+            self.reports.tell_own(&self.members, out);
+            let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);
+            let version = self.reports.common_version(now.mono, hosts);
+            if let Some(primary) = self.serving.open_primary() {
+                primary.raise_version(version, out);
+            }
+        }
+        if self.relay.is_active() {
+            self.reports.relay(now.mono, &self.members, out);
+            // Sent together, the report and the record share a packet and its acknowledgement.
+            self.heartbeats.call_relays(now.mono);
+        }
+        self.spread_reports(self.process_reports.to_repeat(now.mono), out);
+    }
+
+    /// As the primary: brings the report on this host up to date.
+    pub(super) fn report_own(&mut self, now: Now) {
+        if let Some(primary) = self.serving.primary() {
+            self.hlc = self.hlc.tick(self.clock_error.wall(now));
+            let health = self.monitor.report(now.mono, self.members.drained());
+            self.reports.report_own(now.mono, (self.hlc, primary.store_state().trim), health, &self.members);
+        }
+    }
+
+    /// Whether this host serves nobody, as far as this process knows: then what happens to its processes is less urgent.
+    pub fn is_quiet(&self) -> bool {
+        match self.serving.primary() {
+            Some(_) => self.sessions.count() == 0,
+            None => self.members.primary().is_some_and(|(_, status)| status.sessions == 0),
+        }
+    }
+
+    /// The host's record as this process sees it.
+    pub(super) fn own_record(&mut self, now: Now) -> HostRecord {
+        self.hlc = self.hlc.tick(self.clock_error.wall(now));
+        let own = self.serving.status(now.mono, self.sessions.count());
+        let status = own.or_else(|| self.told_by_primary());
+        let is_own = |id: &ProcessId| *id == self.config.me || self.members.is_sibling(*id);
+        let me = ProcessRecord { id: self.config.me, life: Life::Up, pid: self.config.pid };
+        let mut processes: Vec<ProcessRecord> = self.members.sibling_records().chain([me]).collect();
+        processes.sort_by_key(|record| record.id);
+        let serving = self.duties.leader(Duty::Serve).filter(|_| status.is_some());
+        let status = status.unwrap_or_else(|| PrimaryStatus {
+            epoch: Epoch::ZERO,
+            fitness: Fitness::CatchingUp,
+            sessions: 0,
+            vector: VersionVector::new(),
+            digest: Digest::default(),
+            entries: 0,
+            disk_bytes: 0,
+        });
+        HostRecord {
+            host: self.host,
+            version: self.hlc,
+            wall: now.wall,
+            serving,
+            relaying: self.duties.leader(Duty::Relay),
+            directing: self.current_director(now).filter(is_own),
+            epoch: self.duties.epoch(),
+            fitness: status.fitness,
+            sessions: status.sessions,
+            vector: status.vector,
+            digest: status.digest,
+            entries: status.entries,
+            disk_bytes: status.disk_bytes,
+            topology: self.config.topology_hash,
+            processes,
+        }
+    }
+
+    /// What the primary told of itself last, or the one before it: a successor serves from the same store.
+    fn told_by_primary(&self) -> Option<PrimaryStatus> {
+        let (from, status) = self.members.primary()?;
+        match self.duties.leader(Duty::Serve) {
+            Some(serving) if serving != *from => Some(PrimaryStatus { sessions: 0, ..status.clone() }),
+            Some(_) => Some(status.clone()),
+            None => None,
+        }
+    }
+
+    /// The director, wherever it is.
+    pub(super) fn current_director(&self, now: Now) -> Option<ProcessId> {
+        self.duties.leader(Duty::Direct).or_else(|| self.members.director(now.mono))
+    }
+}
+
+/// How often a host's relay sends heartbeats to those of other hosts. Copies may wait for what these tell, also those of the first post after
+/// some quiet hours.
+fn relay_interval(pulse: Pulse) -> Duration {
+    if pulse.is_quiet { limits::HEARTBEAT } else { limits::RELAY_HEARTBEAT }
+}

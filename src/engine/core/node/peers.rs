@@ -1,0 +1,217 @@
+//! What other processes say, each message to its machine.
+
+use super::Node;
+use crate::core::io::{Output, Outputs};
+use crate::core::membership::{Changed, Ended, ViewSource};
+use crate::core::replication_receiver;
+use crate::wire::heartbeat::{Duty, HostView};
+use crate::wire::peer::{PeerHello, PeerMessage, SenderMessage};
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::time::Now;
+
+impl Node {
+    pub(super) fn on_message(&mut self, now: Now, from: ProcessId, message: PeerMessage, out: &mut Outputs) {
+        let decides = bears_on_duties(&message);
+        if decides && self.is_remote_master(from) {
+            self.members.on_remote_master(now.mono, from);
+        }
+        match message {
+            PeerMessage::Election { duty } => self.duties.on_election(now.mono, from, duty, &self.members, out),
+            PeerMessage::Alive { duty } => self.duties.on_alive(now.mono, from, duty),
+            PeerMessage::Coordinator { duty, epoch } => {
+                let verdict = self.duties.on_coordinator(now.mono, from, (duty, epoch), &self.members, out);
+                self.on_verdict(now, duty, verdict, out);
+            }
+            PeerMessage::Goodbye => {
+                self.members.leave(from);
+                self.duties.on_gone(from);
+            }
+            PeerMessage::Drained => {
+                self.members.drain(from);
+                self.duties.on_gone(from);
+            }
+            PeerMessage::Drain => self.on_drain(out),
+            PeerMessage::HostChanged(view) => self.on_view(now, from, view, out),
+            PeerMessage::Committed { vector, made } => {
+                if let Some(made) = made {
+                    self.relay.on_made(now.mono, self.hlc, &made, out);
+                }
+                self.relay.on_committed(now.mono, &vector, out);
+            }
+            PeerMessage::ReplicaProgress { host, vector } => {
+                self.serving.on_held(host, &vector, out);
+            }
+            PeerMessage::FromSender { stream, message } => self.on_sender(now, from, stream, message, out),
+            PeerMessage::FromReceiver { stream, message } => {
+                let primary = self.duties.leader(Duty::Serve);
+                self.relay.handle_receiver(now.mono, from, (stream, message), primary, out);
+            }
+            PeerMessage::VectorRequest => out.push(Output::ReadStoreState { asker: from }),
+            PeerMessage::VectorResponse { vector } => {
+                if let Some(host) = self.host_of(from) {
+                    self.serving.on_vector(now.mono, host, vector, out);
+                }
+            }
+            PeerMessage::Report(report) => {
+                if self.may_tell_of(from, report.host) {
+                    self.hlc = self.hlc.max(report.at);
+                    self.reports.on_report(now.mono, report);
+                    self.spread_versions(now, out);
+                }
+            }
+            PeerMessage::ProcessReports(reports) => self.on_process_reports(now, from, reports, out),
+            PeerMessage::Heard(heard) => {
+                if self.duties.leader(Duty::Relay) == Some(from) {
+                    self.monitor.on_heard(now.mono, heard);
+                }
+            }
+        }
+        if decides {
+            self.decide(now, out);
+        }
+    }
+
+    pub(super) fn host_of(&self, process: ProcessId) -> Option<HostId> {
+        self.config.topology.process(process).map(|process| process.host)
+    }
+
+    /// Whether this process and the other are masters of different hosts.
+    pub(super) fn is_remote_master(&self, other: ProcessId) -> bool {
+        self.remote_masters.contains(&other)
+    }
+
+    /// Whether a process is believed on a host: on its own, or, as this host's primary or relay, on this and on others.
+    pub(super) fn may_tell_of(&self, from: ProcessId, host: HostId) -> bool {
+        let teller = if host == self.host { Duty::Serve } else { Duty::Relay };
+        let is_known = self.config.topology.host(host).is_some();
+        match self.host_of(from) {
+            Some(of) if of == self.host => {
+                is_known && from != self.config.me && self.duties.leader(teller) == Some(from)
+            }
+            Some(of) => of == host,
+            None => false,
+        }
+    }
+
+    /// The link to a process is new. What the two told each other before is lost.
+    pub(super) fn on_link_up(&mut self, now: Now, peer: ProcessId, hello: &PeerHello, out: &mut Outputs) {
+        self.reports.on_hello(peer, hello.versions);
+        if self.members.on_boot_id(peer, hello.boot_id) == Ended::Yes {
+            self.duties.on_gone(peer);
+        }
+        self.duties.greet(peer, out);
+        if self.members.is_drained(self.config.me) {
+            out.push(Output::Send { to: peer, message: PeerMessage::Drained });
+        }
+        if self.relay.is_active() {
+            self.relay.on_link_up(now.mono, peer, out);
+            let views = if self.members.is_sibling(peer) {
+                self.members.views().cloned().collect()
+            } else {
+                vec![HostView { record: self.own_record(now), up: true }]
+            };
+            out.extend(
+                views.into_iter().map(|view| Output::Send { to: peer, message: PeerMessage::HostChanged(view) }),
+            );
+        }
+        if self.members.is_sibling(peer) {
+            self.introduce_primary(now, peer, out);
+        }
+        self.serving.on_link_up(peer, out);
+        if self.duties.leader(Duty::Relay) == Some(peer) {
+            self.notify_relay(None, out);
+        }
+        if self.duties.leader(Duty::Serve) == Some(peer) {
+            self.relay.report_progress(Some(peer), out);
+        }
+        self.decide(now, out);
+    }
+
+    /// The link to a process has ended.
+    pub(super) fn on_link_down(&mut self, now: Now, peer: ProcessId, out: &mut Outputs) {
+        self.serving.on_link_down(now.mono, peer, out);
+        if !self.members.is_sibling(peer) {
+            self.heartbeats.call_relays(now.mono);
+        }
+    }
+
+    /// Another host's relay says something on its replication stream.
+    fn on_sender(&mut self, now: Now, from: ProcessId, stream: u64, message: SenderMessage, out: &mut Outputs) {
+        if let SenderMessage::Batch { hlc, .. } = &message {
+            self.hlc = self.hlc.max(*hlc);
+        }
+        match self.serving.open_primary().zip(self.config.topology.process(from)) {
+            Some((primary, process)) => {
+                primary.handle_sender(now.mono, (from, process.host), stream, message, out);
+            }
+            None => replication_receiver::refuse(from, stream, out),
+        }
+    }
+
+    /// A process tells of a host, its own or another.
+    pub(super) fn on_view(&mut self, now: Now, from: ProcessId, view: HostView, out: &mut Outputs) {
+        let host = view.record.host;
+        if host == self.host || !self.may_tell_of(from, host) {
+            return;
+        }
+        self.hlc = self.hlc.max(view.record.version);
+        self.clock_error.on_view(now, &view, out);
+        let mut changed = Changed::No;
+        if self.host_of(from) == Some(host) {
+            if self.relay.is_active() {
+                changed = self.members.on_remote_relay(now.mono, host);
+                if changed == Changed::Yes {
+                    tracing::info!(%host, "host is reachable");
+                }
+            }
+            let source = if self.relay.is_active() { ViewSource::Itself } else { ViewSource::Overheard };
+            if self.members.on_view(view, source) == Changed::Yes {
+                changed = Changed::Yes;
+            }
+        } else {
+            self.members.on_view(view, ViewSource::OwnRelay);
+        }
+        if changed == Changed::Yes {
+            self.on_host_changed(now, host, out);
+        }
+    }
+
+    /// As the relay: what has changed at another host goes to the siblings at once, and the streams follow.
+    pub(super) fn on_host_changed(&mut self, now: Now, host: HostId, out: &mut Outputs) {
+        if self.relay.is_active() {
+            // It may have missed this host's record meanwhile.
+            self.heartbeats.record = None;
+            self.relay.follow_views(now.mono, &self.members, out);
+            if let Some(view) = self.members.view(host) {
+                if view.serving().is_none() {
+                    // The store may hold entries of it that the primary has not told of.
+                    out.push(Output::ReadStoreState { asker: self.config.me });
+                }
+                let message = PeerMessage::HostChanged(view.clone());
+                out.extend(self.members.living().map(|to| Output::Send { to, message: message.clone() }));
+            }
+        }
+    }
+}
+
+/// Whether a message can change who works, or what others steer by. Replication is too frequent to look each time.
+fn bears_on_duties(message: &PeerMessage) -> bool {
+    match message {
+        PeerMessage::Election { .. }
+        | PeerMessage::Alive { .. }
+        | PeerMessage::Coordinator { .. }
+        | PeerMessage::Goodbye
+        | PeerMessage::Drained
+        | PeerMessage::Drain
+        | PeerMessage::HostChanged(_)
+        | PeerMessage::VectorResponse { .. } => true,
+        PeerMessage::Committed { .. }
+        | PeerMessage::ReplicaProgress { .. }
+        | PeerMessage::FromSender { .. }
+        | PeerMessage::FromReceiver { .. }
+        | PeerMessage::VectorRequest
+        | PeerMessage::Report(_)
+        | PeerMessage::ProcessReports(_)
+        | PeerMessage::Heard(_) => false,
+    }
+}

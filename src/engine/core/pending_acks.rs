@@ -1,0 +1,87 @@
+//! Writes that the store holds and that wait for copies at other hosts before their client is answered.
+
+use std::collections::BTreeMap;
+
+use crate::core::replica_progress::ReplicaProgress;
+use crate::core::share::Share;
+use crate::service::admission::Accepted;
+use crate::wire::client::Outcome;
+use gaggle_base::id::{ClientId, EntryId, Seq, UserId, VersionVector};
+use gaggle_base::topology::AckLevel;
+
+/// One write whose client has no answer yet.
+#[derive(Debug)]
+pub(crate) struct PendingAck {
+    pub(crate) client: ClientId,
+    /// The request's number.
+    pub(crate) number: u64,
+    pub(crate) accepted: Accepted,
+    pub(crate) level: AckLevel,
+    /// The rest of the response, if the write is a command.
+    pub(crate) result: Option<PendingResult>,
+}
+
+/// The outcome of a command, and for whom its query is evaluated.
+#[derive(Debug)]
+pub(crate) struct PendingResult {
+    /// The hash of the caller's key.
+    pub(crate) reader: UserId,
+    pub(crate) share: Share,
+    pub(crate) outcome: Box<Outcome>,
+}
+
+/// All of them, by their entries.
+#[derive(Debug, Default)]
+pub(crate) struct PendingAcks {
+    acks: BTreeMap<EntryId, Vec<PendingAck>>,
+    count: usize,
+}
+
+impl PendingAcks {
+    pub(crate) fn len(&self) -> usize {
+        self.count
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
+    pub(crate) fn insert(&mut self, ack: PendingAck) {
+        self.acks.entry(ack.accepted.entry).or_default().push(ack);
+        self.count += 1;
+    }
+
+    /// Takes those out that have their copies, of entries up to this vector.
+    pub(crate) fn take_acknowledged(&mut self, upto: &VersionVector, progress: &ReplicaProgress) -> Vec<PendingAck> {
+        self.take(upto, |ack| progress.is_acknowledged(ack.accepted.entry, ack.level))
+    }
+
+    /// Takes those out that have waited long enough: all of entries up to this vector.
+    pub(crate) fn take_upto(&mut self, upto: &VersionVector) -> Vec<PendingAck> {
+        self.take(upto, |_| true)
+    }
+
+    fn take(&mut self, upto: &VersionVector, mut is_taken: impl FnMut(&PendingAck) -> bool) -> Vec<PendingAck> {
+        let mut taken = Vec::new();
+        for (origin, seq) in upto.iter().filter(|_| self.count > 0) {
+            let range = EntryId { origin, seq: Seq::ZERO }..=EntryId { origin, seq };
+            for acks in self.acks.range_mut(range).map(|(_, acks)| acks) {
+                taken.extend(acks.extract_if(.., |ack| is_taken(ack)));
+            }
+        }
+        if !taken.is_empty() {
+            self.count -= taken.len();
+            self.acks.retain(|_, acks| !acks.is_empty());
+        }
+        taken
+    }
+
+    /// The clients and numbers of all requests.
+    pub(crate) fn requests(&self) -> impl Iterator<Item = (ClientId, u64)> + '_ {
+        self.acks.values().flatten().map(|ack| (ack.client, ack.number))
+    }
+
+    pub(crate) fn check_invariants(&self) {
+        assert_eq!(self.count, self.acks.values().map(Vec::len).sum::<usize>());
+    }
+}

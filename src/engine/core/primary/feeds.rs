@@ -1,0 +1,62 @@
+//! What the primary passes on to its live feeds.
+
+use super::Primary;
+use crate::core::io::{Output, Outputs, ReadId};
+use crate::core::share::Share;
+use crate::service::feed::StreamStep;
+use crate::wire::client::{FeedFrame, StreamRequest};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, VersionVector};
+use gaggle_base::time::Instant;
+
+impl Primary {
+    /// A person opens a live feed.
+    pub(crate) fn open_feed(
+        &mut self,
+        now: Instant,
+        (feed, list): (FeedId, StreamRequest),
+        (client, key, share): (ClientId, PublicKey, Share),
+        (token, since): (SessionToken, VersionVector),
+        out: &mut Outputs,
+    ) {
+        if !self.feeds.has_room(share) {
+            let message = "too many streams: close one, or try another host";
+            let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
+            return out.push(Output::Feed { feed, frame });
+        }
+        // Only a read tells whether a key has a name, and a feed that waits is not read.
+        let shown = self.progress.high_watermark();
+        let would_wait = !shown.covers(&token.vector) || !shown.covers(&since);
+        if would_wait && !self.feeds.has_room_for_nameless() {
+            return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
+        }
+        self.feeds.open(now, (feed, list), (client, UserId::of(&key), share), token.vector, since);
+        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+    }
+
+    /// A feed can take another frame.
+    pub(crate) fn on_feed_written(&mut self, feed: FeedId, out: &mut Outputs) {
+        self.feeds.on_written(feed);
+        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+    }
+
+    pub(crate) fn on_feed_closed(&mut self, feed: FeedId) {
+        self.feeds.on_closed(feed);
+    }
+
+    /// The log was read for feeds.
+    pub(crate) fn on_feeds_read(
+        &mut self,
+        read: ReadId,
+        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
+        out: &mut Outputs,
+    ) {
+        self.feeds.on_read(read, result, &self.token(), out);
+        self.feeds.advance(.., self.progress.high_watermark(), out);
+    }
+
+    /// Whether a client reads along live.
+    pub(crate) fn has_feeds_of(&self, client: ClientId) -> bool {
+        self.feeds.has_any_of(client)
+    }
+}

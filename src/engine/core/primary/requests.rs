@@ -1,0 +1,151 @@
+//! How the primary takes a client's request, in either protocol: it is rejected, waits for its token, or goes to the store.
+
+use super::{AtStore, Primary, Room};
+use crate::core::io::{Output, Outputs};
+use crate::core::waiting_requests::ClientRequest;
+use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest, Source, WriteRequest};
+use crate::service::answer::QueryRequest;
+use crate::service::commit::Write;
+use crate::service::query::Query;
+use crate::social::model::command::Action;
+use crate::social::model::query::Scope;
+use crate::social::model::record::operator_key;
+use crate::social::model::tagged;
+use crate::wire::client::{Request, RequestBody};
+use gaggle_base::convert;
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Now;
+
+/// Whether a request counts against its account's quota.
+fn is_counted(body: &RequestBody) -> bool {
+    !body.is_import() && body.operation().is_some_and(|op| !op.revokes() && !op.is_exempt_from_quota())
+        || body.action().is_some_and(|action| !action.is_exempt_from_quota())
+}
+
+/// The key whose quota a request counts against. Staff use that of the operators.
+fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
+    if matches!(body.action(), Some(Action::Moderate(..))) { operator_key() } else { key }
+}
+
+impl Primary {
+    /// Takes a client's read or write.
+    pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
+        let (client, number) = (request.client, request.request.number);
+        let is_write = request.request.body.write_id().is_some();
+        // A probe skips the queue. Otherwise the client would take this server for dead.
+        let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
+        if !is_write && !is_probe {
+            // Until the other hosts have said what they hold, hardly anything is shown. Nobody must take that for all there is.
+            request.request.token.vector.merge(&self.unshown);
+        }
+        let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
+        let is_counted = is_counted(&request.request.body);
+        let within_budget = if is_counted {
+            self.budget.check(now.mono, &quota_key(&request.request.body, request.key))
+        } else {
+            Ok(())
+        };
+        if request.request.body.action().is_some() && self.store_state.version < limits::VERSION_9 {
+            self.refuse(client, number, Reason::OldCluster.into(), out);
+        } else if let Err(refusal) = within_budget {
+            self.refuse(client, number, refusal, out);
+        } else if !self.is_writable() && self.needs_room(&request.request.body) {
+            self.refuse(client, number, self.disk_full(), out);
+        } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
+            self.perform(request, out);
+        } else if !self.waiting.has_room(request.share) {
+            let refusal =
+                Refusal::new(ErrorCode::Busy, "too many requests are waiting at this host: try again in a moment");
+            self.refuse(client, number, refusal, out);
+        } else {
+            self.waiting.push(now.mono, request);
+        }
+    }
+
+    /// Whether this is a write for which the reserve is not meant.
+    fn needs_room(&self, body: &RequestBody) -> bool {
+        let frees_space = body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space));
+        frees_space.is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
+    }
+
+    /// Hands a request whose token is satisfied to the store.
+    pub(super) fn perform(&mut self, request: ClientRequest, out: &mut Outputs) {
+        if request.request.body.write_id().is_some() { self.write(request, out) } else { self.read(request, out) }
+    }
+
+    fn read(&mut self, ClientRequest { client, key, share, request, .. }: ClientRequest, out: &mut Outputs) {
+        let Request { number, body, .. } = request;
+        let Some(query) = body.query() else { return debug_assert!(false, "answered by the node") };
+        let length = match self.reads.add((client, number), share, &query) {
+            Ok(length) => length,
+            Err(refusal) => return self.refuse(client, number, refusal, out),
+        };
+        let (user, high_watermark, readers) =
+            (UserId::of(&key), self.progress.high_watermark().clone(), self.settings.readers);
+        if let RequestBody::Ask(question) = body {
+            out.push(Output::Query {
+                client,
+                number,
+                high_watermark,
+                readers,
+                query: Query { user, question },
+                length,
+            });
+        } else if let RequestBody::Query(query) = body {
+            let request = QueryRequest { key: user, query, scope: Scope::All, readers, high_watermark };
+            out.push(Output::Evaluate { client, number, request, length });
+        }
+    }
+
+    fn write(&mut self, ClientRequest { client, key, share, is_cut_off, request }: ClientRequest, out: &mut Outputs) {
+        let Request { number, key: named, body, .. } = request;
+        let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
+        if is_full || (self.writers.of(&share) >= limits::PERSON_REQUESTS_MAX && !body.is_import()) {
+            let refusal =
+                Refusal::new(ErrorCode::Busy, "too many writes are waiting at this host: try again in a moment");
+            return self.refuse(client, number, refusal, out);
+        }
+        let rules = if body.is_import() {
+            AdmissionRules::of_import()
+        } else {
+            let source = if named.is_some() { Source::Door } else { Source::Person };
+            AdmissionRules { source, is_cut_off, in_debt: self.budget.in_debt(), ..self.settings.admission.clone() }
+        };
+        let ack = if let RequestBody::Write { ack, .. }
+        | RequestBody::Execute { ack, .. }
+        | RequestBody::Perform { ack, .. } = &body
+        {
+            *ack
+        } else {
+            None
+        };
+        let level = ack.unwrap_or(self.settings.level);
+        let (is_counted, charged) = (is_counted(&body), quota_key(&body, key));
+        let (size, write) = match body {
+            RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => {
+                (convert::encode(&op).len(), Write::Operation(WriteRequest { key, id, op, rules }.into()))
+            }
+            RequestBody::Perform { id, command, .. } => {
+                (tagged::encode(&command).len(), Write::Command(CommandRequest { key, id, command, rules }))
+            }
+            RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
+                tagged::encode(&op).len(),
+                Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All }),
+            ),
+            RequestBody::Assign
+            | RequestBody::Status
+            | RequestBody::Health
+            | RequestBody::Drain { .. }
+            | RequestBody::Ask(_)
+            | RequestBody::Query(_)
+            | RequestBody::Unsupported => return,
+        };
+        let bytes = is_counted.then_some(size as u64);
+        let level = if let Write::Operation(request) = &write { request.op.ack_level(level) } else { level };
+        self.at_store
+            .insert(self.writer.persist(write, out), AtStore { client, number, level, key: charged, share, bytes });
+        self.writers.add(share);
+    }
+}

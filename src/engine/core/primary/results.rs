@@ -1,0 +1,109 @@
+//! The responses to writes. That to a command includes its rendered result, which is read once readers see its entries.
+
+use super::{AtStore, Primary};
+use crate::core::io::{Output, Outputs};
+use crate::core::pending_acks::{PendingAck, PendingResult};
+use crate::service::answer::QueryRequest;
+use crate::service::commit::WriteOutcome;
+use crate::social::commands::stored::Performed;
+use crate::social::model::query::Scope;
+use crate::wire::client::{Response, ServerFrame, Written};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::{ClientId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Instant;
+
+impl Primary {
+    /// The store has committed or rejected a request. `before` is what it held until then.
+    pub(super) fn on_admission(
+        &mut self,
+        now: Instant,
+        request: AtStore,
+        outcome: &WriteOutcome,
+        before: &VersionVector,
+        out: &mut Outputs,
+    ) {
+        let AtStore { client, number, level, key, share, bytes } = request;
+        let (accepted, created, result) = match outcome.clone() {
+            WriteOutcome::Request(Ok(accepted)) => {
+                let created = u64::from(!before.holds(accepted.entry));
+                (accepted, created, None)
+            }
+            WriteOutcome::Command(Ok(Performed { accepted, created, outcome })) => {
+                let result = PendingResult { reader: UserId::of(&key), share, outcome };
+                let Some(accepted) = accepted else { return self.render(client, number, None, result, out) };
+                (accepted, created, Some(result))
+            }
+            WriteOutcome::Request(Err(error)) | WriteOutcome::Command(Err(error)) => {
+                return self.refuse(client, number, error, out);
+            }
+            WriteOutcome::Done | WriteOutcome::Waits { .. } | WriteOutcome::Refused(_) => return,
+        };
+        // A retry was charged already.
+        if let Some(bytes) = bytes.filter(|_| created > 0) {
+            self.budget.charge(now, (accepted.user, key), bytes + created * limits::ENTRY_COST);
+        }
+        let is_acknowledged = self.progress.is_acknowledged(accepted.entry, level);
+        let ack = PendingAck { client, number, accepted, level, result };
+        if is_acknowledged { self.acknowledge(ack, out) } else { self.pending.insert(ack) }
+    }
+
+    pub(super) fn acknowledge(&mut self, ack: PendingAck, out: &mut Outputs) {
+        let PendingAck { client, number, accepted, level, result } = ack;
+        let copies = self.progress.count(accepted.entry);
+        let written = Written { accepted, copies, ack: level, host: self.settings.host };
+        match result {
+            Some(result) => self.render(client, number, Some(written), result, out),
+            None => self.respond(client, number, Response::Written(written), out),
+        }
+    }
+
+    /// Reads what a command returns. If that would have to wait, the client is acknowledged now and sends the query itself.
+    fn render(
+        &mut self,
+        client: ClientId,
+        number: u64,
+        written: Option<Written>,
+        result: PendingResult,
+        out: &mut Outputs,
+    ) {
+        let (PendingResult { reader, share, outcome }, shown) = (result, self.progress.high_watermark());
+        let is_shown = shown.covers(&self.unshown) && written.iter().all(|written| shown.holds(written.accepted.entry));
+        if let Some(query) = outcome.query.clone().filter(|_| is_shown)
+            && let Ok(length) = self.reads.add((client, number), share, &query)
+        {
+            let (readers, high_watermark) = (self.settings.readers, shown.clone());
+            let request = QueryRequest { key: reader, query, scope: Scope::All, readers, high_watermark };
+            self.rendering.insert((client, number), (written, outcome));
+            return out.push(Output::Evaluate { client, number, request, length });
+        }
+        self.respond(client, number, Response::Performed(written, outcome), out);
+    }
+
+    /// Whether this primary has begun the read for a request.
+    pub(crate) fn is_reading(&self, client: ClientId, number: u64) -> bool {
+        self.reads.has((client, number))
+    }
+
+    /// The response to the request that a query was evaluated for. A command has taken effect even if its query has failed.
+    pub(crate) fn response_with(
+        &mut self,
+        client: ClientId,
+        number: u64,
+        result: Result<Response, Refusal>,
+    ) -> Result<Response, Refusal> {
+        let Some((written, mut outcome)) = self.rendering.remove(&(client, number)) else { return result };
+        if let Ok(Response::Queried(response)) = result {
+            outcome.rendered = Some(response);
+        }
+        Ok(Response::Performed(written, outcome))
+    }
+
+    fn respond(&self, client: ClientId, number: u64, response: Response, out: &mut Outputs) {
+        let mut token = self.token();
+        if let Some(Written { accepted, .. }) = response.written() {
+            token.vector.raise(accepted.entry.origin, accepted.entry.seq);
+        }
+        out.push(Output::Reply { client, frame: ServerFrame::Response { number, token, result: Ok(response) } });
+    }
+}

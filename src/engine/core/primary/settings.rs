@@ -1,0 +1,44 @@
+//! What a primary is told by the topology.
+
+use crate::core::retention::Retention;
+use crate::service::admission::AdmissionRules;
+use gaggle_base::id::HostId;
+use gaggle_base::topology::{AckLevel, PostsKept, Readers, Topology};
+
+/// The settings of a primary.
+#[derive(Debug, Clone)]
+pub(crate) struct PrimarySettings {
+    pub(crate) host: HostId,
+    /// Hosts of the topology, this one included.
+    pub(crate) hosts: Vec<HostId>,
+    pub(crate) level: AckLevel,
+    pub(crate) retention: Retention,
+    pub(crate) posts: PostsKept,
+    pub(crate) bytes_per_day: u64,
+    pub(crate) admission: AdmissionRules,
+    pub(crate) readers: Readers,
+}
+
+impl PrimarySettings {
+    /// This host's number in the order of the names.
+    pub(crate) fn place(&self) -> u32 {
+        self.hosts.iter().map(|host| u32::from(*host < self.host)).sum()
+    }
+
+    pub(crate) fn new(topology: &Topology, host: HostId) -> Self {
+        Self {
+            host,
+            hosts: topology.hosts.iter().map(|host| host.id).collect(),
+            level: topology.ack,
+            retention: Retention { kept: topology.log_entries_kept, max: topology.log_entries_max },
+            posts: topology.posts,
+            bytes_per_day: topology.budgets.bytes_per_day,
+            admission: AdmissionRules {
+                registration: topology.registration,
+                cluster: topology.cluster.as_str().into(),
+                ..AdmissionRules::default()
+            },
+            readers: topology.readers,
+        }
+    }
+}

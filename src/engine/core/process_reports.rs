@@ -1,0 +1,172 @@
+//! The reports of processes: how they spread, and what they add to the cluster's status.
+//!
+//! A process sends its report to its relay. The relay sends its host's reports to the other relays, and all reports to
+//! its siblings. A change is passed on at once, and everything again at each report interval, which repairs losses.
+//! A report counts only while the failure detectors say that its process and its host are up.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
+use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
+use crate::wire::heartbeat::Life;
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits::{self, VERSION_5};
+use gaggle_base::time::Instant;
+use gaggle_base::topology::Topology;
+
+/// The alarms and the gauges of one process. More are dropped.
+const ITEMS_MAX: usize = 32;
+/// The code for a gateway whose process or host is down. That has an alarm of its own.
+const DOWN: &str = "down";
+/// The code for a running process whose report has not arrived.
+const UNREPORTED: &str = "unreported";
+/// The gauge in which a primary reports the version of its store.
+const VERSION_GAUGE: &str = "cluster_version";
+
+/// The latest report of each process.
+#[derive(Debug)]
+pub(crate) struct ProcessReports {
+    host: HostId,
+    /// `None` if this node runs without a gateway's surroundings, as in the simulator.
+    own: Option<ProcessReport>,
+    others: BTreeMap<ProcessId, (Instant, ProcessReport)>,
+    /// The version of the store, while this process is the primary.
+    store_version: Option<u16>,
+}
+
+fn version_in(report: &ProcessReport) -> Option<u64> {
+    report.gauges.iter().find(|gauge| gauge.name == VERSION_GAUGE).map(|gauge| gauge.value)
+}
+
+/// Whether two reports agree in all that is urgent.
+fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
+    let state = |report: &ProcessReport| report.gateway.clone().map(|gateway| (gateway.problem, gateway.is_listening));
+    state(one) == state(other)
+        && one.alarms == other.alarms
+        && one.floating_clients == other.floating_clients
+        && version_in(one) == version_in(other)
+}
+
+impl ProcessReports {
+    pub(crate) fn new(host: HostId) -> Self {
+        Self { host, own: None, others: BTreeMap::new(), store_version: None }
+    }
+
+    /// Stores this process's report. Returns it if it must be passed on at once.
+    pub(crate) fn set_own(&mut self, mut report: ProcessReport) -> Option<ProcessReport> {
+        report.gauges.retain(|gauge| gauge.name != VERSION_GAUGE);
+        report
+            .gauges
+            .extend(self.store_version.map(|version| Gauge { name: VERSION_GAUGE.into(), value: version.into() }));
+        let is_news = !self.own.as_ref().is_some_and(|own| is_alike(own, &report));
+        self.own = Some(report);
+        self.own.clone().filter(|_| is_news)
+    }
+
+    /// Sets the store's version in this process's report. Returns the report if that has changed it.
+    pub(crate) fn set_store_version(&mut self, version: Option<u16>) -> Option<ProcessReport> {
+        if std::mem::replace(&mut self.store_version, version) == version {
+            return None;
+        }
+        self.set_own(self.own.clone()?)
+    }
+
+    /// The version that a primary has reported for its store.
+    pub(crate) fn store_version(&self, now: Instant, primary: ProcessId) -> Option<u64> {
+        version_in(self.get(now, primary)?)
+    }
+
+    /// Stores another process's report. Returns whether it must be passed on at once.
+    pub(crate) fn insert(&mut self, now: Instant, mut report: ProcessReport) -> bool {
+        report.alarms.truncate(ITEMS_MAX);
+        report.gauges.truncate(ITEMS_MAX);
+        report.floating_clients.truncate(limits::FLOATING_CLIENTS_MAX);
+        let is_news = !self.get(now, report.process).is_some_and(|known| is_alike(known, &report));
+        self.others.insert(report.process, (now, report));
+        is_news
+    }
+
+    /// A process's report, unless it has expired.
+    fn get(&self, now: Instant, process: ProcessId) -> Option<&ProcessReport> {
+        let other = self.others.get(&process).filter(|(at, _)| now.since(*at) <= limits::REPORT_MEMORY);
+        self.own.as_ref().filter(|own| own.process == process).or(other.map(|(_, report)| report))
+    }
+
+    /// The reports to repeat at an interval. An empty one says no more than an expired one.
+    pub(crate) fn to_repeat(&self, now: Instant) -> Vec<ProcessReport> {
+        let others = self.others.keys().filter_map(|process| self.get(now, *process));
+        let has_content = |report: &&ProcessReport| {
+            report.gateway.is_some() || !report.alarms.is_empty() || !report.gauges.is_empty()
+        };
+        self.own.iter().chain(others).filter(has_content).cloned().collect()
+    }
+
+    /// Combines the reports with what the failure detectors know.
+    pub(crate) fn health(&self, now: Instant, topology: &Topology, status: &ClusterStatus) -> ClusterHealth {
+        let hosts_up = status.hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
+        let mut health = ClusterHealth { hosts_up, ..ClusterHealth::default() };
+        if self.own.is_none() {
+            return health;
+        }
+        for (host, process) in status.hosts.iter().flat_map(|host| host.processes.iter().map(move |one| (host, one))) {
+            let report = self.get(now, process.id).filter(|_| host.up && process.life == Life::Up);
+            health.processes.extend(report.cloned());
+            if topology.process(process.id).is_some_and(|spec| spec.http.is_some()) {
+                let gateway = report.and_then(|report| report.gateway.clone());
+                let gateway = gateway.or_else(|| self.silence(status, host, process).map(GatewayReport::closed));
+                health.gateways.extend(gateway.map(|gateway| GatewayStatus {
+                    process: process.id,
+                    host: host.name,
+                    problem: gateway.problem,
+                    is_listening: gateway.is_listening,
+                    connections: gateway.connections,
+                    certificate_expires: gateway.certificate_expires,
+                }));
+            }
+        }
+        health
+    }
+
+    /// Why a gateway has no report; `None` if an older release on the way cannot carry one.
+    fn silence(&self, status: &ClusterStatus, host: &HostStatus, process: &ProcessStatus) -> Option<Alarm> {
+        if !host.up {
+            return Some(Alarm::new(DOWN, format_args!("{} is down", host.name), "check its machine and network"));
+        }
+        if process.life != Life::Up {
+            return Some(Alarm::new(DOWN, format_args!("{} is not running", process.id), "start it"));
+        }
+        let is_old = self.versions(status, host.name).any(|wire| (1..VERSION_5).contains(&wire));
+        (!is_old).then(|| Alarm::new(UNREPORTED, "it has not reported its state", "if this lasts, read its log"))
+    }
+
+    /// The wire versions of the hosts through which a report from `from` travels; 0 where unknown.
+    fn versions(&self, status: &ClusterStatus, from: HostId) -> impl Iterator<Item = u16> {
+        let ends = [self.host, from];
+        let hosts = status.hosts.iter().filter(move |host| ends.contains(&host.name));
+        hosts.map(|host| host.report.as_ref().map_or(0, |report| report.wire))
+    }
+
+    /// The lines that the reports add to the alarms of a status.
+    pub(crate) fn alarms(&self, status: &ClusterStatus, health: &ClusterHealth) -> Vec<String> {
+        let gateways = health.gateways.iter().filter_map(|gateway| {
+            let problem = gateway.problem.as_ref().filter(|problem| problem.code != DOWN)?;
+            let is_due =
+                problem.code != UNREPORTED || self.versions(status, gateway.host).all(|wire| wire >= VERSION_5);
+            is_due.then(|| format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host))
+        });
+        let others: BTreeSet<&Alarm> = health.processes.iter().flat_map(|report| &report.alarms).collect();
+        gateways.chain(others.into_iter().map(Alarm::to_string)).collect()
+    }
+}
+
+/// Replaces the texts of problems, which name files and addresses, for a client that is not an operator.
+pub(crate) fn redact(health: &mut ClusterHealth) {
+    let hide = |alarm: &mut Alarm| {
+        *alarm =
+            Alarm::new(&alarm.code, alarm.code.replace('_', " "), "run `gaggle status` on a machine of the cluster");
+    };
+    health.gateways.iter_mut().flat_map(|gateway| &mut gateway.problem).for_each(hide);
+    for report in &mut health.processes {
+        report.gateway.iter_mut().flat_map(|gateway| &mut gateway.problem).chain(&mut report.alarms).for_each(hide);
+    }
+}

@@ -1,0 +1,292 @@
+//! What hosts report of themselves, and which wire version every process has said that it understands.
+//!
+//! Each process states its versions in its `Hello`. A host's primary sends the oldest of its host's in a [`HostReport`] to
+//! its siblings. Their relay sends it to the other hosts' relays, and those to their siblings. A report with a version that
+//! is new to its receiver is sent at once. All reports are repeated at intervals, which repairs losses.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::core::io::{Output, Outputs};
+use crate::core::membership::Membership;
+use crate::service::log_digest::Compared;
+use crate::wire::heartbeat::HostRecord;
+use crate::wire::peer::PeerMessage;
+use crate::wire::report::{Difference, HostHealth, HostReport};
+use crate::wire::{VERSION_OLDEST, Versions};
+use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Instant};
+
+/// What peers understand, and what hosts have reported.
+#[derive(Debug)]
+pub(crate) struct Reports {
+    host: HostId,
+    ours: Versions,
+    /// The newest version in common with each peer, as it said last. A peer that starts again says it before anything is
+    /// sent to it.
+    versions: BTreeMap<ProcessId, u16>,
+    /// Of each host the newest report, and when it came.
+    known: BTreeMap<HostId, (Instant, HostReport)>,
+    /// Where this host's log differs from others', as its primary found.
+    differing: BTreeSet<Difference>,
+    /// Those of them that the other host was seen to hold.
+    seen_held: BTreeSet<Difference>,
+    /// Hosts whose state differs from this host's.
+    state_differs: BTreeMap<HostId, StateDiffers>,
+    /// The version of each host that each peer was sent last, on its current link.
+    announced: BTreeMap<(ProcessId, HostId), u16>,
+    /// The common version that the primary of an epoch has acted on.
+    agreed: (Epoch, u16),
+    started: Instant,
+    due: Instant,
+}
+
+/// Another host held the same entries, and had a different state.
+#[derive(Debug)]
+struct StateDiffers {
+    /// When that was last seen.
+    at: Instant,
+    /// Its epoch, and what it held.
+    epoch: Epoch,
+    vector: VersionVector,
+}
+
+impl Reports {
+    /// Nothing is known.
+    pub(crate) fn new(host: HostId, ours: Versions, now: Instant) -> Self {
+        let (versions, known, differing) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let seen_held = BTreeSet::new();
+        let (state_differs, announced, agreed) = (BTreeMap::new(), BTreeMap::new(), (Epoch::ZERO, VERSION_OLDEST));
+        Self {
+            host,
+            ours,
+            versions,
+            known,
+            differing,
+            seen_held,
+            state_differs,
+            announced,
+            agreed,
+            started: now,
+            due: now,
+        }
+    }
+
+    /// A peer says what it understands.
+    pub(crate) fn on_hello(&mut self, peer: ProcessId, theirs: Versions) {
+        self.versions.insert(peer, self.ours.common(theirs).unwrap_or(VERSION_OLDEST));
+        self.announced.retain(|(to, _), _| *to != peer);
+    }
+
+    /// The newest version that a peer understands, as far as it has said so.
+    pub(crate) fn version_of(&self, peer: ProcessId) -> u16 {
+        self.versions.get(&peer).copied().unwrap_or(VERSION_OLDEST)
+    }
+
+    /// Digests of this host's log were compared with another's. A difference is remembered until the block is found to be the
+    /// same. It is told to the siblings as well, so that it outlives a failover.
+    pub(crate) fn on_compared(&mut self, with: HostId, compared: Compared) {
+        for upto in compared.same {
+            self.differing.remove(&Difference { upto, with });
+        }
+        for upto in compared.differing {
+            let has_room = self.differing.len() < limits::LOG_DIFFERENCES_MAX;
+            if has_room && self.differing.insert(Difference { upto, with }) {
+                tracing::error!(?upto, %with, "another host's log differs from ours in the block that ends at this entry");
+            }
+        }
+    }
+
+    /// A row of this host's data is damaged.
+    pub(crate) fn on_damaged(&mut self) {
+        self.differing.insert(self.state_difference(self.host));
+    }
+
+    /// As the primary: hosts that hold the same entries must have the same state. While people post, they hold the same only at moments.
+    /// So a difference counts until they are seen to be alike, or the other host has begun anew; in the end it is forgotten.
+    pub(crate) fn compare_states<'a>(
+        &mut self,
+        now: Instant,
+        own: &HostRecord,
+        others: impl Iterator<Item = &'a HostRecord>,
+    ) {
+        let is_known = |record: &HostRecord| record.digest != Digest::default();
+        for other in others {
+            self.forget_lost(other);
+            if other.vector.is_empty() {
+                // It has just started, and knows nothing yet.
+                continue;
+            }
+            let is_comparable = other.vector == own.vector && is_known(own) && is_known(other);
+            if is_comparable && other.digest != own.digest {
+                let seen = StateDiffers { at: now, epoch: other.epoch, vector: other.vector.clone() };
+                if self.state_differs.insert(other.host, seen).is_none() {
+                    tracing::error!(with = %other.host, "another host has the same entries but different state");
+                }
+            } else {
+                let is_over = |seen: &StateDiffers| {
+                    is_comparable || other.epoch < seen.epoch || !other.vector.covers(&seen.vector)
+                };
+                if self.state_differs.get(&other.host).is_some_and(is_over) {
+                    self.state_differs.remove(&other.host);
+                }
+            }
+        }
+        self.state_differs.retain(|_, seen| now.since(seen.at) < limits::STATE_DIFFERENCE_MEMORY);
+        self.differing.retain(|one| one.upto.seq != Seq::ZERO || one.with == self.host);
+        let states: Vec<Difference> = self.state_differs.keys().map(|with| self.state_difference(*with)).collect();
+        self.differing.extend(states);
+    }
+
+    /// Who has held a block of its log, and then does not, has lost its disk, and does not differ there any more. What is known of a host may be
+    /// older than a difference, and lack its vector.
+    fn forget_lost(&mut self, other: &HostRecord) {
+        if other.serving.is_none() || (other.vector.is_empty() && other.entries > 0) {
+            return;
+        }
+        let of_log = self.differing.iter().filter(|one| one.with == other.host && one.upto.seq != Seq::ZERO);
+        let (held, lacking): (Vec<_>, Vec<_>) = of_log.copied().partition(|one| other.vector.holds(one.upto));
+        self.seen_held.extend(held);
+        for one in lacking {
+            if self.seen_held.remove(&one) {
+                self.differing.remove(&one);
+            }
+        }
+    }
+
+    /// A difference of the whole state, not of a place in the log. Both hosts call it the same.
+    fn state_difference(&self, with: HostId) -> Difference {
+        let origin = Origin { host: self.host.min(with), incarnation: 0 };
+        Difference { upto: EntryId { origin, seq: Seq::ZERO }, with }
+    }
+
+    /// All pairs of hosts whose logs are known to differ, and where. A host whose data is damaged differs from itself.
+    pub(crate) fn differences(&self) -> BTreeSet<(HostId, HostId, EntryId)> {
+        let others = self.known.values().filter(|(_, report)| report.host != self.host);
+        let others = others.flat_map(|(_, report)| report.differing.iter().map(|one| (report.host, one)));
+        let all = self.differing.iter().map(|one| (self.host, one)).chain(others);
+        all.map(|(host, Difference { upto, with })| (host.min(*with), host.max(*with), *upto)).collect()
+    }
+
+    /// As the primary: reports on this host. What is new in a report is filled in here.
+    pub(crate) fn report_own(
+        &mut self,
+        now: Instant,
+        (at, trimmed_before): (Hlc, Hlc),
+        health: HostHealth,
+        members: &Membership,
+    ) {
+        let wire = self.own_version(members);
+        let differing = self.differing.iter().copied().collect();
+        self.take(now, HostReport { host: self.host, at, wire, trimmed_before, differing, health });
+    }
+
+    /// A report comes from a process that may tell it.
+    pub(crate) fn on_report(&mut self, now: Instant, mut report: HostReport) {
+        report.differing.truncate(limits::LOG_DIFFERENCES_MAX);
+        report.health.heard.truncate(limits::HOSTS_MAX);
+        report.health.drained.truncate(limits::HOST_PROCESSES_MAX);
+        if report.host == self.host {
+            self.differing = report.differing.iter().copied().collect();
+        }
+        self.take(now, report);
+    }
+
+    /// Takes a report in, unless it is old.
+    fn take(&mut self, now: Instant, report: HostReport) {
+        if self.known.get(&report.host).is_none_or(|(_, known)| report.at > known.at) {
+            self.known.insert(report.host, (now, report));
+        }
+    }
+
+    /// The last report of a host. One that is out of date says nothing of its health, and only the oldest version is believed.
+    pub(crate) fn last(&self, now: Instant, host: HostId) -> Option<HostReport> {
+        let (at, report) = self.known.get(&host)?;
+        let report = report.clone();
+        let old = || HostReport { wire: VERSION_OLDEST, health: HostHealth::default(), ..report.clone() };
+        Some(if is_fresh(now, *at) { report } else { old() })
+    }
+
+    /// The newest version that every process of these hosts has said it understands. A host that is silent counts as old.
+    pub(crate) fn common_version(&self, now: Instant, hosts: impl Iterator<Item = HostId>) -> u16 {
+        hosts.map(|host| self.reported_version(now, host)).min().unwrap_or(VERSION_OLDEST)
+    }
+
+    /// The version in a host's report, if that is current.
+    pub(crate) fn reported_version(&self, now: Instant, host: HostId) -> u16 {
+        self.known.get(&host).filter(|(at, _)| is_fresh(now, *at)).map_or(VERSION_OLDEST, |(_, report)| report.wire)
+    }
+
+    /// The newest version that every process of this host has said it understands.
+    pub(crate) fn own_version(&self, members: &Membership) -> u16 {
+        members.siblings().map(|(process, _)| self.version_of(process)).fold(self.ours.newest, u16::min)
+    }
+
+    /// Whether some process is known to run an older release than this one.
+    pub(crate) fn knows_older(&self) -> bool {
+        let reported = self.known.values().map(|(_, report)| report.wire).filter(|wire| *wire > VERSION_OLDEST);
+        self.versions.values().copied().chain(reported).any(|version| version < self.ours.newest)
+    }
+
+    /// When this process started.
+    pub(crate) fn started(&self) -> Instant {
+        self.started
+    }
+
+    /// Notes the common version. Returns whether it is new to the primary of this epoch.
+    pub(crate) fn agree(&mut self, epoch: Epoch, version: u16) -> bool {
+        std::mem::replace(&mut self.agreed, (epoch, version)) != (epoch, version)
+    }
+
+    /// Sends a host's report to those of the peers that have not been sent its version.
+    pub(crate) fn announce(
+        &mut self,
+        now: Instant,
+        host: HostId,
+        peers: impl Iterator<Item = ProcessId>,
+        out: &mut Outputs,
+    ) {
+        let version = self.reported_version(now, host);
+        if let Some((_, report)) = self.known.get(&host).filter(|_| version > VERSION_OLDEST) {
+            tell(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);
+        }
+    }
+
+    /// Whether reports are to be told now; the next time comes after the interval.
+    pub(crate) fn take_due(&mut self, now: Instant) -> bool {
+        let is_due = now >= self.due;
+        if is_due {
+            self.due = now + limits::REPORT_INTERVAL;
+        }
+        is_due
+    }
+
+    /// As the primary: tells the siblings of this host.
+    pub(crate) fn tell_own(&self, members: &Membership, out: &mut Outputs) {
+        if let Some((_, own)) = self.known.get(&self.host) {
+            tell(own, members.living(), out);
+        }
+    }
+
+    /// As the relay: tells other hosts' relays of this host, and the siblings of the others.
+    pub(crate) fn relay(&self, now: Instant, members: &Membership, out: &mut Outputs) {
+        for (_, report) in self.known.values().filter(|(at, _)| is_fresh(now, *at)) {
+            if report.host == self.host {
+                tell(report, members.remote_relays(), out);
+            } else {
+                tell(report, members.living(), out);
+            }
+        }
+    }
+}
+
+fn is_fresh(now: Instant, at: Instant) -> bool {
+    now.since(at) <= limits::REPORT_MEMORY
+}
+
+fn tell(report: &HostReport, to: impl Iterator<Item = ProcessId>, out: &mut Outputs) {
+    out.extend(to.map(|to| Output::Send { to, message: PeerMessage::Report(report.clone()) }));
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,377 @@
+//! Taking over a host: whose log goes on, and when clients are sent there.
+
+use super::*;
+use crate::core::membership::ViewSource;
+use crate::core::testing::{at, committed, id, pair, record, store_state, two_hosts};
+use crate::service::commit::{Write, WriteId, WriteOutcome};
+use crate::service::snapshot::Cursor;
+use crate::wire::heartbeat::{Duty, Heartbeat, HostRecord, Life};
+use gaggle_base::id::Seq;
+use gaggle_base::time::Hlc;
+
+/// W1 of host a, and what it knows of others: nothing.
+struct Rig {
+    serving: Serving,
+    members: Membership,
+}
+
+fn host(name: &str) -> HostId {
+    name.parse().unwrap()
+}
+
+fn origin() -> Origin {
+    Origin { host: host("a"), incarnation: 7 }
+}
+
+fn upto(seq: u64) -> VersionVector {
+    [(origin(), Seq(seq))].into_iter().collect()
+}
+
+impl Rig {
+    fn new() -> Self {
+        Self::of("W1", "a")
+    }
+
+    fn of(process: &str, host_name: &str) -> Self {
+        let (topology, me, own) = (two_hosts(), id(process), host(host_name));
+        let members = Membership::new(&topology, me, own, at(0).mono);
+        Self { serving: Serving::new(&topology, me, own, 1), members }
+    }
+
+    /// The store gives it epoch 1.
+    fn leads(&mut self, store_state: StoreState) -> Outputs {
+        let mut out = Outputs::new();
+        self.serving.lead(at(0), store_state, &self.members, &mut out);
+        out
+    }
+
+    /// The other host answers that it holds so much of this one's log.
+    fn answered(&mut self, ms: u64, seq: u64) -> Outputs {
+        let mut out = Outputs::new();
+        self.serving.on_vector(at(ms).mono, host("b"), upto(seq), &mut out);
+        out
+    }
+
+    fn timeout(&mut self, ms: u64) -> Outputs {
+        let mut out = Outputs::new();
+        self.serving.handle_timeout(at(ms), &self.members, &mut out);
+        out
+    }
+}
+
+/// The incarnation that the store is to begin.
+fn begun(out: &Outputs) -> Option<Origin> {
+    let begun = |output: &Output| {
+        let Output::Persist { write: Write::SetOrigin(origin), .. } = output else { return None };
+        Some(*origin)
+    };
+    out.iter().find_map(begun)
+}
+
+#[test]
+fn an_origin_goes_on_if_the_other_hosts_hold_no_more_of_it() {
+    let mut rig = Rig::new();
+    let request = Output::Send { to: id("W2"), message: PeerMessage::VectorRequest };
+    assert_eq!(rig.leads(store_state(1, Some(origin()))), [request]);
+    assert_eq!(rig.serving.open_epoch(), None);
+    assert_eq!(begun(&rig.answered(10, 3)), None);
+    assert!(rig.serving.open_epoch().is_some() && rig.serving.is_incarnation_settled());
+}
+
+#[test]
+fn a_host_of_whose_log_another_holds_more_begins_a_new_incarnation() {
+    let mut rig = Rig::new();
+    rig.leads(store_state(1, Some(origin())));
+    assert!(begun(&rig.answered(10, 4)).is_some());
+}
+
+/// Its primary had no link yet, and went on with a log of which another host held more.
+#[test]
+fn a_host_whose_relay_hears_that_another_holds_more_begins_a_new_incarnation() {
+    let wait = u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap();
+    let begins = |seq| {
+        let mut rig = Rig::new();
+        rig.leads(store_state(1, Some(origin())));
+        rig.serving.on_held(host("b"), &upto(seq), &mut Outputs::new());
+        assert_eq!(begun(&rig.timeout(wait - 1)), None, "the host itself may know of more");
+        begun(&rig.timeout(wait)).is_some()
+    };
+    assert_eq!([begins(3), begins(4)], [false, true]);
+}
+
+/// A virtual machine was put back, with its memory, to an earlier moment. Other hosts seemed to have copies of what it then wrote.
+#[test]
+fn a_host_that_was_put_back_while_it_served_begins_a_new_incarnation() {
+    let begins = |upto_then| {
+        let mut rig = Rig::new();
+        rig.serving.on_incarnation_settled();
+        rig.leads(store_state(1, Some(origin())));
+        let held = |rig: &mut Rig, seq| {
+            let mut out = Outputs::new();
+            rig.serving.on_held(host("b"), &upto(seq), &mut out);
+            out.iter().find_map(|output| if let Output::Persist { id, .. } = output { Some(*id) } else { None })
+        };
+        assert_eq!(held(&mut rig, 3), None);
+        let asked = held(&mut rig, 4).unwrap();
+        assert_eq!(held(&mut rig, 4), None, "the store is asked already");
+        let mut out = Outputs::new();
+        let state = StoreState { vector: upto(upto_then), ..store_state(1, Some(origin())) };
+        rig.serving.on_persisted(at(5), committed(vec![(asked, WriteOutcome::Done)], state), &mut out);
+        begun(&out)
+    };
+    assert_eq!(begins(4), None, "another process knew of the commit earlier");
+    assert!(begins(3).is_some());
+}
+
+/// What a host says is not repeated.
+#[test]
+fn what_hosts_say_while_the_store_is_asked_is_not_forgotten() {
+    let heard = |seq: &[u64], upto_then, id_after: u64| {
+        let mut rig = Rig::new();
+        rig.serving.on_incarnation_settled();
+        rig.leads(store_state(1, Some(origin())));
+        let mut out = Outputs::new();
+        seq.iter().for_each(|seq| rig.serving.on_held(host("b"), &upto(*seq), &mut out));
+        let [Output::Persist { id, .. }] = out[..] else { panic!("{out:?}") };
+        out.clear();
+        let state = StoreState { vector: upto(upto_then), ..store_state(1, Some(origin())) };
+        let done = committed(vec![(WriteId(id.0 + id_after), WriteOutcome::Done)], state);
+        rig.serving.on_persisted(at(5), done, &mut out);
+        (begun(&out).is_some(), rig.serving.primary().unwrap().token().vector.get(origin()))
+    };
+    assert_eq!(heard(&[4], 4, 0), (false, Seq(4)), "it has a copy");
+    assert!(heard(&[4, 6], 4, 0).0);
+    assert!(heard(&[4], 3, 1).0, "the disk was full when the store was asked");
+}
+
+#[test]
+fn a_host_whose_disk_is_whole_goes_on_with_its_log_whoever_is_down() {
+    let connect = u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap();
+    let answer = u64::try_from(limits::RECOVERY_WAIT.as_millis()).unwrap();
+    for (is_linked, wait) in [(false, connect), (true, answer)] {
+        let mut rig = Rig::new();
+        rig.leads(store_state(1, Some(origin())));
+        if is_linked {
+            rig.serving.on_link_up(id("W2"), &mut Outputs::new());
+        }
+        assert_eq!(begun(&rig.timeout(wait - 1)), None);
+        assert_eq!(rig.serving.open_epoch(), None, "it may answer yet");
+        assert_eq!(begun(&rig.timeout(wait)), None);
+        assert_eq!(rig.serving.open_epoch(), Some(Epoch(1)));
+    }
+}
+
+#[test]
+fn a_host_that_has_lost_its_disk_begins_a_new_log_whoever_is_down() {
+    let mut rig = Rig::new();
+    rig.leads(store_state(1, None));
+    assert!(begun(&rig.timeout(u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap())).is_some());
+}
+
+#[test]
+fn two_hosts_never_share_a_lane_though_hosts_came_and_went() {
+    let other = |host_name: &str, lane| Origin::new(host(host_name), lane, 7_000);
+    let lane = |known: &[Origin]| {
+        let mut rig = Rig::new();
+        rig.leads(store_state(1, None));
+        let vector = known.iter().map(|origin| (*origin, Seq(1))).collect();
+        let mut out = Outputs::new();
+        rig.serving.on_vector(at(10).mono, host("b"), vector, &mut out);
+        begun(&out).unwrap().lane()
+    };
+    assert_eq!(lane(&[other("b", 1)]), 0);
+    assert_eq!(lane(&[other("gone", 0)]), 0, "nobody uses it any more");
+    assert_eq!(lane(&[other("b", 0)]), Origin::LANES - 1);
+    assert_eq!(lane(&[other("b", 0), other("b", Origin::LANES - 1)]), Origin::LANES - 2);
+    assert_eq!(lane(&(0..Origin::LANES).map(|lane| other("b", lane)).collect::<Vec<_>>()), 0);
+}
+
+/// Somebody starts a new machine, and only then gives the others its keys.
+#[test]
+fn a_host_that_took_the_lane_of_another_before_it_could_hear_it_gives_it_up() {
+    let begins = |process, (own_name, own_lane, length): (&str, u32, u64), other_name: &str, lane| {
+        let origin = Origin::new(host(own_name), own_lane, 7_000);
+        let other = Origin::new(host(other_name), lane, 7_000);
+        let state =
+            |vector: &[_]| StoreState { vector: vector.iter().copied().collect(), ..store_state(1, Some(origin)) };
+        let mut rig = Rig::of(process, own_name);
+        rig.serving.on_incarnation_settled();
+        rig.leads(state(&[(origin, Seq(length))]));
+        let (mut out, heard) = (Outputs::new(), state(&[(origin, Seq(length)), (other, Seq(4))]));
+        rig.serving.on_persisted(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], heard), &mut out);
+        begun(&out).map(Origin::lane)
+    };
+    assert_eq!(begins("W1", ("a", 0, 0), "b", 0), Some(Origin::LANES - 1));
+    assert_eq!(begins("W1", ("a", 0, 1), "b", 0), None, "both have written: one leaves");
+    assert_eq!(begins("W2", ("b", 0, 1), "a", 0), Some(1));
+    assert_eq!(begins("W1", ("a", 5, 0), "b", 1), None, "nobody else is there");
+    assert_eq!(begins("W1", ("a", 0, 0), "gone", 0), None);
+}
+
+#[test]
+fn siblings_hear_of_an_incarnation_only_when_it_is_stored() {
+    let mut rig = Rig::new();
+    rig.leads(store_state(1, None));
+    let out = rig.answered(10, 0);
+    let Some(origin) = begun(&out) else { panic!("no incarnation begins: {out:?}") };
+    assert!(!rig.serving.is_incarnation_settled(), "a sibling that takes over now would go on with the old origin");
+    let store_state = store_state(1, Some(origin));
+    let committed = committed(Vec::new(), store_state);
+    rig.serving.on_persisted(at(20), committed, &mut Outputs::new());
+    assert!(rig.serving.is_incarnation_settled());
+}
+
+/// A successor in the middle of a snapshot was not told what other hosts hold, and still has only half.
+#[test]
+fn a_host_that_has_half_a_snapshot_is_catching_up() {
+    let fitness = |snapshot: Option<Cursor>| {
+        let mut rig = Rig::new();
+        rig.serving.on_incarnation_settled();
+        rig.leads(StoreState { snapshot, ..store_state(1, Some(origin())) });
+        rig.serving.status(at(2).mono, 0).unwrap().fitness
+    };
+    let half = Cursor { at: b"m".to_vec(), vector: VersionVector::new() };
+    assert_eq!((fitness(None), fitness(Some(half))), (Fitness::Ready, Fitness::CatchingUp));
+}
+
+/// What W2 tells its siblings of itself as the primary of host a.
+fn told_by_primary(fitness: Fitness) -> Heartbeat {
+    let mut primary = Rig::new();
+    primary.leads(store_state(1, Some(origin())));
+    let status = primary.serving.status(at(0).mono, 0).unwrap();
+    Heartbeat {
+        boot_id: 1,
+        hlc: Hlc::ZERO,
+        duties: vec![Duty::Serve],
+        epoch: Epoch(1),
+        incarnation_settled: false,
+        primary: Some(PrimaryStatus { fitness, ..status }),
+        number: 0,
+        view: None,
+    }
+}
+
+impl Rig {
+    /// The other host is up, and has written so much.
+    fn hears_of_b(&mut self, seq: u64) -> VersionVector {
+        let vector: VersionVector = [(Origin { host: host("b"), incarnation: 1 }, Seq(seq))].into_iter().collect();
+        let record = HostRecord { version: Hlc(seq), vector: vector.clone(), ..record(host("b"), Some(id("W3"))) };
+        self.members.on_view(HostView { record, up: true }, ViewSource::OwnRelay);
+        vector
+    }
+
+    /// The store has this, too, and so much room.
+    fn holds(&mut self, others: &VersionVector, free: u64) {
+        let mut state = store_state(1, Some(origin()));
+        state.vector.merge(others);
+        state.disk.free = free;
+        self.serving.on_persisted(at(5), committed(Vec::new(), state), &mut Outputs::new());
+    }
+
+    fn fitness(&self) -> Fitness {
+        self.serving.fitness(at(6).mono).unwrap()
+    }
+}
+
+/// It called names free that somebody had got while the host was away.
+#[test]
+fn the_successor_of_a_primary_that_was_catching_up_goes_on_with_it() {
+    for before in [Fitness::Ready, Fitness::CatchingUp] {
+        let mut members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
+        members.on_heartbeat(at(0).mono, id("W2"), &told_by_primary(before));
+        let mut rig = Rig { serving: Serving::new(&pair(), id("W1"), host("a"), 1), members };
+        rig.serving.on_incarnation_settled();
+        let others = rig.hears_of_b(4);
+        rig.leads(store_state(2, Some(origin())));
+        assert!(rig.serving.open_epoch().is_some(), "it serves at once");
+        assert_eq!(rig.fitness(), before);
+        rig.holds(&others, u64::MAX);
+        assert_eq!(rig.fitness(), Fitness::Ready);
+    }
+}
+
+/// Without room it stores nothing of what others do.
+#[test]
+fn a_host_whose_disk_was_full_catches_up_first() {
+    let mut rig = Rig::new();
+    rig.serving.on_incarnation_settled();
+    rig.leads(store_state(1, Some(origin())));
+    let watch = |rig: &mut Rig| {
+        rig.serving.watch_disk(at(5).mono, &Monitor::new(at(5).mono), &rig.members, &mut Outputs::new());
+        rig.fitness()
+    };
+    rig.holds(&VersionVector::new(), 0);
+    assert_eq!(watch(&mut rig), Fitness::DiskFull);
+    let others = rig.hears_of_b(4);
+    rig.holds(&VersionVector::new(), u64::MAX);
+    assert_eq!([rig.fitness(), watch(&mut rig)], [Fitness::CatchingUp; 2]);
+    rig.holds(&others, u64::MAX);
+    assert_eq!(rig.fitness(), Fitness::Ready);
+}
+
+/// A deposed primary takes the lock once more, to learn that it is deposed, and may be stopped just then.
+#[test]
+fn a_stopped_sibling_is_killed_when_a_commit_hangs() {
+    let mut members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
+    members.on_life(at(0).mono, id("W2"), Life::Stopped, 2);
+    let mut rig = Rig { serving: Serving::new(&pair(), id("W1"), host("a"), 1), members };
+    rig.leads(store_state(1, Some(origin())));
+    let mut monitor = Monitor::new(at(0).mono);
+    monitor.on_persist(at(0).mono, WriteId(1));
+    let watch = |ms| {
+        let mut out = Outputs::new();
+        rig.serving.watch_disk(at(ms).mono, &monitor, &rig.members, &mut out);
+        out
+    };
+    assert_eq!([100, 10_000].map(watch), [vec![], vec![Output::Kill { process: id("W2") }]]);
+}
+
+/// Who was sent to an empty host found nobody there, and could take a name that somebody had.
+#[test]
+fn a_host_that_is_nearly_empty_takes_nobody_while_another_one_serves() {
+    let mut rig = Rig::new();
+    rig.serving.on_incarnation_settled();
+    let b = |version, entries, serving| HostRecord { version: Hlc(version), entries, ..record(host("b"), serving) };
+    let mut views = [(3_000, Some("W2")), (3_000, None), (1_500, Some("W2"))].into_iter().zip(1..);
+    let mut tell = |rig: &mut Rig| {
+        let ((entries, serving), version) = views.next().unwrap();
+        let record = b(version, entries, serving.map(id));
+        rig.members.on_view(HostView { record, up: true }, ViewSource::OwnRelay);
+    };
+    // Also a successor, who has not asked the others what they hold.
+    tell(&mut rig);
+    rig.leads(store_state(1, Some(origin())));
+    let fitness = |rig: &mut Rig| {
+        rig.serving.compare_with_others(&rig.members);
+        [1, 90].map(|seconds| rig.serving.status(at(seconds * 1_000).mono, 0).unwrap().fitness)
+    };
+    assert_eq!(rig.serving.status(at(2).mono, 0).unwrap().fitness, Fitness::CatchingUp);
+    assert_eq!(fitness(&mut rig), [Fitness::CatchingUp; 2]);
+    tell(&mut rig);
+    assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "nobody else serves");
+    tell(&mut rig);
+    assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "a new cluster");
+}
+
+#[test]
+fn a_stopped_sibling_that_may_hold_the_lock_is_killed_at_once_and_the_last_primary_after_a_wait() {
+    let wait = u64::try_from(limits::LOCK_HOLDER_TIMEOUT.as_millis()).unwrap();
+    let kill = [Output::Kill { process: id("W2") }];
+    let waiting = |life, heartbeat: Option<Heartbeat>| {
+        let mut members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
+        members.on_life(at(0).mono, id("W2"), life, 2);
+        heartbeat.into_iter().for_each(|heartbeat| members.on_heartbeat(at(0).mono, id("W2"), &heartbeat));
+        let mut rig = Rig { serving: Serving::new(&pair(), id("W1"), host("a"), 1), members };
+        rig.serving.take_epoch(at(2).mono, &mut Outputs::new());
+        rig
+    };
+    let mut rig = waiting(Life::Stopped, None);
+    assert_eq!(rig.timeout(3), [], "it may be for a moment only");
+    assert_eq!(rig.timeout(100), kill);
+
+    let mut rig = waiting(Life::Up, None);
+    assert_eq!(rig.timeout(2 + wait), [], "it was not the primary");
+    let mut rig = waiting(Life::Up, Some(told_by_primary(Fitness::Ready)));
+    assert_eq!(rig.timeout(1 + wait), []);
+    assert_eq!(rig.timeout(1 + wait + 100), kill);
+}

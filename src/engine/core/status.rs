@@ -1,0 +1,100 @@
+//! The answer to `gaggle status`: the whole cluster as one process knows it. What is wrong with it is found in [`super::alarms`].
+
+use crate::core::alarms::alarms;
+use crate::core::membership::ClusterView;
+use crate::core::reports::Reports;
+use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
+use crate::wire::heartbeat::{Duty, HostRecord, HostView, Life};
+use gaggle_base::id::VersionVector;
+use gaggle_base::time::Instant;
+use gaggle_base::topology::HostSpec;
+
+/// The status of everything.
+pub(crate) fn cluster_status(now: Instant, cluster: &ClusterView, reports: &Reports) -> ClusterStatus {
+    let (_, everything) = all_entries(cluster.hosts.iter().map(|view| &view.record));
+    let status = |spec: &HostSpec| {
+        let view = cluster.hosts.iter().find(|view| view.record.host == spec.id);
+        HostStatus { report: reports.last(now, spec.id), ..host_status(spec, view, everything) }
+    };
+    let hosts: Vec<HostStatus> = cluster.topology.hosts.iter().map(status).collect();
+    let alarms = alarms(cluster, &hosts, reports.differences());
+    ClusterStatus { cluster: cluster.topology.cluster.clone(), alarms, hosts }
+}
+
+/// Leaves out what is of use only on the machines themselves.
+pub(crate) fn for_strangers(mut status: ClusterStatus) -> ClusterStatus {
+    for process in status.hosts.iter_mut().flat_map(|host| &mut host.processes) {
+        (process.addr, process.pid) = (None, 0);
+    }
+    status
+}
+
+fn host_status(spec: &HostSpec, view: Option<&HostView>, everything: u64) -> HostStatus {
+    let record = view.map(|view| &view.record);
+    let live = view.filter(|view| view.up).map(|view| &view.record);
+    let (serving, relaying, directing) =
+        live.map_or((None, None, None), |record| (record.serving, record.relaying, record.directing));
+    // A heartbeat of a host with many lost disks has no room for the list: then nobody is known to be dead.
+    let untold = if live.is_some_and(|record| record.processes.is_empty()) { Life::Up } else { Life::Dead };
+    let processes = spec.processes.iter().map(|process| {
+        let told = live.and_then(|record| record.processes.iter().find(|told| told.id == process.id));
+        let holders = [(Duty::Direct, directing), (Duty::Serve, serving), (Duty::Relay, relaying)];
+        let held = holders.into_iter().filter(|(_, holder)| *holder == Some(process.id));
+        ProcessStatus {
+            id: process.id,
+            role: process.role,
+            addr: Some(process.addr),
+            life: told.map_or(untold, |told| told.life),
+            pid: told.map_or(0, |told| told.pid),
+            duties: held.map(|(duty, _)| duty).collect(),
+        }
+    });
+    HostStatus {
+        name: spec.id,
+        up: live.is_some(),
+        serving,
+        relaying,
+        directing,
+        epoch: record.map(|record| record.epoch).unwrap_or_default(),
+        sessions: live.map_or(0, |record| record.sessions),
+        lag: everything.saturating_sub(record.map_or(0, |record| record.entries)),
+        vector: record.map(|record| record.vector.clone()).unwrap_or_default(),
+        digest: record.map(|record| record.digest).unwrap_or_default(),
+        entries: record.map_or(0, |record| record.entries),
+        disk_bytes: record.map_or(0, |record| record.disk_bytes),
+        report: None,
+        processes: processes.collect(),
+    }
+}
+
+/// All entries that there are, as far as is known, and how many. Heartbeats leave out long vectors, but not the count.
+pub(crate) fn all_entries<'a>(records: impl Iterator<Item = &'a HostRecord> + Clone) -> (VersionVector, u64) {
+    let named = |vector: &VersionVector| vector.iter().fold(0, |sum: u64, (_, seq)| sum.saturating_add(seq.0));
+    let mut everything = VersionVector::new();
+    records.clone().for_each(|record| everything.merge(&record.vector));
+    let count = records.map(|record| record.entries).fold(named(&everything), u64::max);
+    (everything, count)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::core::testing::record;
+    use gaggle_base::id::{Origin, Seq};
+
+    #[test]
+    fn entries_whose_vector_was_left_out_are_not_lacked() {
+        let of = |named: &[(u32, u64)], entries| {
+            let origin = |incarnation| Origin { host: "a".parse().unwrap(), incarnation };
+            let vector = named.iter().map(|(incarnation, seq)| (origin(*incarnation), Seq(*seq))).collect();
+            HostRecord { vector, entries, ..record("a".parse().unwrap(), None) }
+        };
+        let all = |records: &[HostRecord]| all_entries(records.iter()).1;
+        let (whole, short, empty) = (of(&[(1, 9), (2, 3)], 12), of(&[(2, 3)], 12), of(&[], 0));
+        assert_eq!(all(&[whole.clone(), whole.clone()]), 12);
+        assert_eq!(all(&[short.clone(), short.clone()]), 12);
+        assert_eq!(all(&[whole.clone(), short]), 12);
+        assert_eq!(all(&[whole, empty]), 12, "and who has lost its disk");
+        assert_eq!(all(&[]), 0);
+    }
+}

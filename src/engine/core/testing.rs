@@ -1,0 +1,129 @@
+//! What the tests of several machines share: small clusters, and nodes in them.
+
+#![allow(clippy::unwrap_used, reason = "test code, which the tests of `gaggle-node` use too")]
+
+use std::collections::BTreeMap;
+
+use crate::core::node::{Node, NodeConfig};
+use crate::service::commit::{Committed, StoreDisk, StoreState, WriteId, WriteOutcome};
+use crate::wire::Versions;
+use crate::wire::heartbeat::{Fitness, HostRecord};
+use gaggle_base::id::{Digest, Epoch, HostId, Origin, ProcessId, Seq, VersionVector};
+use gaggle_base::time::{Hlc, Instant, Now, Wall};
+use gaggle_base::topology::Topology;
+
+/// Two hosts of one worker each.
+pub const TWO_HOSTS: &str = r#"
+    cluster = "test"
+
+    [[host]]
+    name = "a"
+
+    [[host.process]]
+    id = "W1"
+    role = "worker"
+    addr = "127.0.0.1:7001"
+
+    [[host]]
+    name = "b"
+
+    [[host.process]]
+    id = "W2"
+    role = "worker"
+    addr = "127.0.0.1:7002"
+"#;
+
+pub fn id(name: &str) -> ProcessId {
+    name.parse().unwrap()
+}
+
+pub fn at(ms: u64) -> Now {
+    let mono = Instant::from_micros(ms * 1_000);
+    Now { mono, boot: mono, wall: Wall(ms * 1_000) }
+}
+
+/// A host of two workers.
+pub fn pair() -> Topology {
+    let one_host = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
+    Topology::parse(&one_host, "t.toml").unwrap()
+}
+
+/// Two hosts of one worker each.
+pub fn two_hosts() -> Topology {
+    Topology::parse(TWO_HOSTS, "t.toml").unwrap()
+}
+
+/// How this process of a cluster is started.
+pub fn config(topology: Topology, me: &str) -> NodeConfig {
+    NodeConfig {
+        topology,
+        topology_hash: 0,
+        me: id(me),
+        boot_id: 1,
+        pid: 1,
+        seed: 1,
+        versions: Versions::OURS,
+        block: 4,
+        newest: Hlc::ZERO,
+    }
+}
+
+/// A node of a host of two, which knows of no living sibling yet. W1 is better placed.
+pub fn one_of_two(me: &str) -> Node {
+    Node::new(config(pair(), me), at(0))
+}
+
+/// The log of the host `a`.
+pub fn origin() -> Origin {
+    Origin { host: "a".parse().unwrap(), incarnation: 1 }
+}
+
+/// So many entries of it.
+pub fn upto(seq: u64) -> VersionVector {
+    [(origin(), Seq(seq))].into_iter().collect()
+}
+
+/// What the store says to who takes this epoch.
+pub fn store_state(epoch: u64, origin: Option<Origin>) -> StoreState {
+    StoreState {
+        epoch: Epoch(epoch),
+        origin,
+        vector: origin.iter().map(|origin| (*origin, Seq(3))).collect(),
+        hlc: Hlc::ZERO,
+        digest: Digest::default(),
+        entries: 0,
+        cut: VersionVector::new(),
+        snapshot: None,
+        trim: Hlc::ZERO,
+        unheld: VersionVector::new(),
+        version: 1,
+        is_index_due: false,
+        disk: StoreDisk::default(),
+    }
+}
+
+/// The store has done this, and stands so.
+pub fn committed(outcomes: Vec<(WriteId, WriteOutcome)>, store_state: StoreState) -> Committed {
+    Committed { outcomes, store_state, proved: BTreeMap::new(), made: None }
+}
+
+/// What a host tells of itself whose clock stands at 0.
+pub fn record(host: HostId, serving: Option<ProcessId>) -> HostRecord {
+    HostRecord {
+        host,
+        version: Hlc::ZERO,
+        wall: Wall(0),
+        serving,
+        relaying: None,
+        directing: None,
+        epoch: Epoch::ZERO,
+        fitness: Fitness::Ready,
+        sessions: 0,
+        vector: VersionVector::new(),
+        digest: Digest::default(),
+        entries: 0,
+        disk_bytes: 0,
+        topology: 0,
+        processes: Vec::new(),
+    }
+}

@@ -1,0 +1,20 @@
+//! Decides which gateway runs which background job, and when. Pure: times are arguments.
+//!
+//! | part | job |
+//! |---|---|
+//! | `social::jobs` | finds the jobs in the tables and the log |
+//! | [`turns`] | the order of the gateways, and backoff |
+//! | [`scheduler`] | what one gateway starts |
+//! | `web::jobs` | runs it |
+//!
+//! No decision here is exclusive: both sides of a partition run a job. Its write has an id that derives from the task, so the
+//! effects merge into one. A message to the outside is sent at least once.
+
+mod scheduler;
+#[cfg(test)]
+mod simulation;
+mod turns;
+
+pub use crate::social::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
+pub use scheduler::{Batch, RUN_MAX, Scheduler, begin, fail};
+pub use turns::{Backoff, Turns};

@@ -1,0 +1,214 @@
+//! What one gateway starts, given the work that it finds.
+//!
+//! The leader, which wrote the latest checkpoint, starts work at once. Each other gateway starts it if it is still there after
+//! that gateway's turn. Turns count from when a gateway first sees the work, so clocks need not agree.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::turns::{Backoff, Turns};
+use crate::social::model::job::{Checkpoint, Job, JobPage};
+use gaggle_base::id::{ProcessId, UserId, VersionVector};
+use gaggle_base::time::{Wall, micros};
+
+/// How long one attempt may take.
+pub const RUN_MAX: Duration = Duration::from_secs(60);
+/// The length of a turn. It covers the leader's pause, a quick job, and the replication of the result.
+const TURN: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff { first: 10, max: 3_600 };
+/// With that backoff, a job is given up after about seven hours.
+const ATTEMPTS_MAX: u32 = 16;
+/// A checkpoint is written after this many entries even if they caused nothing, so that a successor has little to scan.
+const CHECKPOINT_ENTRIES: u64 = 2_000;
+/// The pause between reads: of a leader while the log grows, of a leader otherwise, and of the other gateways.
+const PAUSE_BUSY: Duration = Duration::from_secs(1);
+const PAUSE_IDLE: Duration = Duration::from_secs(2);
+const PAUSE_STANDBY: Duration = Duration::from_secs(5);
+/// The pause of a gateway that is working through a backlog.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+
+/// One gateway's decisions. Losing them loses no job.
+#[derive(Debug)]
+pub struct Scheduler {
+    turns: Turns,
+    scanned: VersionVector,
+    /// When this gateway takes over the log, unless the checkpoint changes from this one.
+    takeover: Option<(VersionVector, Wall)>,
+    /// When this gateway starts each due job, by its key and due time.
+    starts: BTreeMap<(UserId, Wall), Wall>,
+}
+
+/// What to do now.
+#[derive(Debug)]
+pub struct Plan {
+    /// The stored jobs to start.
+    pub stored: Vec<Job>,
+    pub batch: Option<Batch>,
+    /// How long to wait before the next read.
+    pub pause: Duration,
+}
+
+/// The jobs of some log entries, and the checkpoint to write once each of them is done or stored.
+#[derive(Debug)]
+pub struct Batch {
+    pub jobs: Vec<Job>,
+    pub checkpoint: Checkpoint,
+}
+
+fn after(time: Wall, pause: Duration) -> Wall {
+    Wall(time.0.saturating_add(micros(pause)))
+}
+
+fn turn(now: Wall, rank: u64) -> Wall {
+    Wall(now.0.saturating_add(rank * micros(TURN)))
+}
+
+impl Scheduler {
+    pub fn new(turns: Turns) -> Self {
+        Self { turns, scanned: VersionVector::new(), takeover: None, starts: BTreeMap::new() }
+    }
+
+    /// How far the log needs no further scan.
+    pub fn scanned(&self) -> &VersionVector {
+        &self.scanned
+    }
+
+    /// Notes that each job of a batch is done or stored.
+    pub fn handled(&mut self, batch: &Batch) {
+        self.scanned.merge(&batch.checkpoint.upto);
+    }
+
+    /// Decides on a page. At most `slots` stored jobs start.
+    pub fn plan(&mut self, now: Wall, page: JobPage, slots: usize) -> Plan {
+        let is_leader = self.turns.rank(page.leader) == 0;
+        let pause = match (is_leader, page.reached == self.scanned && page.due.is_empty()) {
+            (true, _) if page.has_more => PAUSE_MIN,
+            (true, false) => PAUSE_BUSY,
+            (true, true) => PAUSE_IDLE,
+            (false, _) => PAUSE_STANDBY,
+        };
+        let (next_due, stored) = (page.next_due, self.stored(now, &page, slots));
+        let batch = self.batch(now, page);
+        let times = self.starts.values().copied().chain(self.takeover.as_ref().map(|(_, at)| *at)).chain(next_due);
+        let waits = times.filter(|at| *at > now).map(|at| Duration::from_micros(at.0 - now.0));
+        Plan { stored, batch, pause: waits.fold(pause, Duration::min).max(PAUSE_MIN) }
+    }
+
+    fn stored(&mut self, now: Wall, page: &JobPage, slots: usize) -> Vec<Job> {
+        let (known, mut started) = (std::mem::take(&mut self.starts), Vec::new());
+        for job in &page.due {
+            let rank = if job.by.is_some() { self.turns.rank_after(job.by) } else { self.turns.rank(page.leader) };
+            let id = (job.task.key(), job.due);
+            let mut start = known.get(&id).copied().unwrap_or_else(|| turn(now, rank));
+            if start <= now && started.len() < slots {
+                started.push(job.clone());
+                // If it is still due then, its result could not be stored.
+                start = after(now, RUN_MAX);
+            }
+            self.starts.insert(id, start);
+        }
+        started
+    }
+
+    fn batch(&mut self, now: Wall, page: JobPage) -> Option<Batch> {
+        let JobPage { checkpoint, leader, caused, reached, .. } = page;
+        let lag: u64 = reached.iter().map(|(origin, seq)| seq.0.saturating_sub(checkpoint.get(origin).0)).sum();
+        if caused.is_empty() {
+            self.scanned.merge(&reached);
+        }
+        let waiting = self.takeover.take().filter(|(known, _)| *known == checkpoint);
+        if caused.is_empty() && lag < CHECKPOINT_ENTRIES {
+            return None;
+        }
+        let start = waiting.map_or_else(|| turn(now, self.turns.rank(leader)), |(_, at)| at);
+        if now < start {
+            self.takeover = Some((checkpoint, start));
+            return None;
+        }
+        Some(Batch { jobs: caused, checkpoint: Checkpoint { by: self.turns.me, upto: reached } })
+    }
+}
+
+/// The record to store for an attempt, which holds the other gateways back while it runs. `None` gives the job up.
+pub fn begin(now: Wall, job: &Job, me: ProcessId) -> Option<Job> {
+    let due = after(now, RUN_MAX + Duration::from_secs(BACKOFF.pause(job.attempts)));
+    (job.attempts < ATTEMPTS_MAX).then(|| Job { task: job.task.clone(), due, attempts: job.attempts + 1, by: Some(me) })
+}
+
+/// The record that replaces `begun` after a failure.
+pub fn fail(now: Wall, begun: &Job) -> Job {
+    Job { due: after(now, Duration::from_secs(BACKOFF.pause(begun.attempts.saturating_sub(1)))), ..begun.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::social::model::job::Task;
+    use gaggle_base::id::{Origin, Seq};
+    use gaggle_base::time::Hlc;
+
+    fn at(seconds: u64) -> Wall {
+        Wall(seconds * 1_000_000)
+    }
+
+    fn id(name: &str) -> ProcessId {
+        name.parse().unwrap()
+    }
+
+    fn job() -> Job {
+        Job::new(Task::Push(UserId::NOBODY, UserId::NOBODY, Hlc(7)), at(0))
+    }
+
+    fn vector(entries: u64) -> VersionVector {
+        let mut vector = VersionVector::new();
+        vector.raise(Origin { host: "a".parse().unwrap(), incarnation: 1 }, Seq(entries));
+        vector
+    }
+
+    /// The second within a minute at which each of three gateways starts anything.
+    fn starts(page: impl Fn(u64) -> JobPage) -> [Option<u64>; 3] {
+        let gateways = ["A", "B", "C"].map(id);
+        gateways.map(|me| {
+            let mut scheduler = Scheduler::new(Turns { me, gateways: gateways.to_vec() });
+            (0..60).find(|second| {
+                let plan = scheduler.plan(at(*second), page(*second), 1);
+                !plan.stored.is_empty() || plan.batch.is_some()
+            })
+        })
+    }
+
+    #[test]
+    fn the_leader_goes_first_and_a_gateway_that_failed_goes_last() {
+        let page = |leader, by| JobPage { due: vec![Job { by, ..job() }], leader, ..JobPage::default() };
+        assert_eq!(starts(|_| page(None, None)), [0, 10, 20].map(Some));
+        assert_eq!(starts(|_| page(Some(id("C")), None)), [10, 20, 0].map(Some));
+        assert_eq!(starts(|_| page(None, Some(id("A")))), [20, 0, 10].map(Some));
+    }
+
+    #[test]
+    fn the_log_is_taken_over_only_from_a_leader_that_makes_no_progress() {
+        let page =
+            |done| JobPage { caused: vec![job()], checkpoint: vector(done), reached: vector(99), ..JobPage::default() };
+        assert_eq!(starts(|_| page(1)), [0, 10, 20].map(Some));
+        assert_eq!(starts(|second| page(1 + second / 5)), [Some(0), None, None]);
+    }
+
+    #[test]
+    fn entries_that_cause_nothing_rarely_need_a_checkpoint() {
+        let page = |entries| JobPage { reached: vector(entries), ..JobPage::default() };
+        assert_eq!(starts(|_| page(CHECKPOINT_ENTRIES - 1)), [None; 3]);
+        assert_eq!(starts(|_| page(CHECKPOINT_ENTRIES))[0], Some(0));
+    }
+
+    #[test]
+    fn a_failing_job_backs_off_and_is_given_up() {
+        let (mut job, mut pauses) = (job(), Vec::new());
+        while let Some(begun) = begin(job.due, &job, id("A")) {
+            let failed = fail(job.due, &begun);
+            assert_eq!(begun.due, after(failed.due, RUN_MAX), "a gateway that dies counts as a failure");
+            pauses.push((failed.due.0 - job.due.0) / 1_000_000);
+            job = failed;
+        }
+        assert_eq!((&pauses[..3], pauses.last(), pauses.len()), (&[10, 20, 40][..], Some(&3_600), 16));
+    }
+}

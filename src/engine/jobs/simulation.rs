@@ -1,0 +1,346 @@
+//! Seeded runs of scheduled posts under crashes, partitions and the death of a host.
+//!
+//! Tables, admission, replication, the query for jobs and the scheduler are real. No host may ever have a post twice or
+//! early, and once the faults stop every post that was not cancelled must appear. `GAGGLE_JOBS_SEEDS=N` runs more seeds.
+
+mod polls;
+
+use std::collections::{BTreeSet, VecDeque};
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
+
+use super::{ScheduledPost, Scheduler, Task, Turns};
+use crate::replica::rows::{Rows, Table, Walk};
+use crate::service::admission::{AdmissionRules, OperationRequest, Source};
+use crate::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
+use crate::service::log::read_log;
+use crate::service::tables::Tables;
+use crate::social::jobs;
+use crate::social::model::collection::Collection;
+use crate::social::model::job::job_key;
+use crate::social::model::operation::Operation;
+use crate::social::model::post::NewPost;
+use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
+use crate::social::tables::posts::PostRow;
+use crate::social::tables::view::View;
+use gaggle_base::convert::to_usize;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
+const HOSTS: usize = 3;
+const SEEDS: u64 = 30;
+const STEPS: usize = 300;
+const SECOND: u64 = 1_000_000;
+const KEY: PublicKey = PublicKey([1; 32]);
+
+/// A deliberate defect, which the checks must notice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Mutant {
+    /// Each attempt has its own request id.
+    FreshRequestIds,
+    /// Only the first gateway runs jobs.
+    NoTakeover,
+    /// A gateway removes the record even if its post was rejected.
+    RemovesAfterRejection,
+}
+
+/// A write that a gateway has yet to send.
+enum Step {
+    Publish(UserId, Box<NewPost>),
+    Remove(UserId),
+}
+
+struct Host {
+    rows: Tables,
+    epoch: Epoch,
+    scheduler: Scheduler,
+    steps: VecDeque<Step>,
+}
+
+/// What the user did with a post, whose text is its index.
+struct Wish {
+    key: UserId,
+    /// The earliest time that it ever had.
+    earliest: Wall,
+    is_cancelled: bool,
+    /// The entries that gateways made of it.
+    entries: BTreeSet<EntryId>,
+}
+
+struct World {
+    hosts: Vec<Host>,
+    sides: [usize; HOSTS],
+    dead: Option<usize>,
+    wishes: Vec<Wish>,
+    now: Wall,
+    requests: u32,
+    random: ChaCha8Rng,
+    mutant: Option<Mutant>,
+}
+
+fn owner() -> UserId {
+    UserId::of(&KEY)
+}
+
+fn scheduler(host: usize) -> Scheduler {
+    let gateways: Vec<ProcessId> = (0..HOSTS).map(|host| format!("G{host}").parse().unwrap()).collect();
+    Scheduler::new(Turns { me: gateways[host], gateways })
+}
+
+fn set(key: UserId, value: Value) -> Operation {
+    Operation::set(Collection::ScheduledPost, RecordKey::Id(key), value)
+}
+
+impl Host {
+    fn new(number: usize) -> Self {
+        let mut rows = Tables::default();
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_7 };
+        let epoch = commit::take_epoch(&mut rows, &mark).epoch;
+        Self { rows, epoch, scheduler: scheduler(number), steps: VecDeque::new() }
+    }
+
+    fn held(&self) -> VersionVector {
+        commit::store_state(&self.rows).vector
+    }
+
+    /// `None` if the host has never heard of it, and `Some(None)` if it is removed.
+    fn scheduled(&self, key: UserId) -> Option<Option<ScheduledPost>> {
+        let found = View::new(&self.rows, &self.held()).record(owner(), Collection::ScheduledPost, &RecordKey::Id(key));
+        found.map(|(_, row)| row.record.value.get())
+    }
+
+    /// The indexes in its posts.
+    fn published(&self) -> Vec<usize> {
+        let mut found = Vec::new();
+        self.rows.ascend(Table::Posts, &[], &[], &mut |_, row| {
+            found.push(PostRow::decode(row).unwrap().text.parse().unwrap());
+            Walk::On
+        });
+        found
+    }
+}
+
+impl World {
+    fn new(seed: u64, mutant: Option<Mutant>) -> Self {
+        let mut world = Self {
+            hosts: (0..HOSTS).map(Host::new).collect(),
+            sides: [0; HOSTS],
+            dead: None,
+            wishes: Vec::new(),
+            now: Wall(1_800_000_000 * SECOND),
+            requests: 0,
+            random: ChaCha8Rng::seed_from_u64(seed),
+            mutant,
+        };
+        for host in 0..HOSTS {
+            let incarnation = 16 + u32::try_from(host).unwrap();
+            world.write(host, Write::SetOrigin(Origin { host: format!("h{host}").parse().unwrap(), incarnation }));
+            world.write(host, Write::RaiseVersion(limits::VERSION_7));
+        }
+        world.request(0, KEY, None, Operation::register("ann".parse().unwrap())).unwrap();
+        world.converge();
+        world
+    }
+
+    fn below(&mut self, end: usize) -> usize {
+        to_usize(self.random.next_u32()) % end
+    }
+
+    /// The clock of a host. They differ by seconds.
+    fn clock(&self, host: usize) -> Wall {
+        Wall(self.now.0 + SECOND * host as u64)
+    }
+
+    fn living(&self) -> Vec<usize> {
+        (0..HOSTS).filter(|host| self.dead != Some(*host)).collect()
+    }
+
+    fn write(&mut self, host: usize, write: Write) -> WriteOutcome {
+        self.now.0 += 1_000;
+        let wall = self.clock(host);
+        let Host { rows, epoch, .. } = &mut self.hosts[host];
+        commit::commit(rows, *epoch, wall, &[(WriteId(0), write)]).unwrap().outcomes.pop().unwrap().1
+    }
+
+    fn request(
+        &mut self,
+        host: usize,
+        key: PublicKey,
+        id: Option<RequestId>,
+        op: Operation,
+    ) -> Result<EntryId, Refusal> {
+        self.requests += 1;
+        let id = id.unwrap_or_else(|| format!("r{}", self.requests).parse().unwrap());
+        let rules = AdmissionRules { source: Source::Door, ..AdmissionRules::default() };
+        let request = OperationRequest { key, id, op, rules, scope: crate::social::model::query::Scope::All };
+        let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
+        result.map(|accepted| accepted.entry)
+    }
+
+    /// Copies about so many bytes of the log, and at least one entry.
+    fn replicate(&mut self, from: usize, to: usize, bytes: usize) {
+        let held = self.hosts[to].held();
+        let after: Vec<_> = self.hosts[from].held().iter().map(|(origin, _)| (origin, held.get(origin))).collect();
+        for batch in read_log(&self.hosts[from].rows, &after, bytes).batches {
+            assert_eq!(self.write(to, Write::Batch(batch)), WriteOutcome::Done);
+        }
+    }
+
+    fn converge(&mut self) {
+        let living = self.living();
+        while living.iter().any(|host| self.hosts[*host].held() != self.hosts[living[0]].held()) {
+            (0..living.len()).for_each(|at| self.replicate(living[at], living[(at + 1) % living.len()], usize::MAX));
+        }
+    }
+
+    /// The user schedules a post, moves one, or cancels one.
+    fn act(&mut self, host: usize) {
+        let at = Wall(self.clock(host).0 + SECOND * self.below(30) as u64);
+        let (roll, count) = (self.below(6), self.wishes.len());
+        let Some(index) = count.checked_sub(1 + self.below(3)).filter(|_| roll > 2) else {
+            let (key, post) = (key_of(count.to_string()), NewPost::new(count.to_string().parse().unwrap()));
+            let value = ScheduledPost { at, post, media: Vec::new(), created: None, failure: None };
+            self.request(host, KEY, None, set(key, Value::of(&value))).unwrap();
+            return self.wishes.push(Wish { key, earliest: at, is_cancelled: false, entries: BTreeSet::new() });
+        };
+        let key = self.wishes[index].key;
+        let Some(before) = self.hosts[host].scheduled(key).flatten() else { return };
+        let value = if roll == 5 { Value::Off } else { Value::of(&ScheduledPost { at, ..before }) };
+        if self.request(host, KEY, None, set(key, value)).is_ok() {
+            let wish = &mut self.wishes[index];
+            (wish.earliest, wish.is_cancelled) = (wish.earliest.min(at), wish.is_cancelled || roll == 5);
+        }
+    }
+
+    /// A gateway looks for work, and reads the records of the jobs that it starts.
+    fn poll(&mut self, number: usize) {
+        if self.mutant == Some(Mutant::NoTakeover) && number > 0 {
+            return;
+        }
+        let (now, host) = (self.clock(number), &mut self.hosts[number]);
+        let page =
+            jobs::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
+        for job in host.scheduler.plan(now, page, usize::MAX).stored {
+            let Task::Publish(_, key) = job.task else { panic!("an unexpected job") };
+            let post = host.scheduled(key).flatten().unwrap().post;
+            host.steps.push_back(Step::Publish(key, Box::new(post)));
+        }
+    }
+
+    /// A gateway sends its next write, as `web::jobs::publish` does.
+    fn advance(&mut self, host: usize) {
+        match self.hosts[host].steps.pop_front() {
+            Some(Step::Publish(key, post)) => {
+                let id =
+                    (self.mutant != Some(Mutant::FreshRequestIds)).then(|| Task::Publish(owner(), key).request_id());
+                let result = self.request(host, job_key(owner()), id, Operation::Post(*post));
+                assert!(result.as_ref().err().is_none_or(|error| error.code == ErrorCode::NotJoined), "{result:?}");
+                if result.is_ok() || self.mutant == Some(Mutant::RemovesAfterRejection) {
+                    self.hosts[host].steps.push_back(Step::Remove(key));
+                }
+                self.wishes.iter_mut().find(|wish| wish.key == key).unwrap().entries.extend(result);
+            }
+            Some(Step::Remove(key)) => drop(self.request(host, job_key(owner()), None, set(key, Value::Off))),
+            None => {}
+        }
+    }
+
+    fn crash(&mut self, host: usize) {
+        self.hosts[host].scheduler = scheduler(host);
+        self.hosts[host].steps.clear();
+    }
+
+    fn step(&mut self) {
+        let host = self.below(HOSTS);
+        let other = (host + 1 + self.below(HOSTS - 1)) % HOSTS;
+        let is_linked = self.sides[host] == self.sides[other] && self.dead != Some(other);
+        self.now.0 += SECOND;
+        match self.below(200) {
+            _ if self.dead == Some(host) => {}
+            0..30 => self.act(host),
+            30..80 => self.poll(host),
+            80..130 => self.advance(host),
+            130..145 if is_linked => self.replicate(other, host, 1),
+            145..185 if is_linked => self.replicate(other, host, usize::MAX),
+            185..190 => self.sides = [0, self.below(2), self.below(3)],
+            190..194 => self.sides = [0; HOSTS],
+            194..199 => self.crash(host),
+            199 if self.dead.is_none() => self.dead = Some(host),
+            _ => {}
+        }
+    }
+
+    fn check(&self) -> Result<(), String> {
+        for (number, host) in self.hosts.iter().enumerate() {
+            let mut seen = BTreeSet::new();
+            for index in host.published() {
+                if !seen.insert(index) || self.wishes[index].earliest > self.clock(HOSTS) {
+                    return Err(format!("h{number} has post {index} twice, or early"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the living hosts work without faults for longer than any turn, and checks that nothing is missing or pending.
+    fn settle(&mut self) -> Result<(), String> {
+        for _ in 0..30 {
+            self.now.0 += 5 * SECOND;
+            for host in self.living() {
+                self.converge();
+                self.poll(host);
+                while !self.hosts[host].steps.is_empty() {
+                    self.advance(host);
+                }
+            }
+        }
+        self.converge();
+        let host = &self.hosts[self.living()[0]];
+        let published = host.published();
+        for (index, wish) in self.wishes.iter().enumerate() {
+            let Some(pending) = host.scheduled(wish.key) else { continue };
+            if pending.is_some() || !(wish.is_cancelled || published.contains(&index)) {
+                return Err(format!("post {index} is lost, or still pending"));
+            }
+        }
+        self.check()
+    }
+}
+
+/// Returns the number of posts that several hosts have published.
+fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
+    let mut world = World::new(seed, mutant);
+    for step in 0..STEPS {
+        world.step();
+        world.check().map_err(|reason| format!("step {step}: {reason}"))?;
+    }
+    world.settle()?;
+    if let Some(host) = world.dead.take() {
+        world.crash(host);
+        world.settle()?;
+    }
+    let digest = |host: &Host| commit::store_state(&host.rows).digest;
+    assert!(world.hosts.iter().all(|host| digest(host) == digest(&world.hosts[0])), "seed {seed}: the hosts differ");
+    Ok(world.wishes.iter().filter(|wish| wish.entries.len() > 1).count())
+}
+
+#[test]
+fn a_scheduled_post_appears_once_whatever_fails() {
+    let seeds = std::env::var("GAGGLE_JOBS_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
+    let run = |seed| simulate(seed, None).unwrap_or_else(|reason| panic!("seed {seed}, {reason}"));
+    let merged: usize = (0..seeds).map(run).sum();
+    println!("{seeds} seeds merged {merged} posts that several hosts had published");
+    assert!(merged as u64 > seeds / 4, "hardly any job runs twice");
+}
+
+#[test]
+fn the_simulation_catches_its_mutants() {
+    for mutant in [Mutant::FreshRequestIds, Mutant::NoTakeover, Mutant::RemovesAfterRejection] {
+        let caught = (0..500).find(|seed| simulate(*seed, Some(mutant)).is_err());
+        println!("{mutant:?}: seed {caught:?}");
+        assert!(caught.is_some(), "{mutant:?} survives");
+    }
+}

@@ -1,0 +1,261 @@
+//! Commits: the one procedure that writes to a replica.
+//!
+//! A [`Commit`] lives inside one transaction of the store, and checks the epoch inside it (P6): a check before the
+//! transaction is not enough.
+
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+
+use crate::replica::digest::Digested;
+use crate::replica::entry::{self, Entry, EntryError};
+use crate::replica::log::EntryBatch;
+use crate::replica::log_digest::RunningSums;
+use crate::replica::meta::{Cursor, Meta, StoreState};
+use crate::replica::payload::Payload;
+use crate::replica::rows::{RowsMut, Table};
+use crate::replica::snapshot::{self, Part};
+use crate::replica::trim::{self, RetentionLimits};
+use crate::replica::{keys, merge, sweep};
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
+use gaggle_base::time::{Hlc, Wall};
+
+/// A newer epoch was taken, so the caller is no longer the primary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("fenced: the store's epoch is {newest:?}")]
+pub struct Fenced {
+    /// The store's epoch.
+    pub newest: Epoch,
+}
+
+/// A commit in progress.
+pub(crate) struct Commit<'a, P> {
+    pub(crate) rows: Digested<'a>,
+    /// The time at which the batch of writes was made.
+    pub(crate) wall: Wall,
+    before: Meta,
+    meta: Meta,
+    proved: BTreeMap<Origin, VersionVector>,
+    made: Option<EntryBatch>,
+    sums: RunningSums,
+    payload: PhantomData<P>,
+}
+
+/// A point in a commit, after which the entries that this host creates can be withdrawn.
+pub(crate) struct Savepoint {
+    meta: Meta,
+    sums: RunningSums,
+}
+
+/// The result of a commit.
+pub(crate) struct Finished {
+    pub(crate) state: StoreState,
+    /// What the hosts of these origins hold, as their entries prove: nothing leaves a host before it is durable there.
+    pub(crate) proved: BTreeMap<Origin, VersionVector>,
+    /// This host's new entries.
+    pub(crate) made: Option<EntryBatch>,
+}
+
+impl<'a, P: Payload> Commit<'a, P> {
+    /// Starts a commit if `epoch` is still the newest. The log gets a digest for each `block` entries.
+    pub(crate) fn begin(rows: &'a mut dyn RowsMut, epoch: Epoch, wall: Wall, block: u64) -> Result<Self, Fenced> {
+        let before = Meta::load(rows);
+        if before.epoch != epoch {
+            return Err(Fenced { newest: before.epoch });
+        }
+        let (rows, sums) = (Digested::new(rows, P::EXPIRING_TABLE), RunningSums::new(block));
+        let meta = before.clone();
+        Ok(Self { rows, wall, before, meta, proved: BTreeMap::new(), made: None, sums, payload: PhantomData })
+    }
+
+    /// Saves the digest and the metadata.
+    pub(crate) fn finish(self) -> Finished {
+        let Self { mut rows, before, mut meta, proved, made, sums, .. } = self;
+        meta.digest = rows.after(before.digest);
+        sums.save(&mut rows);
+        // A snapshot is no longer needed once the log has brought all that it would.
+        meta.snapshot.take_if(|cursor| meta.vector.covers(&cursor.vector));
+        meta.unheld.forget_held(&meta.vector);
+        for (origin, seq) in before.vector.iter() {
+            assert!(meta.vector.get(origin) >= seq, "what is held never falls");
+        }
+        meta.save(&before, &mut rows);
+        Finished { state: meta.store_state::<P>(&rows), proved, made }
+    }
+
+    /// Sets a savepoint. It ends with [`Self::roll_back`] or [`Digested::keep_changes`].
+    pub(crate) fn savepoint(&mut self) -> Savepoint {
+        self.rows.record_changes();
+        Savepoint { meta: self.meta.clone(), sums: self.sums.clone() }
+    }
+
+    /// Withdraws the entries that were created after a savepoint. Returns the number of rows that it restored.
+    pub(crate) fn roll_back(&mut self, Savepoint { meta, sums }: Savepoint) -> usize {
+        (self.meta, self.sums) = (meta, sums);
+        if let Some(made) = &mut self.made {
+            made.entries.truncate(to_usize(self.meta.vector.get(made.origin).next().0 - made.from.0));
+        }
+        self.made.take_if(|made| made.entries.is_empty());
+        self.rows.undo_changes()
+    }
+
+    /// The metadata as of the writes so far.
+    pub(crate) fn meta(&self) -> &Meta {
+        &self.meta
+    }
+
+    /// The id of this host's next entry; `None` before its log has begun.
+    pub(crate) fn next_id(&self) -> Option<EntryId> {
+        self.meta.origin.map(|origin| EntryId { origin, seq: self.meta.vector.get(origin).next() })
+    }
+
+    /// Logs and applies a new entry of this host, after all that has arrived since the previous one. An entry that other
+    /// hosts would reject is not created, because they could accept nothing after it.
+    pub(crate) fn create(&mut self, mut entry: Entry<P>) -> Result<Entry<P>, EntryError> {
+        entry.after = self.meta.news.clone();
+        let bytes = entry::encode(&entry)?;
+        self.meta.news = VersionVector::new();
+        self.append(&entry, &bytes);
+        let EntryId { origin, seq } = entry.id;
+        match &mut self.made {
+            Some(made) if made.origin == origin => made.entries.push(bytes),
+            made => *made = Some(EntryBatch { origin, from: seq, entries: vec![bytes] }),
+        }
+        Ok(entry)
+    }
+
+    /// Creates an entry that no client requested, if the log has begun and every process understands it.
+    pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
+        if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
+            let hlc = self.meta.hlc.tick_at(self.wall, id.origin);
+            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
+            self.create(entry).map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
+    /// Logs and applies the next entry of its origin.
+    fn append(&mut self, entry: &Entry<P>, bytes: &[u8]) {
+        let EntryId { origin, seq } = entry.id;
+        assert_eq!(self.meta.vector.get(origin).0 + 1, seq.0, "a log has no gap");
+        self.rows.put(Table::Log, &keys::log(entry.id), bytes);
+        self.sums.add(&mut self.rows, entry.id, bytes);
+        merge::apply(&mut self.rows, &mut self.meta.trim, entry);
+        self.raise_version(entry::since(entry));
+        self.meta.vector.raise(origin, seq);
+        self.meta.hlc = self.meta.hlc.max(entry.hlc);
+    }
+
+    /// Applies another host's entries, and skips those that are held. Stops at the first entry with a missing
+    /// dependency, and returns that dependency.
+    pub(crate) fn apply_batch(&mut self, batch: &EntryBatch) -> Result<Option<EntryId>, String> {
+        let held = self.meta.vector.get(batch.origin);
+        if batch.from == Seq::ZERO {
+            return Err(format!("the batch {batch:?} begins at no entry"));
+        }
+        if batch.from.0 > held.0.saturating_add(1) {
+            return Ok(Some(EntryId { origin: batch.origin, seq: Seq(batch.from.0 - 1) }));
+        }
+        let skipped = to_usize(held.0 + 1 - batch.from.0);
+        let mut entries = Vec::new();
+        let (mut newest, mut seq) = (Hlc::ZERO, held);
+        for bytes in batch.entries.iter().skip(skipped) {
+            seq = seq.next();
+            let entry = entry::decode::<P>(bytes).map_err(|error| format!("{} {seq:?}: {error}", batch.origin))?;
+            if entry.id != (EntryId { origin: batch.origin, seq }) {
+                return Err(format!("{} {seq:?}: holds the entry {:?}", batch.origin, entry.id));
+            }
+            if entry.hlc <= newest {
+                return Err(format!("{} {seq:?}: its timestamp does not rise", batch.origin));
+            }
+            newest = entry.hlc;
+            entries.push((entry, bytes));
+        }
+        for (entry, bytes) in entries {
+            let missing = entry.after.iter().find(|(origin, seq)| *seq > self.meta.vector.get(*origin));
+            if let Some((origin, seq)) = missing.filter(|(origin, _)| *origin != batch.origin) {
+                return Ok(Some(EntryId { origin, seq }));
+            }
+            self.append(&entry, bytes);
+            let proved = self.proved.entry(batch.origin).or_default();
+            proved.merge(&entry.after);
+            proved.raise(batch.origin, entry.id.seq);
+            self.meta.news.raise(batch.origin, entry.id.seq);
+        }
+        Ok(None)
+    }
+
+    /// Merges a part of a snapshot, and records in the same transaction where the next part begins, so that any later
+    /// primary can continue there. After the last part, each log continues after what all parts held.
+    pub(crate) fn apply_part(&mut self, part: &Part) -> Result<(), String> {
+        let vector = part.vector_after(self.meta.snapshot.as_ref())?;
+        if let Some((origin, seq)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
+            return Err(format!("{origin} {seq:?}: no log is that long"));
+        }
+        snapshot::merge_chunk::<P>(&mut self.rows, &mut self.meta, &part.bytes)?;
+        self.meta.unheld.add(&part.vector);
+        if let Some(at) = &part.next {
+            self.meta.snapshot = Some(Cursor { at: at.clone(), vector });
+            return Ok(());
+        }
+        self.meta.snapshot = None;
+        for (origin, seq) in vector.iter() {
+            if seq > self.meta.vector.get(origin) {
+                self.truncate_origin(origin, seq);
+                self.meta.vector.raise(origin, seq);
+                self.meta.news.raise(origin, seq);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives this host's further entries a new origin.
+    pub(crate) fn set_origin(&mut self, origin: Origin) {
+        self.meta.origin = Some(origin);
+        self.meta.news = self.meta.vector.clone();
+        self.meta.news.set(origin, Seq::ZERO);
+    }
+
+    /// Raises the cluster version. It never falls.
+    pub(crate) fn raise_version(&mut self, version: u16) {
+        self.meta.version = self.meta.version.max(version);
+    }
+
+    /// Creates a trim entry if one is due.
+    pub(crate) fn trim(&mut self, keep: &RetentionLimits) -> Result<(), String> {
+        let due = trim::due::<P>(&self.rows, self.meta.trim, keep, self.wall);
+        due.map_or(Ok(()), |before| self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(before)))
+    }
+
+    /// Performs one step of a sweep (see [`sweep`]), and abandons an unfinished snapshot.
+    pub(crate) fn sweep(&mut self) -> Result<(), String> {
+        if self.meta.unheld.vector.is_empty() {
+            return Ok(());
+        }
+        self.meta.snapshot = None;
+        // What an orphan deleted or trimmed is gone here, so the other hosts must follow.
+        for (user, request, payload) in sweep::step(&mut self.rows, &mut self.meta) {
+            self.create_own(user, request, payload)?;
+        }
+        if self.meta.unheld.vector.is_empty() && self.meta.trim > Hlc::ZERO {
+            self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(self.meta.trim))?;
+        }
+        Ok(())
+    }
+
+    /// Removes the held entries up to this vector from the log.
+    pub(crate) fn truncate(&mut self, vector: &VersionVector) {
+        for (origin, seq) in vector.iter() {
+            self.truncate_origin(origin, seq.min(self.meta.vector.get(origin)));
+        }
+    }
+
+    /// The log has no gap, so the entries are deleted without being read: reading a damaged one would fail the commit.
+    fn truncate_origin(&mut self, origin: Origin, upto: Seq) {
+        let (cut, held) = (self.meta.cut.get(origin), self.meta.vector.get(origin));
+        for seq in cut.0 + 1..=upto.min(held).0 {
+            self.rows.delete(Table::Log, &keys::log(EntryId { origin, seq: Seq(seq) }));
+        }
+        self.meta.cut.raise(origin, upto);
+    }
+}

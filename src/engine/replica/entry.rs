@@ -1,0 +1,121 @@
+//! Entries: one write each, with canonical bytes that never change.
+//!
+//! A relay forwards the bytes as they are, the log stores them as they are, and their hash identifies their content.
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::keys::Timestamp;
+use crate::replica::payload::{Action, Carrier, Payload};
+use gaggle_base::convert;
+use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// One write, as the primary of its origin committed it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Entry<P> {
+    /// Its origin and sequence number.
+    pub id: EntryId,
+    /// Its timestamp. With the origin, this is its position in the total order.
+    pub hlc: Hlc,
+    /// The account in whose name it was written.
+    pub user: UserId,
+    /// The idempotency key of the request.
+    pub request: RequestId,
+    /// What its host held of other origins, where that had grown since its last entry. No host applies this entry before
+    /// those (P4). It is exact, so two hosts' entries never wait for each other.
+    pub after: VersionVector,
+    /// What it does.
+    pub payload: P,
+    /// The earlier timestamp of its effect, if an import kept that. In the entry's bytes it follows the other fields.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub backdated: Option<Hlc>,
+}
+
+/// The highest timestamp that an entry may carry (in the year 2112). Above it, timestamps could overflow.
+pub const HLC_MAX: Hlc = Hlc(u64::MAX - (1 << 40));
+
+/// Bytes that are not an entry.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum EntryError {
+    /// They are longer than any entry may be.
+    #[error("an entry of {0} bytes is over the limit of {max}", max = limits::ENTRY_BYTES_MAX)]
+    TooLong(usize),
+    /// They are not the canonical bytes of an entry.
+    #[error("not an entry: {0}")]
+    Malformed(String),
+}
+
+impl<P> Entry<P> {
+    /// Its position in the total order.
+    pub fn timestamp(&self) -> Timestamp {
+        Timestamp { hlc: self.hlc, origin: self.id.origin }
+    }
+}
+
+/// The timestamp of an entry's effect, if that is earlier than its own.
+pub(crate) fn backdated<P: Payload>(entry: &Entry<P>) -> Option<Hlc> {
+    entry.backdated.or_else(|| entry.payload.backdated())
+}
+
+/// The cluster version since which every process understands an entry.
+pub(crate) fn since<P: Payload>(entry: &Entry<P>) -> u16 {
+    entry.payload.since().max(entry.backdated.map_or(0, |_| limits::VERSION_9))
+}
+
+/// Decodes an entry without validating it. This is enough for the host's own log.
+pub fn parse<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, String> {
+    let (entry, rest) = postcard::take_from_bytes::<Entry<P>>(bytes).map_err(|error| error.to_string())?;
+    Ok(Entry { backdated: (!rest.is_empty()).then(|| convert::decode(rest)).transpose()?, ..entry })
+}
+
+fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
+    if bytes.len() <= limits::ENTRY_BYTES_MAX { Ok(()) } else { Err(EntryError::TooLong(bytes.len())) }
+}
+
+/// Decodes an entry, and rejects bytes that [`encode`] would not have written.
+pub fn decode<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, EntryError> {
+    check_length(bytes)?;
+    let entry = parse(bytes).map_err(EntryError::Malformed)?;
+    if encode(&entry)? != bytes {
+        return Err(EntryError::Malformed("not in canonical form".into()));
+    }
+    Ok(entry)
+}
+
+/// The canonical bytes of a valid entry.
+pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
+    if entry.id.seq == Seq::ZERO {
+        return Err(EntryError::Malformed("seq 0".into()));
+    }
+    if entry.hlc > HLC_MAX {
+        return Err(EntryError::Malformed("a timestamp beyond the maximum".into()));
+    }
+    entry.payload.check(entry.user, entry.hlc).map_err(|reason| EntryError::Malformed(reason.into()))?;
+    let mut bytes = convert::encode(entry);
+    if let Some(at) = entry.backdated {
+        // An expiring effect has its time in its payload, and a trim has no effect of its own.
+        let is_datable = entry.payload.kind() != P::EXPIRING && !matches!(entry.payload.action(), Action::Trim(_));
+        if !is_datable || at == Hlc::ZERO || at >= entry.hlc {
+            return Err(EntryError::Malformed("an original timestamp that it cannot have".into()));
+        }
+        bytes.extend(convert::encode(&at));
+    }
+    check_length(&bytes)?;
+    Ok(bytes)
+}
+
+/// A short hash of a payload.
+pub fn content<P: Payload>(payload: &P) -> [u8; 8] {
+    let mut short = [0; 8];
+    short.copy_from_slice(&blake3::hash(&convert::encode(payload)).as_bytes()[..8]);
+    short
+}
+
+/// An entry as the carrier of its request.
+pub(crate) fn carrier<P: Payload>(entry: &Entry<P>) -> Carrier {
+    let (hlc, is_backdated) = (backdated(entry).unwrap_or(entry.hlc), entry.backdated.is_some());
+    Carrier { hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload), is_backdated }
+}

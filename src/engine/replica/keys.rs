@@ -1,0 +1,129 @@
+//! The keys of rows: fixed in width and big-endian, so that the order of bytes is the order of what they mean.
+//!
+//! A change here is a change of the disk format and of the digest; the golden bytes in `service/tests` guard it.
+
+use serde::{Deserialize, Serialize};
+
+use gaggle_base::id::{EntryId, HostId, Origin, RequestId, UserId};
+use gaggle_base::time::Hlc;
+
+/// A position in the total order of all entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Timestamp {
+    /// The hybrid logical clock.
+    pub hlc: Hlc,
+    /// Breaks ties between equal clocks.
+    pub origin: Origin,
+}
+
+impl Timestamp {
+    /// A timestamp that is not after any other with this clock value: no host's name sorts before `-`.
+    #[doc(hidden)]
+    pub fn first_of(hlc: Hlc) -> Option<Self> {
+        Some(Self { hlc, origin: Origin { host: "-".parse().ok()?, incarnation: 0 } })
+    }
+}
+
+/// Bytes of a user in a key.
+pub(crate) const USER: usize = 16;
+/// Bytes of a timestamp in a key.
+pub(crate) const TIMESTAMP: usize = 28;
+/// Bytes of an origin in a key.
+pub(crate) const ORIGIN: usize = 20;
+
+/// An origin: the host padded with zeros, then the incarnation.
+pub fn origin(origin: Origin) -> [u8; ORIGIN] {
+    let mut key = [0; ORIGIN];
+    key[..16].copy_from_slice(&origin.host.to_bytes());
+    key[16..].copy_from_slice(&origin.incarnation.to_be_bytes());
+    key
+}
+
+/// A timestamp: the clock, then the origin; the order of the bytes is the order of timestamps.
+pub fn timestamp(timestamp: Timestamp) -> [u8; TIMESTAMP] {
+    let mut key = [0; TIMESTAMP];
+    key[..8].copy_from_slice(&timestamp.hlc.0.to_be_bytes());
+    key[8..].copy_from_slice(&origin(timestamp.origin));
+    key
+}
+
+/// A place of the log.
+pub fn log(entry: EntryId) -> Vec<u8> {
+    [&origin(entry.origin)[..], &entry.seq.0.to_be_bytes()].concat()
+}
+
+/// An effect in a list that is sorted by timestamp. `list` is the prefix of the list's keys.
+pub(crate) fn listed(list: &[u8], at: Timestamp, user: UserId) -> Vec<u8> {
+    [list, &timestamp(at), &user.0].concat()
+}
+
+/// The prefix of all timestamps with this clock value.
+pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
+    hlc.0.to_be_bytes()
+}
+
+/// A request of a user.
+pub(crate) fn request(user: UserId, request: &RequestId) -> Vec<u8> {
+    [&all_requests(request)[..], &user.0].concat()
+}
+
+/// The beginning of the keys of all requests with this id, whoever asked.
+pub(crate) fn all_requests(request: &RequestId) -> Vec<u8> {
+    [request.as_str().as_bytes(), &[0]].concat()
+}
+
+/// The smallest key above this one.
+pub(crate) fn after(key: &[u8]) -> Vec<u8> {
+    [key, &[0]].concat()
+}
+
+/// The smallest key above all keys with this prefix; empty, which means the end of the table, if there is none.
+pub(crate) fn end(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    while let Some(last) = end.pop() {
+        if last < u8::MAX {
+            end.push(last + 1);
+            break;
+        }
+    }
+    end
+}
+
+/// Reads a big-endian number that fills these bytes.
+fn number(bytes: &[u8]) -> Option<u64> {
+    Some(u64::from_be_bytes(bytes.try_into().ok()?))
+}
+
+/// Reads the clock with which these bytes begin.
+pub fn clock(bytes: &[u8]) -> Option<Hlc> {
+    number(bytes.get(..8)?).map(Hlc)
+}
+
+/// Reads an origin that fills these bytes.
+pub(crate) fn parse_origin(bytes: &[u8]) -> Option<Origin> {
+    let host = HostId::from_bytes(bytes.get(..16)?.try_into().ok()?).ok()?;
+    Some(Origin { host, incarnation: u32::from_be_bytes(bytes.get(16..)?.try_into().ok()?) })
+}
+
+/// Reads a timestamp that fills these bytes.
+pub(crate) fn parse_timestamp(bytes: &[u8]) -> Option<Timestamp> {
+    Some(Timestamp { hlc: clock(bytes)?, origin: parse_origin(bytes.get(8..)?)? })
+}
+
+/// Reads a user that fills these bytes.
+pub(crate) fn parse_user(bytes: &[u8]) -> Option<UserId> {
+    Some(UserId(bytes.try_into().ok()?))
+}
+
+/// Reads the end of a key that [`listed`] made.
+pub(crate) fn parse_listed(key: &[u8]) -> Option<(Timestamp, UserId)> {
+    let (_, user) = key.split_at_checked(key.len().checked_sub(USER)?)?;
+    let at = key.get(key.len().checked_sub(USER + TIMESTAMP)?..key.len() - USER)?;
+    Some((parse_timestamp(at)?, parse_user(user)?))
+}
+
+/// Reads the key of Requests.
+pub(crate) fn parse_request(key: &[u8]) -> Option<(UserId, RequestId)> {
+    let (id, user) = key.split_at_checked(key.len().checked_sub(USER + 1)?)?;
+    Some((parse_user(&user[1..])?, std::str::from_utf8(id).ok()?.parse().ok()?))
+}

@@ -1,0 +1,252 @@
+//! Reading the log: the entries of several origins as one stream in causal order.
+//!
+//! An entry's timestamp is above those of all entries that its host held when it made it. So the order of timestamps is
+//! causal, and whoever takes such a stream in never has to wait within it.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::entry::{self, Entry};
+use crate::replica::keys;
+use crate::replica::meta::{self, Meta, StoreState};
+use crate::replica::payload::{Carriers, Payload};
+use crate::replica::rows::{self, Rows, Table, Walk};
+use gaggle_base::id::{EntryId, Origin, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// Entries read ahead from one origin's log.
+const READ_AHEAD: usize = 64;
+/// Effects that are scanned for one of a given origin: more than another host makes in one commit.
+const NEIGHBOURS: usize = 2 * limits::COMMIT_WRITES_MAX;
+
+/// Consecutive entries of one origin, as their canonical bytes.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryBatch {
+    /// The origin of the entries.
+    pub origin: Origin,
+    /// The sequence number of the first. The rest follow without a gap.
+    pub from: Seq,
+    /// Their bytes, as in the log.
+    #[serde(with = "gaggle_base::convert::byte_strings")]
+    pub entries: Vec<Vec<u8>>,
+}
+
+impl EntryBatch {
+    /// The sequence number of the last entry, or the one before `from` if the batch is empty.
+    pub fn last(&self) -> Seq {
+        Seq((self.from.0 + self.entries.len() as u64).saturating_sub(1))
+    }
+
+    /// The total size of the entries.
+    pub fn bytes(&self) -> usize {
+        self.entries.iter().map(Vec::len).sum()
+    }
+}
+
+impl std::fmt::Debug for EntryBatch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}#{}..={}", self.origin, self.from.0, self.last().0)
+    }
+}
+
+/// The result of reading the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogRead {
+    /// Entries in causal order: at most the requested bytes, but at least one entry if there is one.
+    pub batches: Vec<EntryBatch>,
+    /// The origins whose log no longer has the requested entries. Only a snapshot helps with those.
+    pub cut: Vec<Origin>,
+    /// The state in the same transaction.
+    pub store_state: StoreState,
+}
+
+/// An entry as the log has it.
+pub(crate) struct LogRecord {
+    pub(crate) id: EntryId,
+    pub(crate) hlc: Hlc,
+    pub(crate) bytes: Vec<u8>,
+}
+
+/// One origin's log from a place on.
+struct OriginReader {
+    origin: Origin,
+    read: Seq,
+    upto: Seq,
+    ready: VecDeque<LogRecord>,
+}
+
+impl OriginReader {
+    fn refill(&mut self, rows: &dyn Rows) {
+        if !self.ready.is_empty() || self.read >= self.upto {
+            return;
+        }
+        let Some(mut seq) = self.read.0.checked_add(1).map(Seq) else { return };
+        let from = keys::log(EntryId { origin: self.origin, seq });
+        rows.ascend(Table::Log, &from, &keys::end(&keys::origin(self.origin)), &mut |key, bytes| {
+            let id = EntryId { origin: self.origin, seq };
+            if seq > self.upto || self.ready.len() >= READ_AHEAD || key != keys::log(id) {
+                return Walk::Stop;
+            }
+            // An entry begins with its name and time. A damaged one ends this reader; the store has noticed it.
+            let Ok(((_, hlc), _)) = postcard::take_from_bytes::<(EntryId, Hlc)>(bytes) else { return Walk::Stop };
+            self.ready.push_back(LogRecord { id, hlc, bytes: bytes.to_vec() });
+            (self.read, seq) = (seq, Seq(seq.0.saturating_add(1)));
+            Walk::On
+        });
+        if self.ready.is_empty() {
+            self.read = self.upto;
+        }
+    }
+}
+
+/// Entries of several origins, in the order of their timestamps.
+pub(crate) struct LogReader<'a> {
+    rows: &'a dyn Rows,
+    origins: Vec<OriginReader>,
+}
+
+impl<'a> LogReader<'a> {
+    /// Reads the entries between two places of each origin.
+    fn new(rows: &'a dyn Rows, places: impl Iterator<Item = (Origin, Seq, Seq)>) -> Self {
+        let reader = |(origin, read, upto)| OriginReader { origin, read, upto, ready: VecDeque::new() };
+        Self { rows, origins: places.map(reader).collect() }
+    }
+
+    /// Reads the entries between two version vectors.
+    pub(crate) fn between(rows: &'a dyn Rows, from: &VersionVector, upto: &VersionVector) -> Self {
+        Self::new(rows, upto.iter().map(|(origin, seq)| (origin, from.get(origin), seq)))
+    }
+}
+
+impl Iterator for LogReader<'_> {
+    type Item = LogRecord;
+
+    fn next(&mut self) -> Option<LogRecord> {
+        self.origins.iter_mut().for_each(|origin| origin.refill(self.rows));
+        self.origins.retain(|origin| !origin.ready.is_empty());
+        let next = self.origins.iter_mut().min_by_key(|reader| (reader.ready[0].hlc, reader.origin));
+        next?.ready.pop_front()
+    }
+}
+
+/// The clock of the last entry that the log has of an origin.
+pub(crate) fn last_hlc(rows: &dyn Rows, origin: Origin) -> Option<Hlc> {
+    let (prefix, mut last) = (keys::origin(origin), None);
+    rows.descend(Table::Log, &prefix, &keys::end(&prefix), &mut |_, bytes| {
+        last = rows::decode_first::<(EntryId, Hlc)>(bytes).map(|(_, hlc)| hlc);
+        Walk::Stop
+    });
+    last
+}
+
+/// An entry and its clock, if the log still has it.
+fn stored(rows: &dyn Rows, id: EntryId) -> Option<(Hlc, Vec<u8>)> {
+    let bytes = rows.get(Table::Log, &keys::log(id))?;
+    let (_, hlc) = rows::decode_first::<(EntryId, Hlc)>(&bytes)?;
+    Some((hlc, bytes))
+}
+
+/// No entry that a cursor lacks has an earlier clock than this, whether readers are shown it yet or not.
+pub(crate) fn first_clock_after<P: Payload>(rows: &dyn Rows, cursor: &VersionVector) -> Hlc {
+    if meta::has_unheld(rows) {
+        return Hlc::ZERO;
+    }
+    let lacks = |(origin, last): (Origin, Seq)| (cursor.get(origin) < last).then(|| (origin, cursor.get(origin)));
+    let clock = |(origin, held): (Origin, Seq)| {
+        let next = EntryId { origin, seq: Seq(held.0.saturating_add(1)) };
+        stored(rows, next).map_or_else(|| clock_of_held::<P>(rows, origin, held), |(clock, _)| clock)
+    };
+    meta::held(rows).iter().filter_map(lacks).map(clock).min().unwrap_or(Hlc(u64::MAX))
+}
+
+/// The same for one origin whose log is truncated, by binary search over its expiring effects: timestamps rise with
+/// sequence numbers. The search may miss an origin with few effects; a result that is too early is correct, but slower.
+fn clock_of_held<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
+    let held_between = |from: u64, to: u64| {
+        let (mut looks, mut found) = (0, None);
+        rows.ascend(
+            P::EXPIRING_TABLE,
+            &keys::timestamp_of(Hlc(from)),
+            &keys::timestamp_of(Hlc(to)),
+            &mut |key, value| {
+                looks += 1;
+                let at = keys::parse_listed(key).map(|(at, _)| at).filter(|at| at.origin == origin);
+                found = at.zip(rows::decode_first::<Carriers>(value)).map(|(at, entries)| (at.hlc, entries.seq));
+                if found.is_some() || looks == NEIGHBOURS { Walk::Stop } else { Walk::On }
+            },
+        );
+        found.filter(|(_, seq)| *seq <= held).map(|(hlc, _)| hlc)
+    };
+    let mut clocks = 0..u64::MAX;
+    while !clocks.is_empty() {
+        let middle = clocks.start + (clocks.end - clocks.start) / 2;
+        match held_between(middle, clocks.end) {
+            Some(held) => clocks.start = held.0.saturating_add(1),
+            None => clocks.end = middle,
+        }
+    }
+    Hlc(clocks.start)
+}
+
+/// The entry of this clock, if the log still has it. Clocks rise within an origin, whose lane they name.
+pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Option<Entry<P>> {
+    let cut = meta::cut(rows);
+    let lane = hlc.0 % u64::from(Origin::LANES);
+    upto.iter().filter(|(origin, _)| u64::from(origin.lane()) == lane).find_map(|(origin, last)| {
+        let seq = first_from(rows, origin, (cut.get(origin), last), hlc);
+        let (found, bytes) = stored(rows, EntryId { origin, seq })?;
+        entry::decode(&bytes).ok().filter(|_| found == hlc)
+    })
+}
+
+/// The first entry after `cut` whose clock is not before this one: by halving, because clocks rise with sequence numbers.
+fn first_from(rows: &dyn Rows, origin: Origin, (cut, last): (Seq, Seq), clock: Hlc) -> Seq {
+    let mut places = cut.0 + 1..last.0 + 1;
+    while !places.is_empty() {
+        let middle = places.start + (places.end - places.start) / 2;
+        match stored(rows, EntryId { origin, seq: Seq(middle) }).is_some_and(|(found, _)| found < clock) {
+            true => places.start = middle + 1,
+            false => places.end = middle,
+        }
+    }
+    Seq(places.start)
+}
+
+/// How much of an origin's log is before a clock, unless that is cut.
+pub(crate) fn held_before(rows: &dyn Rows, origin: Origin, last: Seq, clock: Hlc) -> Option<Seq> {
+    let cut = meta::cut(rows).get(origin);
+    let next = first_from(rows, origin, (cut, last), clock);
+    (cut == Seq::ZERO || next > cut.next()).then(|| Seq(next.0 - 1))
+}
+
+/// Whether the log still has all entries between two version vectors.
+pub fn is_whole(rows: &dyn Rows, from: &VersionVector, upto: &VersionVector) -> bool {
+    let cut = meta::cut(rows);
+    upto.iter().all(|(origin, seq)| from.get(origin) >= seq.min(cut.get(origin)))
+}
+
+/// Reads entries after each of these places, in causal order: at most so many bytes and `BATCH_PARTS_MAX` batches, but at
+/// least one entry.
+pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max: usize) -> LogRead {
+    let store_state = Meta::load(rows).store_state::<P>(rows);
+    let (cut, whole): (Vec<_>, Vec<_>) =
+        after.iter().copied().partition(|(origin, seq)| *seq < store_state.cut.get(*origin));
+    let places = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
+    let mut batches: Vec<EntryBatch> = Vec::new();
+    let mut bytes = 0;
+    for LogRecord { id, bytes: entry, .. } in LogReader::new(rows, places) {
+        if bytes > 0 && bytes + entry.len() > bytes_max {
+            break;
+        }
+        bytes += entry.len();
+        let count = batches.len();
+        match batches.last_mut().filter(|batch| batch.origin == id.origin) {
+            Some(batch) => batch.entries.push(entry),
+            None if count >= limits::BATCH_PARTS_MAX => break,
+            None => batches.push(EntryBatch { origin: id.origin, from: id.seq, entries: vec![entry] }),
+        }
+    }
+    LogRead { batches, cut: cut.into_iter().map(|(origin, _)| origin).collect(), store_state }
+}

@@ -1,0 +1,140 @@
+//! Rows in memory: each table a sorted map.
+
+use std::collections::BTreeMap;
+
+use crate::replica::rows::{KEY_BYTES_MAX, Rows, RowsMut, Table, Walk, key_range};
+
+/// Rows that were changed, the oldest change first; None: taken out.
+pub type Changes = Vec<(Table, Vec<u8>, Option<Vec<u8>>)>;
+
+/// All tables.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Tables {
+    maps: [BTreeMap<Vec<u8>, Vec<u8>>; Table::ALL.len()],
+    /// The total length of all keys and values.
+    bytes: u64,
+}
+
+impl Tables {
+    /// The total length of all keys and values.
+    #[doc(hidden)]
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Does what a transaction did that was undone.
+    pub fn redo(&mut self, changes: Changes) {
+        for (table, key, value) in changes {
+            self.replace(table, &key, value);
+        }
+    }
+
+    /// Writes a row, or removes it, and returns its former value.
+    #[doc(hidden)]
+    pub fn replace(&mut self, table: Table, key: &[u8], value: Option<Vec<u8>>) -> Option<Vec<u8>> {
+        let size = |value: &Vec<u8>| (key.len() + value.len()) as u64;
+        let map = &mut self.maps[table as usize];
+        let new_bytes = value.as_ref().map_or(0, size);
+        let old = match value {
+            Some(value) => map.insert(key.to_vec(), value),
+            None => map.remove(key),
+        };
+        self.bytes = self.bytes + new_bytes - old.as_ref().map_or(0, size);
+        old
+    }
+
+    /// The rows with `from <= key < to`, as [`Rows`] reads them.
+    #[doc(hidden)]
+    pub fn range<'a>(
+        &'a self,
+        table: Table,
+        from: &'a [u8],
+        to: &'a [u8],
+    ) -> impl DoubleEndedIterator<Item = (&'a [u8], &'a [u8])> {
+        let range = key_range(from, to).into_iter();
+        let rows = range.flat_map(move |range| self.maps[table as usize].range::<[u8], _>(range));
+        rows.map(|(key, value)| (key.as_slice(), value.as_slice()))
+    }
+}
+
+impl Rows for Tables {
+    fn count(&self, table: Table) -> u64 {
+        self.maps[table as usize].len() as u64
+    }
+
+    fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
+        self.maps[table as usize].get(key).cloned()
+    }
+
+    fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        let _ = self.range(table, from, to).find(|(key, value)| visit(key, value) == Walk::Stop);
+    }
+
+    fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        let _ = self.range(table, from, to).rev().find(|(key, value)| visit(key, value) == Walk::Stop);
+    }
+}
+
+impl RowsMut for Tables {
+    fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
+        self.replace(table, key, Some(value.to_vec()));
+    }
+
+    fn delete(&mut self, table: Table, key: &[u8]) {
+        self.replace(table, key, None);
+    }
+}
+
+/// A write transaction. Its changes take effect at once, and can be undone at the cost of its own rows.
+#[derive(Debug)]
+pub struct Transaction<'a> {
+    tables: &'a mut Tables,
+    /// What each changed row was before.
+    before: Changes,
+}
+
+impl<'a> Transaction<'a> {
+    /// One that has changed nothing yet.
+    pub fn new(tables: &'a mut Tables) -> Self {
+        Self { tables, before: Changes::new() }
+    }
+
+    /// Takes all back, and returns it.
+    pub fn undo(mut self) -> Changes {
+        for (table, key, value) in self.before.iter_mut().rev() {
+            *value = self.tables.replace(*table, key, value.take());
+        }
+        self.before
+    }
+}
+
+impl Rows for Transaction<'_> {
+    fn count(&self, table: Table) -> u64 {
+        self.tables.count(table)
+    }
+
+    fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
+        self.tables.get(table, key)
+    }
+
+    fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        self.tables.ascend(table, from, to, visit);
+    }
+
+    fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        self.tables.descend(table, from, to, visit);
+    }
+}
+
+impl RowsMut for Transaction<'_> {
+    fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
+        assert!((1..=KEY_BYTES_MAX).contains(&key.len()), "no store on a disk takes a key of {} bytes", key.len());
+        let before = self.tables.replace(table, key, Some(value.to_vec()));
+        self.before.push((table, key.to_vec(), before));
+    }
+
+    fn delete(&mut self, table: Table, key: &[u8]) {
+        let before = self.tables.replace(table, key, None);
+        self.before.push((table, key.to_vec(), before));
+    }
+}

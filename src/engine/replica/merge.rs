@@ -1,0 +1,171 @@
+//! Merging: how an entry changes the rows.
+//!
+//! The state is a function of the *set* of entries. For each request it holds the ids of all entries that carry it, and
+//! the effect of the one with the smallest timestamp. A union and a minimum commute, associate and absorb repeats (P5).
+//! Revisions are a union too, and everything else derives from the effects. Applying an entry and merging a row of a
+//! snapshot are the same function. The property tests are in `service/tests/merge.rs`.
+
+use uuid::Uuid;
+
+use crate::replica::digest::Digested;
+use crate::replica::entry::{self, Entry};
+use crate::replica::payload::{Action, Cause, Effect, KnownRevision, Payload};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::replica::{keys, request_age};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, micros};
+
+/// Applies an entry. This is idempotent, and any order of entries gives the same rows.
+pub(crate) fn apply<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, entry: &Entry<P>) {
+    match entry.payload.action() {
+        Action::Trim(before) => raise_trim::<P>(rows, trim, before),
+        Action::Revise(user, request, change) => {
+            let (carrier, change) = (entry::carrier(entry), change.clone());
+            let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
+            merge::<P>(rows, *trim, user, request, RequestRow::of_revisions(vec![revision]));
+        }
+        Action::Effect => merge(rows, *trim, entry.user, &entry.request, RequestRow::of(entry)),
+    }
+}
+
+/// Merges what another source knows about a request.
+///
+/// If one id was misused for requests of different lifetimes, at two hosts during a partition, the shorter-lived one
+/// is ignored: a trim that removed it could not bring the other back.
+pub(crate) fn merge<P: Payload>(
+    rows: &mut Digested<'_>,
+    trim: Hlc,
+    user: UserId,
+    id: &RequestId,
+    other: RequestRow<P>,
+) {
+    let lifetime = other.lifetime();
+    if other.is_forgettable() && request_age::forgotten(id, trim) {
+        return;
+    }
+    let mut old = RequestRow::<P>::get(rows, user, id);
+    match old.take_if(|row| row.lifetime() != lifetime) {
+        Some(longer) if longer.lifetime() > lifetime => return,
+        Some(shorter) => remove(rows, user, id, &shorter),
+        None => {}
+    }
+    let old = old.map(|row| row.with_payload(rows, user));
+    let new = match old.clone() {
+        Some(old) => old.union(other),
+        None => other,
+    };
+    let new = new.without_gone(trim);
+    if old.as_ref() != Some(&new) {
+        replace(rows, user, id, old.as_ref(), new);
+    }
+}
+
+/// Writes the row of a request in place of the old one, and its effect.
+fn replace<P: Payload>(
+    rows: &mut Digested<'_>,
+    user: UserId,
+    id: &RequestId,
+    old: Option<&RequestRow<P>>,
+    mut new: RequestRow<P>,
+) {
+    if let Some(effect) =
+        old.filter(|old| old.entries.first() != new.entries.first()).and_then(|old| old.first_effect(user))
+    {
+        set_effect::<P>(rows, &effect, None);
+    }
+    if let Some((effect, cause)) = new.first_effect(user).zip(new.cause(id)) {
+        set_effect(rows, &effect, new.effect().as_ref().map(|payload| (&cause, payload)));
+    }
+    if new.revisions.is_empty() {
+        new.payload = None;
+    }
+    P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
+    let (key, value) = (keys::request(user, id), rows::encode(&new));
+    match old {
+        Some(old) if *old == new => {}
+        Some(_) => rows.put(Table::Requests, &key, &value),
+        None => rows.put_new(Table::Requests, &key, &value),
+    }
+}
+
+/// Removes a request and its effect.
+pub(crate) fn remove<P: Payload>(rows: &mut Digested<'_>, user: UserId, id: &RequestId, row: &RequestRow<P>) {
+    if let Some(effect) = row.first_effect(user) {
+        set_effect::<P>(rows, &effect, None);
+    }
+    P::index_request(rows, (user, id), row.known(), Default::default());
+    rows.delete(Table::Requests, &keys::request(user, id));
+}
+
+/// Writes or removes the row of an effect, and updates the indexes.
+fn set_effect<P: Payload>(rows: &mut Digested<'_>, effect: &Effect<'_, P::Kind>, content: Option<(&Cause, &P)>) {
+    let (table, key) = P::locate(effect);
+    let old = rows.get(table, &key);
+    let new = content.map(|(cause, payload)| payload.to_row(cause));
+    if old == new {
+        return;
+    }
+    P::unindex(rows, effect, old.as_ref().and_then(|row| P::from_row(effect.kind, row)).as_ref());
+    match &new {
+        Some(value) if old.is_none() => rows.put_new(table, &key, value),
+        Some(value) => rows.put(table, &key, value),
+        None => rows.delete(table, &key),
+    }
+    P::index(rows, effect, content);
+}
+
+/// Raises the trim, and removes what falls below it (see [`super::trim`]).
+pub(crate) fn raise_trim<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, to: Hlc) {
+    if to <= *trim {
+        return;
+    }
+    let from = std::mem::replace(trim, to);
+    let mut expired = Vec::new();
+    rows.ascend(P::EXPIRING_TABLE, &[], &keys::timestamp_of(to), &mut |key, value| {
+        let cause = rows::decode_first::<Cause>(value);
+        expired.extend(cause.and_then(|cause| Some((keys::parse_listed(key)?.1, cause.request))));
+        Walk::On
+    });
+    for (user, id) in expired {
+        if let Some(row) = RequestRow::<P>::get(rows, user, &id) {
+            replace(rows, user, &id, Some(&row), row.clone().without_gone(to));
+        }
+    }
+    let mut forgotten = Vec::new();
+    for form in RequestId::FORMS {
+        each_forgotten::<P>(rows, form, from..to, &mut |user, id, row, _| {
+            forgotten.push((user, id, row));
+            Walk::On
+        });
+    }
+    for (user, id, row) in forgotten {
+        remove(rows, user, &id, &row);
+    }
+}
+
+/// Visits the requests with ids of this form that a trim to `trims.end` forgets and one to `trims.start` did not, each
+/// with the smallest trim that forgets it. Their ids start with their times, so they are one range.
+pub(crate) fn each_forgotten<P: Payload>(
+    rows: &dyn Rows,
+    form: fn(Uuid) -> RequestId,
+    trims: std::ops::Range<Hlc>,
+    visit: &mut dyn FnMut(UserId, RequestId, RequestRow<P>, Hlc) -> Walk,
+) {
+    let memory = micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN);
+    let millis = |trim: Hlc| trim.wall().0.saturating_sub(memory) / 1_000;
+    // A UUIDv7 starts with its millisecond.
+    let first_of = |millis: u64| form(Uuid::from_u128(u128::from(millis) << 80));
+    let (first, end) = (first_of(millis(trims.start)), first_of(millis(trims.end) + 1));
+    rows.ascend(Table::Requests, first.as_str().as_bytes(), end.as_str().as_bytes(), &mut |key, value| {
+        let row = rows::decode::<RequestRow<P>>(value).filter(RequestRow::is_forgettable);
+        if let Some(((user, id), row)) = keys::parse_request(key).zip(row)
+            && id.as_str().len() == first.as_str().len()
+            && let Some(at) = request_age::forgotten_at(&id).filter(|at| *at > trims.start && *at <= trims.end)
+        {
+            return visit(user, id, row, at);
+        }
+        Walk::On
+    });
+}

@@ -1,0 +1,35 @@
+//! How long ids of requests are remembered.
+
+use uuid::Uuid;
+
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+
+/// Whether an id is older than ids are remembered, with a margin for clocks that differ. Expiring entries with it have no effect.
+pub(crate) fn forgotten(id: &RequestId, trim: Hlc) -> bool {
+    forgotten_at(id).is_some_and(|at| at <= trim)
+}
+
+/// The smallest trim that forgets an id.
+pub(crate) fn forgotten_at(id: &RequestId) -> Option<Hlc> {
+    let micros = made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN));
+    // Later than all clocks: never.
+    (micros <= Hlc(u64::MAX).wall().0).then_some(Hlc::at(Wall(micros)))
+}
+
+/// When an id was made; `None` if a user chose it.
+pub(crate) fn made_at(id: &RequestId) -> Option<Wall> {
+    let (seconds, nanos) = id.uuid()?.get_timestamp()?.to_unix();
+    Some(Wall(seconds.saturating_mul(1_000_000) + u64::from(nanos / 1_000)))
+}
+
+/// The id here of what has this one in another cluster: a UUID in plain hexadecimal, whose time no trim looks at. What is imported is as
+/// new as the import, however old its id is. What is known with its time, because it was made here, keeps it.
+pub(crate) fn imported(id: &RequestId, is_known: impl Fn(&RequestId) -> bool) -> RequestId {
+    let plain = |uuid: &Uuid| uuid.simple().to_string();
+    let of_import = || Uuid::try_parse(id.as_str()).ok().filter(|uuid| plain(uuid) == id.as_str());
+    let Some(uuid) = id.uuid().or_else(of_import) else { return id.clone() };
+    let made_here = RequestId::FORMS.iter().map(|form| form(uuid)).find(is_known);
+    made_here.or_else(|| plain(&uuid).parse().ok()).unwrap_or_else(|| id.clone())
+}

@@ -1,0 +1,179 @@
+//! Snapshots: the merged state as a stream of requests.
+//!
+//! A chunk holds consecutive rows of the table of requests, each with the effect of its first entry. That is the whole
+//! merged state, because every other row is derived from it (see [`super::merge`]). A chunk is merged by the same function
+//! as an entry, so chunks and entries may come in any order, and chunks may be read at different moments.
+//!
+//! A whole snapshot is sure to hold what each of its chunks held: the common part of the vectors at which they were read.
+//! It does not matter who read them. A broken snapshot continues at its [`Cursor`], from any host.
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::digest::Digested;
+use crate::replica::entry::{self, HLC_MAX};
+use crate::replica::meta::{self, Cursor, Meta};
+use crate::replica::payload::{Action, Lifetime, Payload};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::{keys, merge};
+use gaggle_base::convert;
+use gaggle_base::id::{RequestId, Seq, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// A part of a snapshot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Chunk {
+    /// The rows, encoded; at most `SNAPSHOT_BYTES_MAX` and one row.
+    pub bytes: Vec<u8>,
+    /// The number of requests in it.
+    pub rows: u64,
+    /// Where the next chunk begins; none when this was the last.
+    pub next: Option<Vec<u8>>,
+}
+
+/// A chunk with its place in the snapshot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Part {
+    /// Where the chunk begins; empty: at the first key, and an unfinished snapshot is forgotten.
+    pub at: Vec<u8>,
+    /// The rows, as in [`Chunk`].
+    #[serde(with = "serde_bytes")]
+    pub bytes: Vec<u8>,
+    /// Where the next one begins; none: this is the last, and the host now holds what all parts held.
+    pub next: Option<Vec<u8>>,
+    /// What the store held in the transaction that read the chunk.
+    pub vector: VersionVector,
+}
+
+impl Part {
+    /// What all parts up to this one held, if this is a first part or follows the cursor.
+    pub(crate) fn vector_after(&self, cursor: Option<&Cursor>) -> Result<VersionVector, String> {
+        if self.next.as_ref().is_some_and(|next| *next <= self.at || next.len() > limits::SNAPSHOT_KEY_BYTES_MAX) {
+            return Err("a part of a snapshot that leads nowhere".into());
+        }
+        match cursor {
+            _ if self.at.is_empty() => Ok(self.vector.clone()),
+            Some(cursor) if cursor.at == self.at => Ok(cursor.vector.common(&self.vector)),
+            Some(_) | None => Err("a part of a snapshot that does not follow what is here".into()),
+        }
+    }
+}
+
+/// A chunk, decoded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(bound = "")]
+struct ChunkRows<P: Payload> {
+    /// Expiring effects before this timestamp were trimmed. Without this, they would count as missing.
+    trim: Hlc,
+    requests: Vec<KnownRequest<P>>,
+}
+
+/// All that is known about one request of one user.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(bound = "")]
+struct KnownRequest<P: Payload> {
+    user: UserId,
+    request: RequestId,
+    row: RequestRow<P>,
+}
+
+/// Reads the chunk that begins at `at` (empty: the first).
+pub fn read_chunk<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
+    let trim = meta::trim(rows);
+    let held = meta::has_unheld(rows).then(|| meta::held(rows));
+    let mut requests: Vec<KnownRequest<P>> = Vec::new();
+    let (mut bytes, mut looked) = (0, 0);
+    let mut next = None;
+    rows.ascend(Table::Requests, at, &[], &mut |key, value| {
+        // Many rows that are left out may stand together.
+        if (bytes >= bytes_max && !requests.is_empty()) || looked == limits::SWEEP_ROWS_MAX {
+            next = Some(key.to_vec());
+            return Walk::Stop;
+        }
+        looked += 1;
+        if let Some(known) = read_request(rows, held.as_ref(), key, value) {
+            bytes += key.len() + rows::encode(&known.row).len();
+            requests.push(known);
+        }
+        Walk::On
+    });
+    let count = requests.len() as u64;
+    Chunk { bytes: rows::encode(&ChunkRows { trim, requests }), rows: count, next }
+}
+
+/// Reads what is known of a request. `held` is given if there may be rows of entries that are not held: these are left out.
+fn read_request<P: Payload>(
+    rows: &dyn Rows,
+    held: Option<&VersionVector>,
+    key: &[u8],
+    value: &[u8],
+) -> Option<KnownRequest<P>> {
+    let (user, request) = keys::parse_request(key)?;
+    let row = rows::decode::<RequestRow<P>>(value)?.with_payload(rows, user);
+    let row = match held {
+        Some(held) => row.held_in(rows, held).ok()??,
+        None => row,
+    };
+    Some(KnownRequest { user, request, row })
+}
+
+/// Merges a chunk. Rejects bytes that are not one, and then changes nothing.
+pub(crate) fn merge_chunk<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta, bytes: &[u8]) -> Result<(), String> {
+    let chunk = decode_chunk::<P>(bytes)?;
+    merge::raise_trim::<P>(rows, &mut meta.trim, chunk.trim);
+    meta.hlc = meta.hlc.max(chunk.trim);
+    for KnownRequest { user, request, row } in chunk.requests {
+        let revisions = row.revisions.iter().map(|revision| &revision.entry);
+        for entry in row.entries.iter().chain(revisions) {
+            meta.hlc = meta.hlc.max(entry.hlc);
+            meta.version = meta.version.max(if entry.is_backdated { limits::VERSION_9 } else { 0 });
+        }
+        meta.version = meta.version.max(row.payload.as_ref().map_or(0, P::since));
+        merge::merge(rows, meta.trim, user, &request, row);
+    }
+    Ok(())
+}
+
+/// Reads a chunk and checks all of it.
+fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, String> {
+    if bytes.len() > limits::FRAME_BYTES_MAX {
+        return Err(format!("a chunk of {} bytes is longer than a frame", bytes.len()));
+    }
+    let chunk: ChunkRows<P> = convert::decode(bytes).map_err(|error| format!("not a chunk: {error}"))?;
+    if rows::encode(&chunk) != bytes {
+        return Err("not a chunk: not in canonical form".into());
+    }
+    if chunk.trim > HLC_MAX {
+        return Err("not a chunk: a trim of what is to come".into());
+    }
+    chunk.requests.iter().try_for_each(|known| {
+        check(known).map_err(|reason| format!("request {} of {}: {reason}", known.request, known.user))
+    })?;
+    Ok(chunk)
+}
+
+fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static str> {
+    let KnownRequest { user, row, .. } = known;
+    if !row.entries.is_sorted_by(|one, next| one < next) || !row.revisions.is_sorted_by(|one, next| one < next) {
+        return Err("entries out of order");
+    }
+    let revisions = row.revisions.iter().map(|revision| &revision.entry);
+    if row.entries.iter().chain(revisions).any(|entry| entry.seq == Seq::ZERO || entry.hlc > HLC_MAX) {
+        return Err("a sequence number or clock that no entry has");
+    }
+    let (first, payload) = match (row.entries.first(), &row.payload) {
+        (Some(first), Some(payload)) => (first, payload),
+        (None, None) if !row.revisions.is_empty() => return Ok(()),
+        (Some(_), None) if row.lifetime() == Lifetime::Expiring => return Ok(()),
+        (_, None) => return Err("no entry, or nothing that it does"),
+        (None, Some(_)) => return Err("what no entry does"),
+    };
+    if first.content != entry::content(payload) || row.kind != payload.kind() || row.subject != payload.subject() {
+        return Err("not what its first entry does");
+    }
+    if !matches!(payload.action(), Action::Effect) {
+        return Err("an entry that has no request of its own");
+    }
+    payload.check(*user, first.hlc)
+}

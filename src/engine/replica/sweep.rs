@@ -1,0 +1,66 @@
+//! Orphans: rows of entries that no host holds any more.
+//!
+//! A part of a snapshot brings rows of everything that its sender held. The receiver gets the newest of those entries
+//! later, from the sender's log, and hides their rows until then. If the sender loses its disk first, with the only
+//! replica, the rows are orphans, and this host would differ from all others for ever (P5). So when no host holds such
+//! entries, the receiver walks its requests, a few at a time, and removes what it does not hold.
+//!
+//! A sweep at the wrong time costs work but no data: the entries arrive again from whoever holds them.
+
+use crate::replica::digest::Digested;
+use crate::replica::meta::{Meta, Unheld};
+use crate::replica::payload::Payload;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::{keys, merge};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// A delete that only an orphan carried: its user, its request id and its payload.
+type LostDelete<P> = (UserId, RequestId, P);
+
+/// Removes orphans from the next `SWEEP_ROWS_MAX` requests, so that one step takes a few milliseconds.
+pub(crate) fn step<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta) -> Vec<LostDelete<P>> {
+    let held = &meta.vector;
+    let mut found = Vec::new();
+    let (mut scanned, mut next) = (0, None);
+    rows.ascend(Table::Requests, &meta.unheld.swept, &[], &mut |key, value| {
+        if scanned == limits::SWEEP_ROWS_MAX {
+            next = Some(key.to_vec());
+            return Walk::Stop;
+        }
+        scanned += 1;
+        let is_held = |row: &RequestRow<P>| {
+            let revisions = row.revisions.iter().map(|revision| &revision.entry);
+            row.entries.iter().chain(revisions).all(|entry| held.holds(entry.id()))
+        };
+        let row = rows::decode::<RequestRow<P>>(value).filter(|row| !is_held(row));
+        found.extend(row.and_then(|row| keys::parse_request(key).map(|(user, id)| (user, id, row))));
+        Walk::On
+    });
+    match next {
+        Some(key) => meta.unheld.swept = key,
+        None => meta.unheld = Unheld::default(),
+    }
+    found.into_iter().filter_map(|(user, id, row)| keep_held(rows, meta.trim, held, (user, id), row)).collect()
+}
+
+/// Reduces a request to its held entries.
+fn keep_held<P: Payload>(
+    rows: &mut Digested<'_>,
+    trim: Hlc,
+    held: &VersionVector,
+    (user, id): (UserId, RequestId),
+    row: RequestRow<P>,
+) -> Option<LostDelete<P>> {
+    let row = row.with_payload(rows, user);
+    // If the payload of the held entries is unknown, the row stays as it is.
+    let left = row.clone().held_in(rows, held).ok()?;
+    merge::remove(rows, user, &id, &row);
+    let left = left?;
+    let is_deleted = left.is_deleted();
+    merge::merge(rows, trim, user, &id, left);
+    let delete = row.revisions.into_iter().find(|revision| P::is_delete(&revision.change) && !is_deleted)?;
+    Some((user, delete.request, P::revision(user, id, delete.change)))
+}

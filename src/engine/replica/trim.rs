@@ -1,0 +1,83 @@
+//! Retention: which expiring effects are removed, identically at every host.
+//!
+//! A [`Trim`] names a timestamp, and the largest one counts. The state stays a function of the set of entries, because
+//! a row and the trim alone decide whether the row is kept:
+//! - An **expiring effect** is removed if the smallest timestamp of its request is below the trim. The row of the
+//!   request stays, so a retry gets its response and a late entry with the same id restores nothing.
+//! - The **row of a request** is removed once its id is [forgotten](super::request_age::forgotten): it is a UUIDv7, and
+//!   the time *in the id* is so far below the trim that no host accepts it. Entry timestamps could not decide this,
+//!   because two entries with one id may lie on both sides of a cutoff. Dependent effects go at the same time.
+//!
+//! Ids that users chose hold no time, so they are kept for ever, as are the ids of permanent effects.
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::payload::Payload;
+use crate::replica::rows::{Rows, Walk};
+use crate::replica::{keys, merge};
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+
+/// An entry that removes old content, whenever it arrives. A host creates it in nobody's name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trim {
+    /// The first timestamp that is kept.
+    pub before: Hlc,
+}
+
+/// What a trim must keep.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RetentionLimits {
+    /// Keep what has this timestamp or a later one; zero keeps any age.
+    pub since: Hlc,
+    /// Keep the newest so many expiring effects; `None` keeps any number.
+    pub posts: Option<u64>,
+    /// Do nothing if fewer rows than this would be removed.
+    pub rows_min: usize,
+}
+
+/// The trim that is due now, if there are enough rows for it. One trim removes about `TRIM_ROWS_MAX` rows.
+///
+/// A wrong clock may have dated effects in the future. They stay: a trim that removed them would forget today's ids.
+pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits, wall: Wall) -> Option<Hlc> {
+    let end = Hlc::at(Wall(wall.0.saturating_add(micros(limits::REQUEST_MEMORY_MARGIN))));
+    let excess = to_usize(keep.posts.map_or(0, |max| rows.count(P::EXPIRING_TABLE).saturating_sub(max)));
+    if keep.since <= trim && excess < keep.rows_min.max(1) {
+        return None;
+    }
+    // The timestamp of each row to remove. Every trim above it removes the row.
+    let mut times = Vec::new();
+    rows.ascend(P::EXPIRING_TABLE, &[], &[], &mut |key, _| {
+        let Some((at, _)) = keys::parse_listed(key) else { return Walk::On };
+        let expires = at.hlc < end && (at.hlc < keep.since || times.len() < excess);
+        if !expires || times.len() == limits::TRIM_ROWS_MAX {
+            return Walk::Stop;
+        }
+        times.push(at.hlc);
+        Walk::On
+    });
+    let cutoff = keep.since.max(times.last().copied().map_or(Hlc::ZERO, after));
+    if cutoff <= trim {
+        return None;
+    }
+    for form in RequestId::FORMS {
+        // They come in the order of their times, so no later one can belong to this trim.
+        let most = times.len() + limits::TRIM_ROWS_MAX;
+        merge::each_forgotten::<P>(rows, form, trim..cutoff, &mut |_, _, _, at| {
+            times.push(Hlc(at.0.saturating_sub(1)));
+            if times.len() < most { Walk::On } else { Walk::Stop }
+        });
+    }
+    times.sort_unstable();
+    if times.len() < keep.rows_min.max(1) {
+        return None;
+    }
+    Some(times.get(limits::TRIM_ROWS_MAX - 1).copied().map_or(cutoff, after).min(cutoff))
+}
+
+/// The smallest trim above a timestamp.
+fn after(hlc: Hlc) -> Hlc {
+    Hlc(hlc.0.saturating_add(1))
+}

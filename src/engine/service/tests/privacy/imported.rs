@@ -1,0 +1,132 @@
+//! Posts and other writes that keep their original time.
+
+use super::*;
+use crate::service::admission::AdmissionRules;
+use crate::service::snapshot;
+use crate::social::model::dated::{Dated, DatedWrite};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+
+/// Times in 2020 and 2026.
+const THEN: u64 = 1_600_000_000_000_000;
+const NOW: u64 = 1_780_000_000_000_000;
+
+fn upgraded_club() -> Host {
+    let mut host = club();
+    host.wall = Wall(NOW);
+    host.write(Write::RaiseVersion(limits::VERSION_7));
+    host
+}
+
+fn dated(micros: u64, post: NewPost) -> NewPost {
+    NewPost { created: Some(Hlc::at(Wall(micros))), ..post }
+}
+
+fn public(micros: u64, words: &str) -> NewPost {
+    dated(micros, new_post(Visibility::Public, words))
+}
+
+#[test]
+fn imported_posts_are_listed_at_their_time_and_never_streamed() {
+    let mut host = upgraded_club();
+    let start = host.store_state().vector;
+    host.publish(ANN, new_post(Visibility::Public, "today"));
+    host.publish(ANN, public(THEN + 1, "second"));
+    host.publish(ANN, public(THEN, "first"));
+    for timeline in [Timeline::Public, Timeline::Home, Timeline::HomeWithHistory, Timeline::By("ann".into())] {
+        assert_eq!(host.sees(BOB, timeline), ["first", "second", "today"]);
+    }
+    let streamed = |host: &Host| -> Vec<String> {
+        let events = host.events(BOB, Scope::All, StreamKind::Home, &start);
+        events.into_iter().filter_map(StreamEvent::into_post).map(|post| post.text).collect()
+    };
+    assert_eq!(streamed(&host), ["today"]);
+    host.write(Write::Truncate(host.store_state().vector));
+    assert_eq!(streamed(&host), ["today"], "from the tables");
+    let query = PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(Timeline::Public, 1) };
+    let QueryResponse::Posts { posts, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
+    assert_eq!(posts[0].text, "today", "a cursor after an imported post would have skipped it");
+}
+
+#[test]
+fn posts_of_one_time_get_different_ids_and_a_partition_doubles_none() {
+    let mut one = upgraded_club();
+    let mut other = replica_of(&one);
+    other.write(Write::RaiseVersion(limits::VERSION_7));
+    for host in [&mut one, &mut other] {
+        for (who, words) in [(ANN, "ann's"), (BOB, "bob's"), (ANN, "ann's")] {
+            host.request(who, "same", Operation::Post(public(THEN, words))).unwrap();
+        }
+    }
+    merge(&mut one, &mut other);
+    let posts = one.views(CAT, Timeline::Public);
+    let [first, second] = [0, 1].map(|at| posts[at].details.created);
+    assert!(posts.len() == 2 && first < second, "{posts:?}");
+    assert_eq!([first.wall(), second.wall()], [Wall(THEN); 2]);
+}
+
+#[test]
+fn a_mention_in_an_imported_post_adds_no_reader() {
+    let mut host = upgraded_club();
+    let private = host.publish(ANN, dated(THEN, new_post(Visibility::Private, "@cat hello")));
+    let direct = host.publish(ANN, dated(THEN, new_post(Visibility::Direct, "@cat hello")));
+    assert_eq!((host.readers(&private), host.readers(&direct)), (vec![ANN, BOB], vec![ANN]));
+    assert_eq!(host.notifiers(CAT), []);
+}
+
+#[test]
+fn an_impossible_time_or_a_reply_to_another_account_is_rejected() {
+    let mut host = upgraded_club();
+    let bobs = host.publish(BOB, new_post(Visibility::Public, "bob's"));
+    let reply = dated(THEN, reply(&bobs, Visibility::Public, "I said it first"));
+    for post in [public(NOW * 2, "future"), public(5, "1970"), reply] {
+        assert_eq!(refused(host.try_run(ANN, Operation::Post(post))), ErrorCode::BadRequest);
+    }
+    let mut old = club();
+    old.wall = Wall(NOW);
+    assert_eq!(refused(old.try_run(ANN, Operation::Post(public(THEN, "early")))), ErrorCode::NeedsUpgrade);
+}
+
+fn dated_record(op: Operation) -> Operation {
+    let Operation::Record(record) = op else { panic!("not a record") };
+    Operation::Dated(Dated { at: Hlc::at(Wall(THEN + 1)), write: DatedWrite::Record(record) }.into())
+}
+
+#[test]
+fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
+    let mut host = upgraded_club();
+    let post = host.publish(CAT, public(THEN, "boosted"));
+    let boost = |value| dated_record(Operation::set_post(Collection::Boost, post.clone(), value));
+    assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NeedsUpgrade);
+    host.write(Write::RaiseVersion(limits::VERSION_9));
+    assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NotOperator);
+    let start = host.store_state().vector;
+    host.publish(ANN, new_post(Visibility::Public, "today"));
+    host.rules = AdmissionRules::of_import();
+    for value in [Value::On, Value::Off].into_iter().cycle().take(21) {
+        host.run(ANN, boost(value));
+    }
+    let (by_log, mut by_snapshot) = (replica_of(&host), Host::new("c", NOW));
+    let (chunk, vector) = (snapshot::read_chunk(&host.rows, &[], usize::MAX), host.store_state().vector);
+    by_snapshot.write(Write::Snapshot(snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector }));
+    for other in [by_log, by_snapshot] {
+        assert_eq!(other.rows.table(Table::Topics), host.rows.table(Table::Topics));
+        assert_eq!(other.store_state().digest, host.store_state().digest);
+        assert_eq!(other.sees(BOB, Timeline::Home), ["boosted", "today"]);
+        let events = other.events(BOB, Scope::All, StreamKind::Home, &start).into_iter();
+        assert_eq!(events.filter_map(StreamEvent::into_post).map(|post| post.text).collect::<Vec<_>>(), ["today"]);
+    }
+}
+
+#[test]
+fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
+    let mut host = upgraded_club();
+    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.run(DAN, Operation::follow("ann"));
+    host.run(ANN, lock(Value::On));
+    let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
+    host.rules = AdmissionRules::of_import();
+    host.run(CAT, dated_record(Operation::follow("ann")));
+    host.run(DAN, dated_record(Operation::unfollow("ann")));
+    assert_eq!(host.readers(&private), [ANN, BOB]);
+}

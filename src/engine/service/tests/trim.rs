@@ -1,0 +1,333 @@
+//! Retention: what a trim takes, what it leaves, and when one is worth it.
+
+use super::*;
+use crate::replica::{keys, request_age};
+use crate::service::post::PostId;
+use crate::service::register::Source;
+use crate::service::trim::RetentionLimits;
+use crate::service::{digest_of, feed, snapshot};
+use gaggle_base::limits;
+use gaggle_base::time;
+
+/// Long after 1970, in microseconds.
+const START: u64 = 1 << 50;
+const DAY: u64 = time::DAY.as_secs() * 1_000_000;
+
+fn keep(since: u64, posts: Option<u64>) -> Write {
+    Write::Trim(RetentionLimits { since: Hlc::at(Wall(since)), posts, rows_min: 1 })
+}
+
+fn newest(posts: u64) -> Write {
+    keep(0, Some(posts))
+}
+
+/// The id that a client makes at this time.
+fn made_at(wall: u64) -> String {
+    let millis = wall / 1_000;
+    RequestId::from(uuid::Builder::from_unix_timestamp_millis(millis, &[0; 10]).into_uuid()).to_string()
+}
+
+fn check_digest(host: &Host) {
+    assert_eq!(host.store_state().digest, digest_of(&host.rows));
+}
+
+#[test]
+fn a_count_keeps_the_newest_posts_of_everybody() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    host.register(2, "bob");
+    host.join(1, "bob");
+    (1..=3).for_each(|number| {
+        host.post(1, &format!("ann {number}"));
+        host.post(2, &format!("bob {number}"));
+    });
+    host.write(newest(6));
+    assert_eq!(host.store_state().trim, Hlc::ZERO, "nothing is over the count");
+    host.write(newest(3));
+    assert_eq!(host.texts(1, PostList::Home), ["bob 2", "ann 3", "bob 3"]);
+    let store_state = host.store_state();
+    host.write(newest(3));
+    assert_eq!(host.store_state(), store_state, "nothing to do makes no entry");
+    assert_eq!(host.rows.table(Table::Settings).len(), 1, "who follows whom stays");
+    check_digest(&host);
+}
+
+#[test]
+fn an_age_keeps_what_is_younger() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    host.post(1, "old");
+    host.wall.0 += DAY;
+    host.post(1, "new");
+    host.write(keep(START, None));
+    assert_eq!(host.texts(1, PostList::Home), ["old", "new"]);
+    host.write(keep(START + DAY, None));
+    assert_eq!(host.texts(1, PostList::Home), ["new"]);
+    assert_eq!(host.store_state().trim, Hlc::at(Wall(START + DAY)));
+    check_digest(&host);
+}
+
+#[test]
+fn one_trim_removes_a_bounded_number_of_rows() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    let count = limits::TRIM_ROWS_MAX as u64 + 10;
+    let posts = (0..count).map(|number| {
+        let id = made_at(START + number * 1_000).parse().unwrap();
+        Write::Request(WriteRequest { key: key(1), id, op: say("hello"), rules: Default::default() })
+    });
+    host.commit(posts.collect());
+    // The request rows of what was trimmed before count as well.
+    host.write(newest(count - 8));
+    assert_eq!(host.rows.count(Table::Posts), count - 8);
+    host.wall.0 += 20 * DAY;
+    host.write(keep(host.wall.0 - DAY, None));
+    assert_eq!(host.rows.count(Table::Posts), 2 + 8 - 8);
+    assert_eq!(host.rows.count(Table::Requests), count + 1, "their ids are remembered");
+    host.write(keep(host.wall.0 - DAY, None));
+    let left = host.rows.count(Table::Posts) + host.rows.count(Table::Requests);
+    assert!((2..=13).contains(&left), "{left} rows are left");
+    host.write(keep(host.wall.0 - DAY, None));
+    assert_eq!((host.rows.count(Table::Posts), host.rows.count(Table::Requests)), (0, 1));
+    check_digest(&host);
+}
+
+/// Rows are stepped over or leapt over, by how many there are of each person.
+#[test]
+fn a_trim_removes_the_old_rows_of_everybody() {
+    const HOUR: u64 = DAY / 24;
+    let mut host = Host::new("a", START);
+    let many = [0, 1, 7, 8, 9, 10, 40, 0, 40, 3];
+    (0..).zip(many).for_each(|(who, _)| drop(host.register(who, &format!("p{who}"))));
+    for round in 0..40 {
+        host.wall.0 = START + round * HOUR;
+        for (who, _) in (0..).zip(many).filter(|(_, posts)| round < *posts) {
+            let id = match round % 3 {
+                0 => format!("{}-{who}-{round}", if round % 2 == 0 { "0" } else { "z" }),
+                1 => made_at(host.wall.0),
+                _ => made_at(host.wall.0).parse::<RequestId>().unwrap().uuid().unwrap().to_string(),
+            };
+            host.try_ask(who, &id, say("hello")).unwrap();
+        }
+    }
+    let table = |host: &Host, table| host.rows.table(table).into_iter().map(|(key, _)| key).collect::<Vec<_>>();
+    // What is above the trim stays: of the posts by their timestamps, of the requests by their ids.
+    let hours = [1, 8, 20, 39];
+    for trim in hours.into_iter().chain(hours.map(|hours| 8 * 24 + hours)).map(|hours| START + hours * HOUR) {
+        let before = Hlc::at(Wall(trim));
+        let (mut posts, mut requests) = (table(&host, Table::Posts), table(&host, Table::Requests));
+        posts.retain(|key| keys::parse_listed(key).unwrap().0.hlc >= before);
+        requests.retain(|key| !request_age::forgotten(&keys::parse_request(key).unwrap().1, before));
+        host.wall.0 = host.wall.0.max(trim);
+        host.write(keep(trim, None));
+        assert_eq!(host.store_state().trim, before);
+        assert_eq!((table(&host, Table::Posts), table(&host, Table::Requests)), (posts, requests), "{trim}");
+        check_digest(&host);
+    }
+    let chosen: u64 = many.iter().map(|posts| posts.div_ceil(3)).sum();
+    assert_eq!(host.rows.count(Table::Requests), 10 + chosen, "only chosen ids are remembered");
+}
+
+/// A clock that was wrong has put the posts into the future.
+#[test]
+fn a_trim_takes_no_id_that_is_still_accepted() {
+    let mut host = Host::new("a", START + 30 * DAY);
+    host.register(1, "ann");
+    host.wall.0 = START;
+    for number in 1..=10 {
+        host.try_ask(1, &made_at(START + number * 1_000), say("hello")).unwrap();
+    }
+    host.write(newest(5));
+    assert_eq!((host.rows.count(Table::Posts), host.store_state().trim), (10, Hlc::ZERO));
+    assert!(host.try_ask(1, &made_at(START + 11_000), say("again")).is_ok());
+}
+
+#[test]
+fn imported_posts_are_as_old_as_their_import() {
+    let mut host = Host::new("a", START + 200 * DAY);
+    host.register(1, "ann");
+    host.rules.source = Source::Import;
+    let ids: Vec<String> = (0..10).map(|tens| made_at(START + tens * 10 * DAY)).collect();
+    let like = |id: &str| {
+        let post = PostId { author: user(1), request: id.parse().unwrap() };
+        WriteOp::set_post(Setting::Like, post, Value::On)
+    };
+    for _ in 0..2 {
+        ids.iter().for_each(|id| drop(host.try_ask(1, id, say(id)).unwrap()));
+        host.try_ask(1, &made_at(START + 100 * DAY), like(&ids[9])).unwrap();
+    }
+    host.rules.source = Source::Person;
+    host.post(1, "new");
+    host.write(newest(10));
+    assert_eq!(host.texts(1, PostList::Home), [&ids[1..], &["new".to_owned()]].concat());
+    assert_eq!(host.rows.count(Table::SettingsBySubject), 1, "the like");
+    check_digest(&host);
+}
+
+#[test]
+fn a_trim_waits_for_enough_rows() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    (1..=9).for_each(|_| drop(host.post(1, "hello")));
+    let trim = |rows_min| Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(4), rows_min });
+    host.write(trim(6));
+    assert_eq!(host.rows.count(Table::Posts), 9);
+    host.write(trim(5));
+    assert_eq!(host.rows.count(Table::Posts), 4);
+}
+
+#[test]
+fn a_retry_of_a_trimmed_post_succeeds_and_restores_nothing() {
+    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START + 500));
+    here.register(1, "ann");
+    there.pull(&here);
+    let id = made_at(START);
+    let first = here.try_ask(1, &id, say("once")).unwrap();
+    // The retry is taken elsewhere, where the first attempt is not known.
+    there.try_ask(1, &id, say("once")).unwrap();
+    here.write(newest(0));
+    assert_eq!(here.try_ask(1, &id, say("once")).unwrap().entry, first.entry);
+    here.pull(&there);
+    there.pull(&here);
+    for host in [&here, &there] {
+        assert!(host.texts(1, PostList::Home).is_empty());
+        check_digest(host);
+    }
+    assert_eq!(here.store_state().digest, there.store_state().digest);
+}
+
+#[test]
+fn an_entry_with_a_forgotten_id_has_no_effect_anywhere() {
+    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START));
+    here.register(1, "ann");
+    there.pull(&here);
+    let id = made_at(START);
+    here.try_ask(1, &id, say("here")).unwrap();
+    // Cut off for a month; nobody has seen it yet.
+    there.try_ask(1, &id, say("there")).unwrap();
+    here.wall.0 += 30 * DAY;
+    let now = here.wall.0;
+    here.write(keep(now - 10 * DAY, None));
+    assert_eq!(here.rows.table(Table::Requests).len(), 1, "only the registration");
+    here.pull(&there);
+    there.pull(&here);
+    for host in [&mut here, &mut there] {
+        assert!(host.texts(1, PostList::Home).is_empty());
+        assert_eq!(host.rows.table(Table::Requests).len(), 1);
+        check_digest(host);
+        host.wall.0 = START;
+        let refused = host.try_ask(1, &id, say("here")).unwrap_err();
+        assert_eq!(refused.code, ErrorCode::TooOld, "even by a clock that runs behind");
+    }
+}
+
+/// No id that is forgotten can belong to a like of a post that is still there: the post is older.
+#[test]
+fn likes_boosts_and_bookmarks_go_after_their_post() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    let post = PostId { author: user(1), request: made_at(START).parse().unwrap() };
+    host.try_ask(1, post.request.as_str(), say("hello")).unwrap();
+    for (hours, setting) in (1..).zip([Setting::Like, Setting::Boost, Setting::Bookmark, Setting::Pin]) {
+        host.wall.0 = START + hours * DAY / 24;
+        host.try_ask(1, &made_at(host.wall.0), WriteOp::set_post(setting, post.clone(), Value::On)).unwrap();
+    }
+    let tables = [Table::Settings, Table::SettingsBySubject, Table::Topics];
+    let counts = |host: &Host| tables.map(|table| host.rows.count(table));
+    assert_eq!(counts(&host), [4, 4, 6]);
+    host.wall.0 += 30 * DAY;
+    let now = host.wall.0;
+    host.write(keep(now - 10 * DAY, None));
+    assert_eq!((counts(&host), host.rows.count(Table::Requests)), ([0, 0, 0], 1));
+    check_digest(&host);
+}
+
+#[test]
+fn a_late_post_below_the_trim_is_not_kept() {
+    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START));
+    here.register(1, "ann");
+    there.pull(&here);
+    there.post(1, "late");
+    here.wall.0 += 2 * DAY;
+    here.post(1, "new");
+    here.write(keep(START + DAY, None));
+    here.write(newest(0));
+    here.pull(&there);
+    there.pull(&here);
+    assert!(here.texts(1, PostList::Home).is_empty());
+    assert!(there.texts(1, PostList::Home).is_empty());
+    // Its clock is two days behind, and its next post comes after the trim all the same.
+    there.post(1, "next");
+    assert_eq!(there.texts(1, PostList::Home), ["next"]);
+}
+
+#[test]
+fn a_snapshot_tells_of_the_trim_and_of_ids_without_posts() {
+    let (mut source, mut target) = (Host::new("a", START), Host::new("b", START));
+    source.register(1, "ann");
+    let id = made_at(START);
+    source.try_ask(1, &id, say("gone")).unwrap();
+    target.pull(&source);
+    assert_eq!(target.texts(1, PostList::Home), ["gone"]);
+    source.write(newest(0));
+    let mut empty = Host::new("c", START);
+    for host in [&mut target, &mut empty] {
+        let chunk = snapshot::read_chunk(&source.rows, &[], usize::MAX);
+        let vector = source.store_state().vector;
+        let part = snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector };
+        assert_eq!(host.write(Write::Snapshot(part)), WriteOutcome::Done);
+        assert_eq!(host.rows.merged(), source.rows.merged());
+        assert_eq!(host.store_state().trim, source.store_state().trim);
+        check_digest(host);
+        assert!(host.try_ask(1, &id, say("gone")).is_ok(), "a retry");
+        assert!(host.texts(1, PostList::Home).is_empty());
+        host.post(1, "new");
+        assert_eq!(host.texts(1, PostList::Home), ["new"], "its clock went on from the trim");
+    }
+}
+
+#[test]
+fn a_feed_skips_trimmed_posts() {
+    let mut host = Host::new("a", START);
+    host.register(1, "ann");
+    let from = host.store_state().vector;
+    host.post(1, "old");
+    host.post(1, "new");
+    host.write(newest(1));
+    let shown = host.store_state().vector;
+    let feeds = [home(1, 1)];
+    let told = |rows: &Tables| {
+        let (steps, reached) = feed::advance(rows, &from, &shown, &feeds);
+        assert_eq!(reached, shown);
+        steps.into_iter().flat_map(|step| new_posts(step.items.unwrap())).map(|post| post.text).collect::<Vec<_>>()
+    };
+    assert_eq!(told(&host.rows), ["new"], "by the log");
+    host.write(Write::Truncate(shown.clone()));
+    assert_eq!(told(&host.rows), ["new"], "by the tables");
+}
+
+#[test]
+fn a_setting_wins_over_a_post_with_the_same_id() {
+    let join = entry("b", 1, 20 << 12, 1, "id", joining(user(2), Value::On));
+    let post = entry("a", 1, 10 << 12, 1, "id", Payload::Post(Post::new("hi".parse().unwrap())));
+    let mut rows = Tables::default();
+    rows.apply(&join);
+    let alone = rows.merged();
+    rows.apply(&post);
+    assert_eq!(rows.merged(), alone);
+    let mut rows = Tables::default();
+    rows.apply(&post);
+    rows.apply(&join);
+    assert_eq!(rows.merged(), alone);
+}
+
+#[test]
+fn trims_of_the_future_or_in_a_persons_name_are_refused() {
+    let good = own_entry("a", 1, 50, Payload::Trim(Trim { before: Hlc(50) }));
+    assert_eq!(Entry::decode(&good.encode()), Ok(good.clone()));
+    let future = Entry { hlc: Hlc(49), ..good.clone() };
+    let named = Entry { user: user(1), ..good };
+    for bad in [future, named] {
+        assert!(Entry::decode(&bad.encode()).is_err(), "{bad:?}");
+    }
+}

@@ -1,0 +1,276 @@
+//! Writes: what a store commits. A store opens the transaction, calls [`commit`], and decides nothing.
+
+mod command;
+
+use std::collections::BTreeMap;
+
+use crate::replica::commit::{Commit, Fenced, Finished};
+use crate::replica::log::EntryBatch;
+use crate::replica::meta::{self, StoreState, WriterMark};
+use crate::replica::rows::{Limited, Rows, RowsMut};
+use crate::replica::snapshot::Part;
+use crate::replica::trim::RetentionLimits;
+use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
+use crate::social::auth::devices;
+use crate::social::commands::stored::{CommandRequest, Performed};
+use crate::social::context::{AdmissionRules, Source, bad_request};
+use crate::social::implied::Implied;
+use crate::social::model::payload::Payload;
+use crate::social::model::query::Scope;
+use crate::social::tables::search_state::SearchState;
+use crate::wire::v1::write::{Entry, WriteOp};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
+/// A write on its way to the store, numbered by the process that made it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct WriteId(pub u64);
+
+/// One thing to commit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Write {
+    /// A version 1 request of a client.
+    Request(WriteRequest),
+    /// Entries of another host. Held ones are skipped. After a gap or a missing dependency, the rest wait.
+    Batch(EntryBatch),
+    /// A part of another host's snapshot. After the last part, the log continues after what all parts held.
+    Snapshot(Part),
+    /// Gives this host's further entries a new origin.
+    SetOrigin(Origin),
+    /// Removes the entries up to this vector from the log.
+    Truncate(VersionVector),
+    /// Removes posts that need not be kept, at every host. It becomes an entry if there are enough of them.
+    Trim(RetentionLimits),
+    /// Records that every process of the cluster understands this version. Its entries may be created from now on, and
+    /// no older process can open this store. The version never falls.
+    RaiseVersion(u16),
+    /// Removes some of the rows whose entries no host holds any more.
+    Sweep,
+    /// Indexes some posts for search.
+    Index,
+    /// A request of a client.
+    Operation(OperationRequest),
+    /// A compound request of a client.
+    Command(CommandRequest),
+}
+
+impl Write {
+    /// Whether it comes again if it is not done: what other hosts send, and maintenance. A store that meets a damaged row
+    /// commits the other writes without these, which would otherwise make every commit fail.
+    pub fn is_retried(&self) -> bool {
+        match self {
+            Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index => true,
+            Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
+            Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
+        }
+    }
+}
+
+/// The result of a client's request.
+pub type AdmissionResult = Result<Accepted, Refusal>;
+
+/// The outcome of one [`Write`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum WriteOutcome {
+    /// The result of a request.
+    Request(AdmissionResult),
+    /// It is done, now or before.
+    Done,
+    /// An entry of the batch depends on one that is not held. The entries before it were applied.
+    Waits {
+        /// The missing entry.
+        on: EntryId,
+    },
+    /// Nothing was applied: the bytes are invalid, or a row that they need is damaged.
+    Refused(String),
+    /// The result of a compound request.
+    Command(Result<Performed, Refusal>),
+}
+
+/// The result of a commit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Committed {
+    /// The outcome of each write, in order.
+    pub outcomes: Vec<(WriteId, WriteOutcome)>,
+    /// The state after them.
+    pub store_state: StoreState,
+    /// What the hosts of these origins hold, as their entries prove: nothing leaves a host before it is durable there.
+    pub proved: BTreeMap<Origin, VersionVector>,
+    /// This host's new entries.
+    pub made: Option<EntryBatch>,
+}
+
+/// Takes the next epoch, which fences every earlier writer, and records the writer.
+pub fn take_epoch(rows: &mut dyn RowsMut, writer: &WriterMark) -> StoreState {
+    meta::take_epoch::<Payload>(rows, writer)
+}
+
+/// Prepares a store that was restored from a backup: it must begin a new origin, and has no search index.
+pub fn forget_origin(rows: &mut dyn RowsMut) {
+    meta::forget_origin(rows);
+    SearchState::reset(rows);
+}
+
+/// Commits writes in order, if `epoch` is still the newest.
+pub fn commit(
+    rows: &mut dyn RowsMut,
+    epoch: Epoch,
+    wall: Wall,
+    writes: &[(WriteId, Write)],
+) -> Result<Committed, Fenced> {
+    commit_in_blocks(rows, epoch, wall, writes, limits::LOG_BLOCK_ENTRIES)
+}
+
+/// [`commit`] with a log digest for each `block` entries. Tests use small blocks, because their logs are short.
+pub fn commit_in_blocks(
+    rows: &mut dyn RowsMut,
+    epoch: Epoch,
+    wall: Wall,
+    writes: &[(WriteId, Write)],
+    block: u64,
+) -> Result<Committed, Fenced> {
+    let mut writer =
+        Writer { commit: Commit::begin(rows, epoch, wall, block)?, block, wasted: BTreeMap::new(), lookups: 0 };
+    let outcomes = writes.iter().map(|(id, write)| (*id, writer.write(write))).collect();
+    let changed = writer.commit.rows.take_touched();
+    if !changed.is_empty() {
+        SearchState::update(&mut writer.commit.rows, |index, rows| index.on_changed(rows, &changed));
+    }
+    let Finished { state, proved, made } = writer.commit.finish();
+    Ok(Committed { outcomes, store_state: state, proved, made })
+}
+
+/// Performs the writes of one commit.
+struct Writer<'a> {
+    commit: Commit<'a, Payload>,
+    block: u64,
+    /// The lookups of rejected requests, by account. Keys without an account count as one.
+    wasted: BTreeMap<Option<UserId>, usize>,
+    /// The lookups of all requests so far.
+    lookups: usize,
+}
+
+impl Writer<'_> {
+    fn write(&mut self, write: &Write) -> WriteOutcome {
+        let commit = &mut self.commit;
+        let result = match write {
+            Write::Request(request) => return WriteOutcome::Request(self.request(&request.clone().into())),
+            Write::Operation(request) => return WriteOutcome::Request(self.request(request)),
+            Write::Command(request) => return WriteOutcome::Command(self.command(request)),
+            Write::Batch(batch) => match commit.apply_batch(batch) {
+                Ok(Some(missing)) => return WriteOutcome::Waits { on: missing },
+                result => result.map(drop),
+            },
+            Write::Snapshot(part) => commit.apply_part(part),
+            Write::Trim(keep) => commit.trim(keep),
+            Write::Sweep => commit.sweep(),
+            Write::SetOrigin(origin) => {
+                commit.set_origin(*origin);
+                Ok(())
+            }
+            Write::Truncate(vector) => {
+                commit.truncate(vector);
+                Ok(())
+            }
+            Write::RaiseVersion(version) => {
+                commit.raise_version(*version);
+                Ok(())
+            }
+            Write::Index => {
+                let entries = commit.meta().entries();
+                SearchState::update(&mut commit.rows, |index, rows| index.extend(rows, entries, self.block));
+                Ok(())
+            }
+        };
+        result.map_or_else(WriteOutcome::Refused, |()| WriteOutcome::Done)
+    }
+
+    fn request(&mut self, request: &OperationRequest) -> AdmissionResult {
+        let commit = &self.commit;
+        let Some(next) = commit.next_id() else {
+            return Err(Refusal::new(
+                ErrorCode::NotServing,
+                "this host has not begun its log yet: try another host, or again in a moment",
+            ));
+        };
+        let meta = commit.meta();
+        let host = AdmissionContext {
+            next,
+            hlc: meta.hlc,
+            wall: commit.wall,
+            trim: meta.trim,
+            held: &meta.vector,
+            version: meta.version,
+        };
+        // A rejected request costs no quota, but may read thousands of rows. Once an account's rejected requests have read too
+        // many in this commit, each further one may read only a few.
+        let account = || devices::named_speaker(&commit.rows, &request.key);
+        let is_limited = !self.wasted.is_empty() && self.wasted.get(&account()) > Some(&limits::REFUSED_ROWS_MAX);
+        let lookups = if is_limited { limits::QUICK_ADMISSION_ROWS } else { usize::MAX };
+        let rows = Limited::new(&commit.rows, lookups);
+        let admitted = admission::admit(&rows, &host, request);
+        if rows.is_spent() {
+            return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
+        }
+        let used = lookups - rows.left();
+        self.lookups += used;
+        if admitted.is_err() && used > limits::QUICK_ADMISSION_ROWS && request.rules.source != Source::Import {
+            *self.wasted.entry(account()).or_default() += used;
+        }
+        match admitted? {
+            Admitted::Known(accepted) => Ok(accepted),
+            Admitted::New(mut entry, caller, implied) => {
+                for Implied { owner, request, record } in implied {
+                    self.commit.create_own(owner, request, Payload::Record(record)).map_err(bad_request)?;
+                    entry.id.seq.0 += 1;
+                    entry.hlc = self.commit.meta().hlc.tick_at(self.commit.wall, entry.id.origin);
+                }
+                let entry = self.commit.create(*entry).map_err(|error| bad_request(error.to_string()))?;
+                Ok(admission::accepted(&self.commit.rows, &entry, caller))
+            }
+        }
+    }
+}
+
+/// A version 1 write request, before it has a place in any log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct WriteRequest {
+    /// The key that the caller proved.
+    pub key: PublicKey,
+    /// The idempotency key.
+    pub id: RequestId,
+    /// What is requested.
+    pub op: WriteOp,
+    /// What the topology and the primary say.
+    pub rules: AdmissionRules,
+}
+
+impl From<WriteRequest> for OperationRequest {
+    fn from(WriteRequest { key, id, op, rules }: WriteRequest) -> Self {
+        Self { key, id, op: op.into(), rules, scope: Scope::Unrestricted }
+    }
+}
+
+/// The outcome of a version 1 request that is not rejected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Admission {
+    /// A new entry. After it is applied, [`accepted`] gives the response.
+    New(Entry),
+    /// An earlier entry has had the effect.
+    Known(Accepted),
+}
+
+/// Turns a version 1 request into an entry, or finds the earlier one.
+pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteRequest) -> Result<Admission, Refusal> {
+    match admission::admit(rows, context, &request.clone().into())? {
+        Admitted::New(entry, ..) => entry.into_v1().map(Admission::New).ok_or_else(admission::needs_upgrade),
+        Admitted::Known(accepted) => Ok(Admission::Known(accepted)),
+    }
+}
+
+/// The response to the request that created this entry, which is applied by now.
+pub fn accepted(rows: &dyn Rows, entry: &Entry) -> Accepted {
+    admission::accepted(rows, &entry.clone().into(), entry.user)
+}

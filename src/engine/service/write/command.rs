@@ -1,0 +1,68 @@
+//! Commits a command: all of its steps, or none.
+//!
+//! Each step is admitted on the rows that the earlier ones have left, so limits and dependencies hold within a command as
+//! they do between requests. If one is rejected, the commit returns to its savepoint.
+
+use super::Writer;
+use crate::social::admission::Accepted;
+use crate::social::commands;
+use crate::social::commands::plan::Plan;
+use crate::social::commands::stored::{CommandRequest, Performed, StoredFacts};
+use crate::social::model::record::operator_id;
+use crate::social::tables::view::View;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+impl Writer<'_> {
+    pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {
+        let user = request.authorize(&self.commit.rows, &self.commit.meta().vector)?;
+        let mut plan = commands::plan(&mut self.facts(user), &request.id, &request.command.0)?;
+        if plan.steps.len() > 1 && self.wasted.get(&Some(user)) > Some(&limits::REFUSED_ROWS_MAX) {
+            return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
+        }
+        let (entries, lookups) = (self.commit.meta().entries(), self.lookups);
+        // A single step is rejected before it writes.
+        let savepoint = (plan.steps.len() > 1).then(|| self.commit.savepoint());
+        let result = self.steps(request, user, &mut plan);
+        let created = self.commit.meta().entries() - entries;
+        match savepoint {
+            Some(savepoint) if result.is_err() => {
+                let undone = self.commit.roll_back(savepoint);
+                *self.wasted.entry(Some(user)).or_default() += undone + self.lookups - lookups;
+            }
+            Some(_) | None => self.commit.rows.keep_changes(),
+        }
+        Ok(Performed { accepted: result?, created, outcome: Box::new(plan.outcome) })
+    }
+
+    fn steps(&mut self, request: &CommandRequest, user: UserId, plan: &mut Plan) -> Result<Option<Accepted>, Refusal> {
+        if plan.outcome.has_more {
+            let job = request.deletion_job(user, self.commit.wall);
+            if self.facts(operator_id()).earlier(&job.id).is_none() {
+                self.request(&job)?;
+            }
+        }
+        let mut all: Vec<Accepted> = plan.omitted.iter().filter_map(|id| self.facts(user).earlier(id)).collect();
+        for step in &plan.steps {
+            let is_first = step.id == plan.id;
+            // An earlier attempt may have computed another value for a derived id.
+            if !is_first && let Some(earlier) = self.facts(user).earlier(&step.id) {
+                all.push(earlier);
+            } else if plan.applies(&mut self.facts(user), step)? {
+                match self.request(&request.of_step(step)) {
+                    Ok(accepted) => all.insert(if is_first { 0 } else { all.len() }, accepted),
+                    Err(error) if !step.is_skipped_by(&error) => return Err(error),
+                    Err(error) if is_first => plan.outcome.unchanged = Some(error),
+                    Err(_) => {}
+                }
+            }
+        }
+        let latest = all.iter().max_by_key(|accepted| accepted.hlc).map(|accepted| accepted.entry);
+        Ok(all.into_iter().next().zip(latest).map(|(first, entry)| Accepted { entry, ..first }))
+    }
+
+    fn facts(&self, user: UserId) -> StoredFacts<'_> {
+        StoredFacts { view: View::new(&self.commit.rows, &self.commit.meta().vector), user, now: self.commit.wall }
+    }
+}

@@ -1,0 +1,171 @@
+//! Profiles and their counts, and the rules for display names.
+
+use std::collections::BTreeSet;
+
+use unicode_normalization::char::is_combining_mark;
+
+use crate::replica::keys::Timestamp;
+use crate::replica::rows::{self, Table};
+use crate::social::context::{Context, bad_request};
+use crate::social::model::account::{Profile, ProfileExtras};
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::{Collection, PostingDefaults};
+use crate::social::model::payload::Kind;
+use crate::social::model::post::{Post, Visibility};
+use crate::social::model::record::RecordKey;
+use crate::social::model::text::{self, Syntax};
+use crate::social::moderation::{self, Hidden};
+use crate::social::roles;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::names::{self, UserRow};
+use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::topic::{Topic, TopicRow};
+use crate::social::tables::view::View;
+use crate::social::viewer::{Follows, Viewer};
+use gaggle_base::convert::is_unseen;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// The first registration of an account that readers see; `None` while it is suspended.
+pub(crate) fn registration(view: View<'_>, user: UserId) -> Option<(Timestamp, UserRow)> {
+    view.registration(user).filter(|_| !moderation::is_suspended(view.rows, user))
+}
+
+/// The visibility of an account's posts that name none, if it has set one.
+pub(crate) fn default_visibility(view: View<'_>, user: UserId) -> Option<Visibility> {
+    view.value(user, Collection::PostingDefaults, &RecordKey::Own).get::<PostingDefaults>()?.visibility
+}
+
+/// The profile of an account, as the viewer sees it.
+pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
+    if moderation::is_suspended(viewer.view.rows, user) { None } else { read_unmoderated(viewer, user) }
+}
+
+/// [`read`], even if the account is suspended.
+pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
+    let (view, is_own) = (viewer.view, user == viewer.user);
+    let (since, _) = view.registration(user)?;
+    let (hidden, follows, key) = (Hidden::new(view.rows), Follows::new(view), RecordKey::Account(user));
+    let locked = view.is_on(user, Collection::Locked, &RecordKey::Own);
+
+    let blocked_by = records::owners(view.rows, &[Collection::Block], &key);
+    let following =
+        follows.followees(user).filter(|(other, _)| !blocked_by.contains(other) && !hidden.has_account(*other));
+    // Sorted, because the rows are.
+    let blocked: Vec<UserId> = view.accounts_on(user, Collection::Block).into_iter().map(|(other, _)| other).collect();
+    let count_follows = |pending: bool| {
+        records::count_owners(view.rows, Collection::Follow, &key, |other| {
+            blocked.binary_search(&other).is_err()
+                && !hidden.has_account(other)
+                && (locked && follows.is_pending(other, user)) == pending
+        })
+    };
+    let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
+    let (about, preferences) = (view.text(user, Collection::About), view.text(user, Collection::Preferences));
+    let mut extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get::<ProfileExtras>();
+    if let Some(extras) = extras.as_mut().filter(|_| !is_own) {
+        extras.attribution_domains.clear();
+    }
+    let values = extras.iter().flat_map(|extras| &extras.fields).map(|(_, value)| value.as_str());
+    let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
+    Some(Profile {
+        mentions: mentions(view, &texts, &preferences),
+        search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
+        hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
+        extras: extras.map(Box::new),
+        user,
+        name: names::shown_or_id(view.rows, user),
+        display_name: view.text(user, Collection::DisplayName),
+        about,
+        preferences,
+        last_post: last_post(viewer, user),
+        posts: count_posts(viewer, user),
+        following: u32::try_from(following.count()).unwrap_or(u32::MAX),
+        followers: count_follows(false),
+        since: since.hlc,
+        locked,
+        default_visibility: is_own.then(|| default_visibility(view, user)).flatten(),
+        follow_requests: if is_own && locked { count_follows(true) } else { 0 },
+        avatar: picture(Collection::Avatar),
+        header: picture(Collection::Header),
+        role: roles::of(view, user),
+        admin_offer: (is_own && roles::is_offered(view, user)).then_some(true),
+    })
+}
+
+/// The lowercase names of the accounts that a bio mentions, or the fields in the JSON of the preferences.
+fn mentions(view: View<'_>, about: &str, preferences: &str) -> Option<Vec<String>> {
+    if !about.contains('@') && !preferences.contains('@') {
+        return None;
+    }
+    let fields = preferences.replace("\\n", " ");
+    let written =
+        [about, &fields].into_iter().flat_map(|text| Syntax::Second.mentions(text).take(limits::POST_TOPICS_MAX));
+    let mut found: BTreeSet<String> = written.map(str::to_ascii_lowercase).collect();
+    found.retain(|name| names::resolve_name(view.rows, name).and_then(|user| registration(view, user)).is_some());
+    (!found.is_empty()).then(|| found.into_iter().collect())
+}
+
+/// Whether a post with this subject counts in its author's profile. Direct messages never do.
+fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
+    Post::audience_in(subject)
+        .is_none_or(|audience| audience.visibility != Visibility::Direct && viewer.may_know(author, Some(&audience)))
+}
+
+fn count_posts(viewer: &Viewer<'_>, author: UserId) -> u32 {
+    records::count(viewer.view.rows, Table::Topics, &Topic::By(author).key(), |_, value| {
+        rows::decode::<TopicRow>(value)
+            .is_some_and(|row| row.kind == Kind::Post && is_counted(viewer, author, &row.subject))
+    })
+}
+
+/// The timestamp of an account's newest post or boost that the viewer may know of.
+pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
+    let is_known = |item: &Item| {
+        if item.kind == Kind::Post {
+            return is_counted(viewer, author, &item.subject);
+        }
+        let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
+        matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_post(&post))
+    };
+    let mut items = Merged::new(viewer.view, &[Source::all(Topic::By(author))], None).take(limits::ANSWER_EFFECTS_MAX);
+    items.find(is_known).map(|item| item.timestamp.hlc)
+}
+
+/// Whether a character is visible without another one.
+fn is_visible_alone(char: char) -> bool {
+    !(char.is_whitespace() || is_combining_mark(char) || matches!(char, '\u{200c}' | '\u{200d}'))
+}
+
+/// Whether a display name shows another account's name, or pushes the real name beside it out of sight.
+fn may_deceive(name: &str) -> bool {
+    let name = name.replace(|char: char| !char.is_whitespace() && !is_visible_alone(char), "");
+    let is_padded =
+        name.chars().zip(name.chars().skip(1)).any(|(one, next)| one.is_whitespace() && next.is_whitespace());
+    // `@ann.example` mentions nobody by the current rules, but still looks like `ann`.
+    is_padded || Syntax::First.mentions(&name).next().is_some()
+}
+
+/// Rejects a display name that is too long, or could pass for another account's.
+pub(crate) fn check_display_name(cx: Context<'_>, name: &str) -> Result<(), Refusal> {
+    let max = limits::DISPLAY_NAME_CHARS_MAX;
+    if text::graphemes(name) > max {
+        return Err(bad_request(format!("a display name may have up to {max} characters")));
+    }
+    if cx.is_import() {
+        return Ok(());
+    }
+    if name.contains(is_unseen) || !name.contains(is_visible_alone) {
+        return Err(bad_request(
+            "a display name cannot contain invisible characters or ones that change the text direction",
+        ));
+    }
+    // Apps send the current name again with each change of the profile.
+    if may_deceive(name) && cx.view().text(cx.user, Collection::DisplayName) != name {
+        return Err(bad_request("a display name cannot contain an @name, or several spaces in a row"));
+    }
+    Ok(())
+}

@@ -1,0 +1,67 @@
+//! Registration: an account claims a name for a key.
+//!
+//! The earliest claim of a name owns it. Another account's claim of the same name, which is possible only during a
+//! partition, is shown with a suffix. An account has one name: that of the earliest registration of its key.
+
+use crate::social::auth::invites;
+use crate::social::context::{Context, Source};
+use crate::social::model::account::{Login, Register};
+use crate::social::tables::names;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::EntryId;
+use gaggle_base::time::Hlc;
+
+/// The held registration that a login only confirms, whatever its request id was.
+pub(crate) fn done_before(cx: Context<'_>, login: &Login) -> Option<(EntryId, Hlc)> {
+    let (at, row) = names::registration(cx.rows, cx.user)?;
+    let is_same = row.cause.entries.any_in(cx.held, at.origin) && row.registered.name.folded() == login.name.folded();
+    is_same.then_some((EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc))
+}
+
+/// Admits a registration.
+pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<Register, Refusal> {
+    let folded = name.folded();
+    if let Some((_, row)) = names::registration(cx.rows, cx.user) {
+        // The registration may be an orphan of a snapshot, so it is created again.
+        if row.registered.name.folded() == folded {
+            return Ok(row.registered);
+        }
+        let registered = row.registered.name;
+        let message = format!(
+            "this key is registered as {registered}, not as {name}: log in as {registered}, or with another key"
+        );
+        return Err(Refusal::new(ErrorCode::OtherName, message));
+    }
+    let taken = |message: String| Err(Refusal::new(ErrorCode::NameTaken, message));
+    if name.is_reserved_in(&cx.rules.cluster) {
+        return taken(format!("the name {name} is reserved: choose another name"));
+    }
+    // An export may have names from before these rules, and two accounts that took the same name.
+    if !cx.is_import() {
+        if folded.starts_with('-') {
+            return taken(format!(
+                "commands would read the name {name} as an option: choose one that does not start with '-'"
+            ));
+        }
+        // This comes before the invite: the name's owner needs none on another device.
+        if names::owner(cx.rows, &folded).is_some() {
+            let proof = match cx.rules.source {
+                Source::Door => "its password or a code from another device",
+                Source::Person | Source::Import => {
+                    "--password, or with --code and what `gaggle device add` prints on your other machine"
+                }
+            };
+            return taken(format!(
+                "the name {name} is taken: choose another one, or, if it is yours, log in with {proof}"
+            ));
+        }
+        if names::has_twin(cx.rows, cx.user) {
+            return Err(Refusal::new(
+                ErrorCode::OtherName,
+                "this key is too similar to another account's: log in with a new key",
+            ));
+        }
+    }
+    invites::check_registration(cx, invite.as_ref())?;
+    Ok(Register { key: cx.key, name: name.clone() })
+}

@@ -1,0 +1,46 @@
+//! Reads for administration. Only operators and gateways may send them: a gateway checks the user's role first.
+
+mod accounts;
+mod journal;
+mod posts;
+mod reports;
+mod site;
+
+use crate::social::model::admin::Event;
+use crate::social::model::admin_views::{EventView, Listing};
+use crate::social::model::collection::Collection;
+use crate::social::model::query::{AdminQuery, TimeRange};
+use crate::social::model::record::{Value, operator_id};
+use crate::social::model::response::QueryResponse;
+use crate::social::tables::names;
+use crate::social::tables::view::View;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+
+/// Evaluates a query. `user` is the account that the request acts for, so a gateway cannot send it for a user.
+pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<QueryResponse, Refusal> {
+    if user != operator_id() {
+        return Err(Refusal::new(ErrorCode::NotOperator, "only operators may read this"));
+    }
+    Ok(QueryResponse::Value(match query {
+        AdminQuery::Site => Value::of(&site::read(view)),
+        AdminQuery::Account(name) => {
+            let account = accounts::read(view, names::resolve(view.rows, name)?);
+            Value::of(&account.ok_or_else(|| names::unknown(name))?)
+        }
+        AdminQuery::Accounts(filter, range) => Value::of(&accounts::list(view, filter, *range)),
+        AdminQuery::Reports(filter, range) => Value::of(&reports::list(view, filter, *range, None)),
+        AdminQuery::ReportsAt(filter, range, now) => Value::of(&reports::list(view, filter, *range, Some(*now))),
+        AdminQuery::Log(range) => Value::of(&log(view, *range)),
+        AdminQuery::Removed(moderator, range) => Value::of(&posts::removed(view, *moderator, *range)),
+        AdminQuery::Post(moderator, at) => Value::of(&posts::at(view, *moderator, *at)?),
+    }))
+}
+
+fn log(view: View<'_>, range: TimeRange) -> Listing<EventView> {
+    let name = |user: Option<UserId>| names::shown_name(view.rows, user?);
+    journal::page(view, Collection::AuditLog, range, |_, record| {
+        let event: Event = record.value.get()?;
+        Some(EventView { by: name(event.by), account: name(event.account), event })
+    })
+}

@@ -1,0 +1,45 @@
+//! The queue of reports. A report is gone once its reporter or the reported account is deleted.
+
+use super::{accounts, journal, posts};
+use crate::social::evidence;
+use crate::social::model::admin::{Report, ReportFilter, Triage};
+use crate::social::model::admin_views::{Listing, ReportView};
+use crate::social::model::collection::Collection;
+use crate::social::model::query::TimeRange;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::tables::names;
+use crate::social::tables::view::View;
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Hlc, Wall};
+
+/// One page of reports, by the time at which they were filed. Evidence expires, so it is included only if `now` is known.
+pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now: Option<Wall>) -> Listing<ReportView> {
+    let [by, about] =
+        [&filter.by, &filter.about].map(|name| name.as_ref().map(|name| names::resolve_name(view.rows, name)));
+    let is = |wanted: Option<Option<UserId>>, user: UserId| wanted.is_none_or(|wanted| wanted == Some(user));
+    journal::page(view, Collection::Report, range, |item, record| {
+        let (RecordKey::Id(key), Some(report)) = (&record.key, record.value.get::<Report>()) else { return None };
+        let key = Triage::key(item.user, *key);
+        let decided = view.record(operator_id(), Collection::ReportTriage, &RecordKey::Id(key));
+        let updated = decided.as_ref().map_or(item.timestamp.hlc, |(at, _)| at.hlc);
+        let triage: Triage = decided.and_then(|(_, row)| row.record.value.get()).unwrap_or_default();
+        let is_wanted = filter.is_resolved.is_none_or(|wanted| wanted == triage.resolved.is_some());
+        if !is_wanted || !is(by, item.user) || !is(about, report.account) {
+            return None;
+        }
+        let copy = |post| evidence::find(view.rows, &evidence::key(key, post), now?);
+        let posts = report.posts.iter().filter_map(|post| posts::as_reported(view, post, copy(post))).collect();
+        Some(ReportView {
+            key,
+            updated,
+            reporter: accounts::read(view, item.user)?,
+            target: accounts::read(view, report.account)?,
+            assigned: triage.assigned.and_then(|user| accounts::read(view, user)),
+            resolved_by: triage.resolved.and_then(|(user, _)| accounts::read(view, user)),
+            posts,
+            evidence_expiry: evidence::expiry(view.rows, key).map(Hlc::at),
+            report,
+            triage,
+        })
+    })
+}

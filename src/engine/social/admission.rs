@@ -1,0 +1,316 @@
+//! Admission: a write request becomes an entry, turns out to be a retry, or is rejected.
+//!
+//! It runs in the transaction that commits the entry, on all that the host holds, so no other request can come between
+//! the check and the write. Users read the error messages: each says what happened and what to do.
+
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::payload::Payload as _;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::Rows;
+use crate::replica::{entry, request_age};
+use crate::social::accounts::register;
+use crate::social::auth::devices;
+use crate::social::context::{AdmissionRules, Context, Source};
+use crate::social::hosts::enrolment;
+use crate::social::implied::{self, Implied};
+use crate::social::model::account::Register;
+use crate::social::model::operation::Operation;
+use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::post::{NewPost, PostId};
+use crate::social::model::query::Scope;
+use crate::social::model::record::{Record, RecordKey, operator_id};
+use crate::social::model::references;
+use crate::social::posts::backdate::{self, NextEntry};
+use crate::social::posts::{publish, revise};
+use crate::social::tables::names;
+use crate::social::{dated, graph, moderation, records, scheduled};
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+
+/// A write request, before it has a place in any log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OperationRequest {
+    /// The key that the caller proved.
+    pub key: PublicKey,
+    /// The idempotency key.
+    pub id: RequestId,
+    /// What is requested.
+    pub op: Operation,
+    /// What the topology and the primary say.
+    pub rules: AdmissionRules,
+    /// Which posts the client knows of.
+    pub scope: Scope,
+}
+
+/// A write that is stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Accepted {
+    /// The entry that has the effect: that of this request, or of an earlier attempt.
+    pub entry: EntryId,
+    /// Its timestamp.
+    pub hlc: Hlc,
+    /// The caller's account.
+    pub user: UserId,
+    /// What the write concerns, as users know it: an account's name, a post's id, or a hashtag.
+    pub name: String,
+}
+
+/// The state of the host that admits a request.
+#[derive(Debug, Clone, Copy)]
+pub struct AdmissionContext<'a> {
+    /// The id of the next entry. It is used only if the request creates one.
+    pub next: EntryId,
+    /// The host's highest timestamp so far.
+    pub hlc: Hlc,
+    /// The time at which the batch of writes was made.
+    pub wall: Wall,
+    /// Posts before this timestamp are not kept.
+    pub trim: Hlc,
+    /// The entries that the host holds. A snapshot may have brought rows of more, which may never arrive.
+    pub held: &'a VersionVector,
+    /// The version that every process of the cluster understands.
+    pub version: u16,
+}
+
+/// The outcome of a request that is not rejected.
+pub(crate) enum Admitted {
+    /// A new entry, the account that requested it, and the records to write before it. After the entry is applied,
+    /// [`accepted`] gives the response.
+    New(Box<Entry>, UserId, Vec<Implied>),
+    /// An earlier entry has had the effect.
+    Known(Accepted),
+}
+
+/// Turns a request into an entry, or finds the earlier one.
+pub(crate) fn admit(
+    rows: &dyn Rows,
+    host: &AdmissionContext<'_>,
+    request: &OperationRequest,
+) -> Result<Admitted, Refusal> {
+    let is_import = request.rules.source == Source::Import;
+    let dated = if let Operation::Dated(dated) = &request.op { Some(&**dated) } else { None };
+    if dated.is_some() && host.version < limits::VERSION_9 {
+        return Err(needs_upgrade());
+    }
+    let request = if is_import { Cow::Owned(with_local_ids(rows, request.clone())) } else { Cow::Borrowed(request) };
+    let OperationRequest { key, id, op, rules, scope } = request.as_ref();
+    // An export names an account by its first key, which may be revoked by now.
+    let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
+    let cx = Context {
+        rows,
+        held: host.held,
+        user,
+        key: *key,
+        id,
+        wall: host.wall,
+        rules,
+        scope: *scope,
+        version: host.version,
+    };
+    let caller = caller(cx, op)?;
+    let (owner, entry_id) = match op {
+        Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
+        Operation::Register(_)
+        | Operation::Post(_)
+        | Operation::Record(_)
+        | Operation::Revision(_)
+        | Operation::Dated(_) => (caller, id.clone()),
+    };
+    if let Some(accepted) = done_before(cx, op) {
+        return Ok(Admitted::Known(accepted));
+    }
+    if let Some(row) = RequestRow::get(rows, owner, &entry_id).filter(|row| row.first_in(host.held).is_some()) {
+        return earlier(Context { user: caller, ..cx }, owner, &row, op).map(Admitted::Known);
+    }
+    if !is_import {
+        check_age(host, id)?;
+    }
+    if needs_account(op, rules.source) && names::registration(rows, caller).is_none() {
+        return Err(devices::not_registered());
+    }
+    let hlc = host.hlc.tick_at(host.wall, host.next.origin);
+    let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
+    let payload = dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
+    let backdated = dated.and_then(|dated| dated::place(cx, dated, next, &payload));
+    if rules.in_debt.contains(&caller) && !op.revokes() {
+        let message =
+            "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
+        return Err(Refusal::new(ErrorCode::OverBudget, message));
+    }
+    let implied = implied::records(cx, host.next, op, &payload);
+    if payload.since() > host.version || implied.iter().any(|one| one.record.since() > host.version) {
+        return Err(needs_upgrade());
+    }
+    let after = VersionVector::new();
+    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
+    Ok(Admitted::New(Box::new(entry), caller, implied))
+}
+
+/// The error for a write that some process of the cluster could not read.
+pub fn needs_upgrade() -> Refusal {
+    Reason::OldCluster.into()
+}
+
+/// The account that a request acts for. A key that presents a code acts for the account that it is being added to, and a
+/// machine with a token for the operators.
+fn caller(cx: Context<'_>, op: &Operation) -> Result<UserId, Refusal> {
+    if matches!(op, Operation::Record(record) if enrolment::is_enrolment(cx, record)) {
+        return Ok(operator_id());
+    }
+    let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return Ok(cx.user) };
+    let Some(user) = record.changes_devices().then(|| names::resolve_name(cx.rows, name)).flatten() else {
+        return Ok(cx.user);
+    };
+    if !cx.is_import() {
+        moderation::check_active(cx.rows, user)?;
+    }
+    Ok(user)
+}
+
+fn needs_account(op: &Operation, source: Source) -> bool {
+    match op {
+        Operation::Register(_) => false,
+        Operation::Record(record) => records::needs_account(record, source),
+        Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => true,
+    }
+}
+
+/// [`payload`], with the timestamp that an imported post gets.
+fn placed(cx: Context<'_>, op: &Operation, entry: NextEntry) -> Result<Payload, Refusal> {
+    let mut payload = payload(cx, op)?;
+    if let Payload::Post(post) = &mut payload {
+        backdate::place(cx, entry, post)?;
+    }
+    Ok(payload)
+}
+
+/// What the entry will hold, or why the request is rejected.
+fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
+    match op {
+        Operation::Register(login) => register::admit(cx, login).map(Payload::Register),
+        Operation::Post(post) => {
+            scheduled::check_publication(cx).and_then(|()| publish::admit(cx, post)).map(Payload::Post)
+        }
+        Operation::Record(record) if enrolment::is_enrolment(cx, record) => {
+            enrolment::admit(cx, record).map(Payload::Record)
+        }
+        Operation::Record(record) => records::admit(cx, record).map(Payload::Record),
+        Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
+        Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
+        Operation::Dated(_) => Err(Refusal::new(ErrorCode::NotOperator, "only an import can set the time of a write")),
+    }
+}
+
+/// The entry that has already done what is requested, whatever its request id was.
+fn done_before(cx: Context<'_>, op: &Operation) -> Option<Accepted> {
+    let ((entry, hlc), name) = match op {
+        Operation::Register(login) => (register::done_before(cx, login)?, names::shown_or_id(cx.rows, cx.user)),
+        Operation::Revision(revision) => {
+            (revise::done_before(cx, revision).map(|entry| (entry.id(), entry.hlc))?, revision.post.request.to_string())
+        }
+        Operation::Post(_) | Operation::Record(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return None,
+    };
+    Some(Accepted { entry, hlc, user: cx.user, name })
+}
+
+/// The response to the request of `caller` that created this entry, which is applied by now.
+pub(crate) fn accepted(rows: &dyn Rows, entry: &Entry, caller: UserId) -> Accepted {
+    Accepted { entry: entry.id, hlc: entry.hlc, user: caller, name: concerns(rows, caller, entry.user, &entry.payload) }
+}
+
+/// What a write concerns. If it is in another account's name, as the removal of a follower is, that is this account.
+fn concerns(rows: &dyn Rows, caller: UserId, owner: UserId, payload: &Payload) -> String {
+    if owner == caller { payload.concerns(rows, owner) } else { names::shown_or_id(rows, owner) }
+}
+
+/// The held entry that has this request's id and content. An imported request may name a post by another id than it did.
+fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Operation) -> Result<Accepted, Refusal> {
+    let candidates: Vec<Payload> = match op {
+        Operation::Register(login) => vec![Payload::Register(Register { key: cx.key, name: login.name.clone() })],
+        Operation::Post(post) => {
+            let posts = publish::earlier(cx, post, &row.subject).into_iter();
+            posts.flat_map(|post| backdate::as_stored(post, &row.entries)).map(Payload::Post).collect()
+        }
+        Operation::Record(record) => {
+            records::earlier(cx, record, &row.subject).into_iter().map(Payload::Record).collect()
+        }
+        Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
+        Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
+        Operation::Dated(_) => Vec::new(),
+    };
+    let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
+    let may_differ = cx.is_import() && (is_quote || referenced_post(&mut op.clone()).is_some());
+    let found = candidates.iter().find_map(|payload| {
+        let content = entry::content(payload);
+        let entry =
+            row.entries.iter().find(|entry| cx.held.holds(entry.id()) && (may_differ || entry.content == content))?;
+        Some(Accepted {
+            entry: entry.id(),
+            hlc: entry.hlc,
+            user: cx.user,
+            name: concerns(cx.rows, cx.user, owner, payload),
+        })
+    });
+    found.ok_or_else(|| match op.fixed_id() {
+        Some(_) => payload(cx, op).err().unwrap_or_else(devices::wrong_code),
+        None => Refusal::new(
+            ErrorCode::IdReused,
+            format!("the id {} was used for another request: retry with a new id", cx.id),
+        ),
+    })
+}
+
+/// The other post that a request refers to.
+fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
+    match op {
+        Operation::Post(post) => post.reply_to.as_mut(),
+        Operation::Revision(revision) => Some(&mut revision.post),
+        Operation::Record(Record { key: RecordKey::Post(post), .. }) => Some(post),
+        Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
+    }
+}
+
+/// An imported request without its time, and with the ids that it and its posts have in this cluster.
+fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRequest {
+    if let Operation::Dated(dated) = &request.op {
+        request.op = dated.undated();
+    }
+    let local =
+        |user, id: &RequestId| request_age::imported(id, |id| RequestRow::<Payload>::get(rows, user, id).is_some());
+    let localize = |post: &mut PostId| post.request = local(post.author, &post.request);
+    if let Some(post) = referenced_post(&mut request.op) {
+        localize(post);
+    }
+    if let Operation::Post(NewPost { quote: Some(quoted), .. }) = &mut request.op {
+        localize(quoted);
+    } else if let Operation::Record(record) = &mut request.op {
+        references::change_posts(record.collection, &mut record.value, localize);
+    } else if let Operation::Revision(revision) = &mut request.op {
+        revision.change.parent.iter_mut().for_each(localize);
+    }
+    // A revision is removed with its post, whatever its own id is.
+    if !matches!(request.op, Operation::Revision(_)) {
+        request.id = local(UserId::of(&request.key), &request.id);
+    }
+    request
+}
+
+/// Rejects an id that may have been forgotten.
+fn check_age(host: &AdmissionContext<'_>, id: &RequestId) -> Result<(), Refusal> {
+    let is_old = |made: Wall| made.0.saturating_add(micros(limits::REQUEST_MEMORY)) < host.wall.0;
+    if !request_age::made_at(id).is_some_and(is_old) && !request_age::forgotten(id, host.trim) {
+        return Ok(());
+    }
+    let message = format!(
+        "the id {id} is more than 7 days old by its own timestamp, and ids are not remembered that long. If it is new, the \
+         clock of your machine or of this host is wrong. Otherwise check whether the request took effect, and if not, retry \
+         with a new id"
+    );
+    Err(Refusal::new(ErrorCode::TooOld, message))
+}

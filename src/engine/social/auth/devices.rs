@@ -1,0 +1,202 @@
+//! Devices: the keys that act for an account.
+//!
+//! An account starts with one key, whose hash is its id. It adds others by a code or the password. An access token is a
+//! device too. The account of a key is looked up in the transaction that admits a write or answers a query, so a
+//! revocation takes effect as soon as a host has it.
+
+use super::credentials::{GRANT, code_id, code_key, factors};
+use super::invites::{self, last_lockout};
+use super::totp;
+use crate::replica::keys::Timestamp;
+use crate::replica::rows::{Rows, Walk};
+use crate::social::context::{Context, Source, bad_request};
+use crate::social::model::account::Device;
+use crate::social::model::collection::Collection;
+use crate::social::model::job::job_account;
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
+use crate::social::moderation;
+use crate::social::tables::{names, records};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PostText, PublicKey, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::Readers;
+
+/// The error for a key that was revoked.
+pub(crate) fn revoked() -> Refusal {
+    Refusal::new(
+        ErrorCode::NotRegistered,
+        "this device was revoked: log in with a new key and a code from another device",
+    )
+}
+
+/// The error for a key without an account.
+pub(crate) fn not_registered() -> Refusal {
+    Refusal::new(ErrorCode::NotRegistered, "this key has no account here: it is new, or its device was revoked")
+}
+
+/// The error for a code that is not valid.
+pub(crate) fn wrong_code() -> Refusal {
+    let message = "this code is wrong, expired, used, or older than a logout or a new password: create a new one on the other device";
+    Refusal::new(ErrorCode::WrongCode, message)
+}
+
+/// The account that a key acts for, or why it may not act now.
+pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
+    // Operators are whoever holds a process key now. Otherwise a thief of one could add a device for them, or lock them out.
+    if key == operator_id() {
+        return Ok(key);
+    }
+    let user = account_of(rows, key).filter(|user| *user != operator_id()).ok_or_else(revoked)?;
+    moderation::check_active(rows, user)?;
+    Ok(user)
+}
+
+/// [`authenticate`] for a write, which a gateway may also send for an account in a background job.
+pub(crate) fn authenticate_writer(rows: &dyn Rows, key: &PublicKey, source: Source) -> Result<UserId, Refusal> {
+    match job_account(key) {
+        Some(user) if source == Source::Door => moderation::check_active(rows, user).map(|()| user),
+        Some(_) => Err(not_registered()),
+        None => authenticate(rows, UserId::of(key)),
+    }
+}
+
+/// The account that a key acts for, if it is registered and active.
+pub fn named_speaker(rows: &dyn Rows, key: &PublicKey) -> Option<UserId> {
+    authenticate(rows, UserId::of(key)).ok().filter(|user| names::registration(rows, *user).is_some())
+}
+
+/// [`authenticate`] for a read, which a private site allows only to registered accounts and operators.
+pub(crate) fn authenticate_reader(rows: &dyn Rows, key: UserId, readers: Readers) -> Result<UserId, Refusal> {
+    let user = authenticate(rows, key)?;
+    let may_read = readers == Readers::Everybody || names::registration(rows, user).is_some() || user == operator_id();
+    if may_read { Ok(user) } else { Err(not_registered()) }
+}
+
+/// The account of a key; `None` if the key was revoked.
+fn account_of(rows: &dyn Rows, key: UserId) -> Option<UserId> {
+    let device = RecordKey::Id(key);
+    let mut owner = None;
+    records::each_owner(rows, Collection::Device, &device, &mut |user| {
+        owner = Some(user);
+        Walk::Stop
+    });
+    let is_revoked = || records::last(rows, key, Collection::Device, &device).is_some_and(|(_, row)| !row.is_on());
+    let user = owner.or_else(|| (!is_revoked()).then_some(key))?;
+    let lockout = last_lockout(rows, user);
+    let is_newer = || records::last(rows, user, Collection::Device, &device).is_some_and(|(at, _)| at.hlc > lockout);
+    (lockout == Hlc::ZERO || is_newer()).then_some(user)
+}
+
+/// All devices of an account, the first key first.
+fn all(rows: &dyn Rows, user: UserId) -> Vec<Device> {
+    let name = |key| {
+        let label = records::last(rows, user, Collection::DeviceName, &RecordKey::Id(key));
+        label.and_then(|(_, row)| row.record.value.into_text()).map(String::from).unwrap_or_default()
+    };
+    let mut first =
+        names::registration(rows, user).map(|(at, _)| Device { key: user, added: at.hlc, name: name(user) });
+    let mut others: Vec<Device> = Vec::new();
+    records::each_write(rows, user, Collection::Device, &mut |at, row| {
+        if let RecordKey::Id(key) = row.record.key {
+            first.take_if(|device| device.key == key);
+            others.pop_if(|device| device.key == key);
+            others.extend(row.is_on().then(|| Device { key, added: at.hlc, name: name(key) }));
+        }
+    });
+    let lockout = last_lockout(rows, user);
+    first.into_iter().chain(others).filter(|device| device.added > lockout).collect()
+}
+
+/// As many devices as fit in one response, the oldest first. The thief of one key can add thousands.
+pub(crate) fn list(rows: &dyn Rows, user: UserId) -> Vec<Device> {
+    let (mut devices, mut bytes) = (all(rows, user), 0);
+    devices.sort_by_key(|device| device.added);
+    let fits = |device: &Device| {
+        bytes += size_of::<Device>() + device.name.len();
+        bytes <= limits::ANSWER_BYTES_MAX
+    };
+    devices.into_iter().take_while(fits).collect()
+}
+
+fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
+    let added = match records::last(rows, user, Collection::Device, &RecordKey::Id(key)) {
+        Some((at, row)) => row.is_on().then_some(at),
+        None => names::registration(rows, user).map(|(at, _)| at).filter(|_| key == user),
+    };
+    added.is_some_and(|at| at.hlc > last_lockout(rows, user))
+}
+
+/// The record that adds the caller's key to an account.
+pub(crate) fn added(cx: Context<'_>) -> Record {
+    Record { collection: Collection::Device, key: RecordKey::Id(UserId::of(&cx.key)), value: Value::On }
+}
+
+/// Admits a new key that presents a code or the password, or the revocation of a key.
+pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
+    let reject = |code, message: &str| Err(Refusal::new(code, message));
+    match (&request.key, &request.value) {
+        (RecordKey::Account(name), Value::Text(code)) => {
+            let (user, code) = (names::resolve(cx.rows, name)?, code.as_str());
+            if names::registration(cx.rows, UserId::of(&cx.key)).is_some() {
+                return reject(ErrorCode::OtherName, "this key has an account of its own: log in with a new key");
+            }
+            if code.starts_with(GRANT) && cx.rules.source != Source::Door {
+                return Err(wrong_code());
+            }
+            if request.collection != Collection::Password {
+                return if is_offered(cx, user, code) { Ok(added(cx)) } else { Err(wrong_code()) };
+            }
+            let (proof, second_factor) = factors(code);
+            match password(cx.rows, user).is_some_and(|stored| stored.as_str() == code_key(proof).to_string()) {
+                true => totp::check(cx, user, second_factor).map(|()| added(cx)),
+                false => reject(ErrorCode::WrongCode, "this name or password is wrong"),
+            }
+        }
+        (RecordKey::Id(key), Value::Off) => {
+            if !is_device(cx.rows, cx.user, *key) {
+                return reject(ErrorCode::NotJoined, "this is not one of your devices: nothing to revoke");
+            }
+            // Whoever revokes another key keeps this one. Listing thousands of devices would delay all other writes.
+            let may_be_last = *key == UserId::of(&cx.key) && password(cx.rows, cx.user).is_none();
+            if may_be_last && !cx.is_import() && all(cx.rows, cx.user).len() == 1 {
+                return reject(ErrorCode::Oneself, "this is your only device: add another one first");
+            }
+            Ok(Record { collection: Collection::Device, key: RecordKey::Id(*key), value: Value::Off })
+        }
+        (_, _) => Err(bad_request("a device is added by a code and revoked by its id")),
+    }
+}
+
+/// The stored hash of an account's password, unless a lockout has revoked it.
+pub(crate) fn password(rows: &dyn Rows, user: UserId) -> Option<PostText> {
+    invites::credential(rows, user, Collection::Password).into_text()
+}
+
+/// Whether the account or an operator has offered this code, and it is still valid. The request id makes it single-use.
+fn is_offered(cx: Context<'_>, user: UserId, code: &str) -> bool {
+    let hash = code_key(code);
+    let is_offered =
+        records::last(cx.rows, user, Collection::DeviceCode, &RecordKey::Id(hash)).is_some_and(|(at, row)| {
+            at.hlc > last_lockout(cx.rows, user)
+                && row.is_valid_at(at, limits::DEVICE_CODE_MAX, cx.wall)
+                && !is_outdated(cx, user, code, at)
+        });
+    *cx.id == code_id(hash) && (is_offered || invites::is_recovery_code(cx, user, code))
+}
+
+/// Whether a device was revoked or the password changed after a code was offered. A thief may have created it to return with.
+fn is_outdated(cx: Context<'_>, user: UserId, code: &str, offered: Timestamp) -> bool {
+    let password = |before| cx.view().record_before(user, Collection::Password, &RecordKey::Own, before);
+    let is_grant = code.starts_with(GRANT);
+    // The first password ends only the codes that a revocation does not.
+    let mut is_outdated =
+        password(None).is_some_and(|(at, _)| at > offered && (is_grant || password(Some(at)).is_some()));
+    // A browser that only authorizes an app is revoked before the app exchanges its code. An app offers no codes.
+    if !is_grant {
+        records::each_write(cx.rows, user, Collection::Device, &mut |at, row| {
+            is_outdated |= at > offered && !row.is_on()
+        });
+    }
+    is_outdated
+}

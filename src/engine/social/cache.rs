@@ -1,0 +1,33 @@
+//! The cache for home timelines. It holds nothing that depends on the viewer, who is checked after every hit.
+
+use crate::replica::rows::{Changed, Rows, RowsVersion};
+use crate::social::tables::view::NewestCache;
+use crate::social::viewer::PostCache;
+
+/// The newest items of each author, and rendered posts.
+#[derive(Debug, Default)]
+pub struct Cache {
+    /// The version of the rows for which it is valid.
+    version: Option<RowsVersion>,
+    pub(super) newest: NewestCache,
+    pub(super) posts: PostCache,
+}
+
+impl Cache {
+    /// Drops what is not valid for these rows. Returns `None` if the store has no versions.
+    #[doc(hidden)]
+    pub fn refresh(&mut self, rows: &dyn Rows) -> Option<&Self> {
+        let version = rows.version()?;
+        let invalidate = &mut |table, key: &[u8]| {
+            self.newest.invalidate(table, key);
+            self.posts.invalidate(table, key);
+        };
+        if self.version.is_none_or(|since| rows.changed(since, invalidate) == Changed::Unknown) {
+            *self = Self::default();
+        }
+        self.version = Some(version);
+        self.newest.reset_hits();
+        self.posts.reset_hits();
+        Some(self)
+    }
+}

@@ -1,0 +1,155 @@
+//! The steps of a command, their ids, and what planning may read.
+//!
+//! Entries replicate one by one, so another host may hold only the first steps of a command. A step's id derives from the
+//! command's id and from what the step writes, not from its position. A retry there finds those steps, and adds the rest.
+
+use crate::social::auth::credentials::derived_id;
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::Collection;
+use crate::social::model::command::{Outcome, PostRef};
+use crate::social::model::operation::Operation;
+use crate::social::model::poll::Poll;
+use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::PostView;
+use crate::social::model::tagged;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PublicKey, RequestId, UserId};
+use gaggle_base::time::Wall;
+
+/// What planning may read, all of it as the caller.
+pub trait Facts {
+    fn now(&self) -> Wall;
+    /// The caller's account.
+    fn user(&mut self) -> Result<UserId, Refusal>;
+    /// A post, if the caller may read it.
+    fn post(&mut self, post: &PostRef) -> Result<Option<Target>, Refusal>;
+    /// The value of one of the caller's records.
+    fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal>;
+    /// Up to `limit` of the caller's posts, removed ones included. Empty only if there are none.
+    fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal>;
+    /// The keys of the caller's scheduled posts.
+    fn scheduled(&mut self) -> Result<Vec<UserId>, Refusal>;
+}
+
+/// A post that a command refers to.
+pub struct Target {
+    pub id: PostId,
+    pub visibility: Visibility,
+    pub poll: Option<Poll>,
+    pub attachments: Vec<Attachment>,
+}
+
+impl From<PostView> for Target {
+    fn from(post: PostView) -> Self {
+        let (id, visibility, attachments) = (post.post_id(), post.visibility(), post.attachments().to_vec());
+        Self { id, visibility, attachments, poll: post.details.poll.as_ref().map(|view| view.poll.clone()) }
+    }
+}
+
+/// When a step is skipped. Any other error rejects the whole command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition {
+    /// Never.
+    Always,
+    /// If it would change nothing.
+    UnlessDone,
+    /// Also if the first step's record has another value by now: a late retry must not complete what the user has undone.
+    WhileFirstHolds,
+    /// If it would change nothing, or its post is gone.
+    UnlessGone,
+}
+
+/// One operation of a command.
+#[derive(Debug)]
+pub struct Step {
+    pub id: RequestId,
+    pub op: Operation,
+    condition: Condition,
+}
+
+impl Step {
+    /// Whether this error only skips the step.
+    pub fn is_skipped_by(&self, error: &Refusal) -> bool {
+        let is_done = error.code.is_no_change() && !matches!(self.op, Operation::Post(_));
+        match self.condition {
+            Condition::Always => false,
+            Condition::UnlessDone | Condition::WhileFirstHolds => is_done,
+            Condition::UnlessGone => is_done || error.code == ErrorCode::UnknownPost,
+        }
+    }
+}
+
+/// What a command does.
+#[derive(Debug)]
+pub struct Plan {
+    /// The command's id.
+    pub id: RequestId,
+    pub steps: Vec<Step>,
+    /// The ids of steps that are not needed, perhaps because an earlier attempt has committed them. The acknowledgement must
+    /// then wait for their replicas.
+    pub omitted: Vec<RequestId>,
+    pub outcome: Outcome,
+}
+
+impl Plan {
+    pub(super) fn new(id: RequestId) -> Self {
+        Self { id, steps: Vec::new(), omitted: Vec::new(), outcome: Outcome::default() }
+    }
+
+    /// Adds a step. The first one has the command's id, as if it had been sent alone.
+    pub(super) fn push(&mut self, op: Operation, condition: Condition) {
+        if self.has(&self.id) {
+            return self.push_derived(op, condition);
+        }
+        self.steps.push(Step { id: self.id.clone(), op, condition });
+    }
+
+    /// Adds a step that never has the command's id, because a retry may plan other steps before it.
+    pub(super) fn push_derived(&mut self, op: Operation, condition: Condition) {
+        self.steps.push(Step { id: self.id_of(&op), op, condition });
+    }
+
+    /// Notes a step of [`Self::push_derived`] that would change nothing.
+    pub(super) fn omit(&mut self, op: &Operation) {
+        self.omitted.push(self.id_of(op));
+    }
+
+    /// Whether a step applies, after those before it.
+    pub fn applies(&self, facts: &mut dyn Facts, step: &Step) -> Result<bool, Refusal> {
+        match (step.condition, self.steps.first().map(|first| &first.op)) {
+            (Condition::WhileFirstHolds, Some(Operation::Record(first))) => {
+                Ok(facts.record(first.collection, first.key.clone())? == first.value)
+            }
+            (_, _) => Ok(true),
+        }
+    }
+
+    fn has(&self, id: &RequestId) -> bool {
+        self.omitted.contains(id) || self.steps.iter().any(|step| step.id == *id)
+    }
+
+    fn id_of(&self, op: &Operation) -> RequestId {
+        // A record's value may depend on the state, and so differ in a retry.
+        let label = if let Operation::Record(record) = op {
+            tagged::encode(&(record.collection, &record.key))
+        } else {
+            tagged::encode(op)
+        };
+        let mut id = derive(&self.id, &label);
+        while self.has(&id) {
+            id = derive(&id, &label);
+        }
+        id
+    }
+}
+
+/// An id that follows from another. That of a UUIDv7 keeps its time, so that both are forgotten together.
+pub(crate) fn derive(id: &RequestId, label: &[u8]) -> RequestId {
+    let hash = blake3::derive_key("gaggle command step", &[id.as_str().as_bytes(), &[0], label].concat());
+    let UserId(mut bytes) = UserId::of(&PublicKey(hash));
+    let Some(uuid) = id.uuid() else { return derived_id("step", UserId(bytes)) };
+    bytes[..6].copy_from_slice(&uuid.as_bytes()[..6]);
+    let builder = uuid::Builder::from_bytes(bytes).with_variant(uuid::Variant::RFC4122);
+    builder.with_version(uuid::Version::SortRand).into_uuid().into()
+}

@@ -1,0 +1,76 @@
+//! Audited actions, and which role may take them.
+
+use super::plan::{Condition, Plan, derive};
+use crate::social::model::admin::{Event, Role};
+use crate::social::model::collection::Collection;
+use crate::social::model::operation::Operation;
+use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::roles;
+use crate::social::tables::names;
+use crate::social::tables::view::View;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+
+/// The events come first, so that no host holds an action without them. An action that changes nothing is rejected with them.
+pub(super) fn moderate(plan: &mut Plan, events: &[Event], ops: &[Operation]) {
+    let mut name = plan.id.clone();
+    for event in events {
+        let op = Operation::set(Collection::AuditLog, RecordKey::Id(key_of(name.as_str())), Value::of(event));
+        plan.push_derived(op, Condition::Always);
+        name = derive(&name, b"event");
+    }
+    ops.iter().for_each(|op| plan.push(op.clone(), Condition::Always));
+}
+
+/// Rejects operations that the role of an account does not allow.
+pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Result<(), Refusal> {
+    let accepts_offer = || *ops == [Role::change(user, Some(Role::Admin)).1] && roles::is_offered(view, user);
+    let Some(role) = roles::of(view, user) else {
+        return if accepts_offer() { Ok(()) } else { Err(needs(Role::Moderator)) };
+    };
+    ops.iter().try_for_each(|op| {
+        let Operation::Record(Record { collection, key, value }) = op.clone() else {
+            return Err(forbidden("Staff can change only the site's records"));
+        };
+        let key = key.try_map(|name| names::resolve(view.rows, &name))?;
+        check(view, user, role, &Record { collection, key, value })
+    })
+}
+
+fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<(), Refusal> {
+    use Collection::{Invite, InviteTerms, Remove, ReportTriage, Suspend};
+    let is_for_moderators = matches!(record.collection, Suspend | Remove | ReportTriage | Invite | InviteTerms);
+    let restores_own =
+        record.value == Value::Off && matches!(&record.key, RecordKey::Post(post) if post.author == user);
+    if role < Role::Admin && (!is_for_moderators || record.is_lockout() || restores_own) {
+        return Err(needs(Role::Admin));
+    }
+    let (RecordKey::Account(other) | RecordKey::Id(other)) = record.key else { return Ok(()) };
+    if (record.collection == Suspend || record.is_lockout()) && roles::of(view, other) >= Some(role) {
+        return Err(forbidden("This action is not allowed against an equal or higher role"));
+    }
+    // Otherwise the last admin could lock everybody out of the settings.
+    if record.collection == Collection::Role && other == user && record.value.get() != Some(role) {
+        return Err(forbidden("You cannot change your own role. Ask another admin"));
+    }
+    Ok(())
+}
+
+fn needs(role: Role) -> Refusal {
+    forbidden(&format!("This action needs the {} role", role.name()))
+}
+
+fn forbidden(message: &str) -> Refusal {
+    Refusal::new(ErrorCode::NotAuthor, message)
+}
+
+impl Role {
+    /// The entry of the audit log and the write that give an account a role, or revoke its role.
+    pub fn change(user: UserId, role: Option<Self>) -> (Event, Operation) {
+        let (event, value) = match role {
+            Some(role) => (Event::new("grant_role").detail(role.name()), Value::of(&role)),
+            None => (Event::new("revoke_role"), Value::Off),
+        };
+        (event.account(user), Operation::set_account(Collection::Role, format!("~{user}"), value))
+    }
+}

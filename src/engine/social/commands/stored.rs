@@ -1,0 +1,143 @@
+//! Planning at a primary, on the rows of the transaction that commits the command.
+
+use super::plan::{Facts, Step, Target};
+use super::staff;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::Rows;
+use crate::social::admission::{Accepted, OperationRequest};
+use crate::social::auth::devices;
+use crate::social::context::{AdmissionRules, Source};
+use crate::social::model::collection::Collection;
+use crate::social::model::command::{Action, Command, Outcome, PostRef};
+use crate::social::model::job::{Job, Task};
+use crate::social::model::operation::Operation;
+use crate::social::model::payload::{Kind, Payload};
+use crate::social::model::post::PostId;
+use crate::social::model::query::Scope;
+use crate::social::model::record::{RecordKey, Value, operator_id, operator_key};
+use crate::social::tables::lists::{self, Merged};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::tables::{jobs, names};
+use crate::social::viewer::Viewer;
+use crate::social::{query, timelines};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Wall, micros};
+
+/// A command, before its entries have a place in any log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CommandRequest {
+    /// The key that the caller proved.
+    pub key: PublicKey,
+    /// The idempotency key.
+    pub id: RequestId,
+    /// What is requested.
+    pub command: Command,
+    /// What the topology and the primary say.
+    pub rules: AdmissionRules,
+}
+
+/// A command that is stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Performed {
+    /// Its first operation, but its latest entry: a host that holds that holds the others. `None` if it has no entry.
+    pub accepted: Option<Accepted>,
+    /// The number of entries that this attempt created.
+    pub created: u64,
+    /// The rest of the response.
+    pub outcome: Box<Outcome>,
+}
+
+impl CommandRequest {
+    /// The account that the steps write as, if the caller may send this command.
+    pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
+        let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
+        if user == operator_id() {
+            return Ok(user);
+        }
+        names::registration(rows, user).ok_or_else(devices::not_registered)?;
+        let Action::Moderate(_, ops) = &*self.command.0 else { return Ok(user) };
+        // A gateway words the events. Staff must not write their own audit log.
+        if self.rules.source != Source::Door {
+            return Err(Refusal::new(ErrorCode::NotOperator, "moderate through the web UI or the HTTP API"));
+        }
+        staff::authorize(View::new(rows, held), user, ops).map(|()| operator_id())
+    }
+
+    /// A step as a request of its own.
+    pub(crate) fn of_step(&self, Step { id, op, .. }: &Step) -> OperationRequest {
+        let (id, op) = (id.clone(), op.clone());
+        if matches!(*self.command.0, Action::Moderate(..)) {
+            return self.of_operators(id, op);
+        }
+        OperationRequest { key: self.key, id, op, rules: self.rules.clone(), scope: Scope::All }
+    }
+
+    /// The request that stores the job that finishes the deletion of an account.
+    pub(crate) fn deletion_job(&self, user: UserId, now: Wall) -> OperationRequest {
+        let job = Job::new(Task::DeleteAccount(user), Wall(now.0.saturating_add(micros(limits::DELETION_TAKEOVER))));
+        let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job));
+        let mut request = self.of_operators(job.task.enqueue_id(), op);
+        // The operators' quota must not keep a user from leaving.
+        request.rules.in_debt = Box::default();
+        request
+    }
+
+    fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
+        let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
+        OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All }
+    }
+}
+
+/// All that a host holds, as one account sees it.
+pub(crate) struct StoredFacts<'a> {
+    pub(crate) view: View<'a>,
+    pub(crate) user: UserId,
+    pub(crate) now: Wall,
+}
+
+impl StoredFacts<'_> {
+    /// The held entry with one of the account's request ids.
+    pub(crate) fn earlier(&self, id: &RequestId) -> Option<Accepted> {
+        let row = RequestRow::<Payload>::get(self.view.rows, self.user, id)?;
+        let entry = row.entries.iter().find(|entry| self.view.upto.holds(entry.id()))?;
+        Some(Accepted { entry: entry.id(), hlc: entry.hlc, user: self.user, name: id.to_string() })
+    }
+}
+
+impl Facts for StoredFacts<'_> {
+    fn now(&self) -> Wall {
+        self.now
+    }
+
+    fn user(&mut self) -> Result<UserId, Refusal> {
+        Ok(self.user)
+    }
+
+    fn post(&mut self, post: &PostRef) -> Result<Option<Target>, Refusal> {
+        let items = match post {
+            PostRef::Timestamp(at) => timelines::items_at(self.view, *at),
+            PostRef::Permanent(post) => Vec::from_iter(self.view.post(post)),
+        };
+        let viewer = Viewer::new(self.view, self.user, Scope::All);
+        Ok(items.iter().find_map(|item| viewer.peek(item)).map(Target::from))
+    }
+
+    fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal> {
+        query::read_record(self.view, self.user, collection, &key)
+    }
+
+    fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal> {
+        let items = Merged::new(self.view, &[lists::Source::all(Topic::By(self.user))], None);
+        let causes = items.filter(|item| item.kind == Kind::Post).filter_map(|item| item.cause(self.view.rows));
+        Ok(causes.take(limit).map(|cause| PostId { author: self.user, request: cause.request }).collect())
+    }
+
+    fn scheduled(&mut self) -> Result<Vec<UserId>, Refusal> {
+        Ok(Vec::from_iter(jobs::live_keys(self.view.rows, self.user, Collection::ScheduledPost)))
+    }
+}

@@ -1,0 +1,88 @@
+//! What the admission of a write may look at.
+
+use crate::replica::rows::Rows;
+use crate::social::model::job::job_account;
+use crate::social::model::query::Scope;
+use crate::social::tables::view::View;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::time::Wall;
+use gaggle_base::topology::Registration;
+
+/// What admission knows besides the rows: the topology's rules for new names, and the state of the primary.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct AdmissionRules {
+    /// Who may register.
+    pub registration: Registration,
+    /// The cluster's name, which no account may take.
+    pub cluster: Box<str>,
+    /// Where the request comes from.
+    pub source: Source,
+    /// Whether another host is unreachable, and so may hold entries that this one lacks.
+    pub is_cut_off: bool,
+    /// The accounts that are far over their quota.
+    pub in_debt: Box<[UserId]>,
+}
+
+impl AdmissionRules {
+    /// The rules for an import: whoever had an account in the other cluster may have it here.
+    pub(crate) fn of_import() -> Self {
+        Self { registration: Registration::Open, source: Source::Import, ..Self::default() }
+    }
+}
+
+/// Where a request comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Source {
+    /// A client that proved its own key.
+    #[default]
+    Person,
+    /// A gateway, which has checked the user's credentials.
+    Door,
+    /// An operator who imports what was written in another cluster, perhaps long ago.
+    Import,
+}
+
+/// The circumstances of one write request.
+#[derive(Clone, Copy)]
+pub struct Context<'a> {
+    /// All rows of the host.
+    pub rows: &'a dyn Rows,
+    /// The entries that the host holds. A snapshot may have brought rows of more, which may never arrive.
+    pub held: &'a VersionVector,
+    /// The account that makes the request.
+    pub user: UserId,
+    /// The key that it proved.
+    pub key: PublicKey,
+    /// The idempotency key of the request.
+    pub id: &'a RequestId,
+    /// The time at which the batch of writes was made.
+    pub wall: Wall,
+    pub rules: &'a AdmissionRules,
+    /// Which posts the client knows of.
+    pub scope: Scope,
+    /// The version that every process of the cluster understands.
+    pub version: u16,
+}
+
+impl<'a> Context<'a> {
+    /// The rows of all held entries, whether readers see them yet or not.
+    pub fn view(&self) -> View<'a> {
+        View::new(self.rows, self.held)
+    }
+
+    /// Whether a background job writes for the account.
+    pub(crate) fn is_job(&self) -> bool {
+        job_account(&self.key).is_some()
+    }
+
+    /// Whether the write is imported. It was admitted once already, so most checks do not apply.
+    pub fn is_import(&self) -> bool {
+        self.rules.source == Source::Import
+    }
+}
+
+/// The error for an invalid request.
+pub(crate) fn bad_request(message: impl Into<String>) -> Refusal {
+    Refusal::new(ErrorCode::BadRequest, message)
+}

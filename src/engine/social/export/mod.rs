@@ -1,0 +1,227 @@
+//! Export: every entry about accounts, posts and records, except credentials.
+//!
+//! The log gives what is new, in causal order. What was truncated from it comes from the tables, in passes that are
+//! ordered so that each item needs only earlier ones. A reader continues at any host, with the cursor of the last item. A
+//! host that holds less than the previous one repeats some items, with the same request ids.
+
+mod tables;
+
+use crate::replica::entry;
+use crate::replica::log::{self, LogReader};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows};
+use crate::social::model::collection::Collection;
+use crate::social::model::export::{ExportCursor, ExportItem, TablePlace};
+use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::personal::{FilterRule, ListMember};
+use crate::social::model::post::{Audience, Revision};
+use crate::social::model::query::Scope;
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
+use crate::social::model::response::QueryResponse;
+use crate::social::tables::item::Item;
+use crate::social::tables::view::View;
+use crate::social::tables::{names, posts, records};
+use crate::social::viewer::{Follows, Viewer};
+use crate::social::{moderation, timelines};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// One page of the entries after a cursor.
+pub(crate) fn read(
+    view: View<'_>,
+    user: UserId,
+    mut cursor: ExportCursor,
+    scope: Scope,
+) -> Result<QueryResponse, Refusal> {
+    if user != operator_id() {
+        let message =
+            "only operators may export: run it on a machine of the cluster, as the user that runs its processes";
+        return Err(Refusal::new(ErrorCode::NotOperator, message));
+    }
+    if let Some(place) = &mut cursor.tables {
+        // The walk would miss the rows of entries that are not here yet.
+        place.upto = place.upto.common(view.upto);
+    } else if !log::is_whole(view.rows, &cursor.held, view.upto) {
+        cursor.tables = Some(TablePlace { upto: view.upto.clone(), list: 0, key: Vec::new() });
+    }
+    let mut page =
+        Page { viewer: Viewer::new(view, user, scope).moderating(), items: Vec::new(), bytes: 0, scanned: 0 };
+    if cursor.tables.is_some() {
+        tables::walk(view, &mut cursor, &mut page);
+    } else {
+        page.read_log(&mut cursor);
+    }
+    let more = cursor.tables.is_some() || !cursor.held.covers(view.upto);
+    Ok(QueryResponse::Exported { items: page.items, cursor, more })
+}
+
+/// The account and payload with which an entry is exported, if it is.
+///
+/// Of credentials, only the revocation of a first key is exported: an import would otherwise accept that key again.
+fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
+    let revocation =
+        |user| Payload::Record(Record { collection: Collection::Device, key: RecordKey::Id(user), value: Value::Off });
+    match &payload {
+        Payload::Record(record @ Record { key: RecordKey::Id(account), .. }) if record.is_lockout() => {
+            Some((*account, revocation(*account)))
+        }
+        Payload::Record(record) if !record.collection.is_exported() && payload != revocation(user) => None,
+        Payload::Trim(_) => None,
+        Payload::Register(_) | Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) => Some((user, payload)),
+    }
+}
+
+/// The audience of the restricted post that an entry creates, revises or marks.
+fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
+    match payload {
+        Payload::Post(post) => post.extension.audience.clone(),
+        Payload::Record(Record { collection: Collection::FilterRule, value, .. }) => match value.get()? {
+            FilterRule::Post(post, _) => posts::audience(rows, &post),
+            FilterRule::Keyword(..) => None,
+        },
+        Payload::Revision(Revision { post, .. }) | Payload::Record(Record { key: RecordKey::Post(post), .. }) => {
+            posts::audience(rows, post)
+        }
+        Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => None,
+    }
+}
+
+/// A response that is being filled.
+struct Page<'a> {
+    viewer: Viewer<'a>,
+    items: Vec<ExportItem>,
+    bytes: usize,
+    /// The rows and entries that were read.
+    scanned: usize,
+}
+
+impl Page<'_> {
+    fn is_full(&self) -> bool {
+        self.scanned >= limits::EXPORT_ROWS_MAX
+            || self.items.len() >= limits::EXPORT_LINES_MAX
+            || self.bytes >= limits::ANSWER_BYTES_MAX
+    }
+
+    fn push(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
+        let view = self.viewer.view;
+        let Some((user, mut payload)) =
+            exported(user, payload).filter(|(user, payload)| !self.is_replaced(at, *user, payload))
+        else {
+            return;
+        };
+        // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
+        let ends_with_account = !payload.media_files().is_empty()
+            || matches!(&payload, Payload::Record(record) if record.since() >= limits::VERSION_7);
+        if ends_with_account && moderation::check_not_deleted(view.rows, user).is_err() {
+            return;
+        }
+        if self.viewer.scope == Scope::Unrestricted
+            && let Payload::Record(Record { collection, .. }) = &payload
+            && (collection.is_scheduled() || collection.is_confidential())
+        {
+            return;
+        }
+        let audience = audience(view.rows, &payload);
+        if !self.viewer.may_know(user, audience.as_ref()) {
+            return;
+        }
+        if let Payload::Post(post) = &mut payload {
+            post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
+        } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
+            change.parent.take_if(|id| posts::request(view.rows, id).is_none() || !self.viewer.may_know_post(id));
+        }
+        // A post that retention has forgotten may have been restricted.
+        if let Payload::Record(Record { key: RecordKey::Post(post), value: Value::On, .. }) = &payload
+            && self.viewer.scope == Scope::Unrestricted
+            && posts::request(view.rows, post).is_none()
+        {
+            return;
+        }
+        let key = names::registration(view.rows, user).map(|(_, row)| row.registered.key);
+        if key.is_none() && user != operator_id() {
+            return;
+        }
+        let name = if key.is_some() { names::shown_or_id(view.rows, user) } else { String::new() };
+        let about = payload.concerns(view.rows, user);
+        self.bytes += timelines::item_bytes(rows::encode(&payload).len(), 2 * view.upto.len());
+        let restricted = audience.map(|audience| audience.visibility);
+        self.items.push(ExportItem {
+            at,
+            user,
+            name,
+            key,
+            request,
+            payload,
+            about,
+            cursor: cursor.clone(),
+            restricted,
+        });
+    }
+
+    /// Whether a later write has replaced, cleared or ended this value. No reader sees it any more.
+    fn is_replaced(&self, at: Hlc, user: UserId, payload: &Payload) -> bool {
+        let Payload::Record(Record { collection, key, value: value @ (Value::Text(_) | Value::Typed(_)) }) = payload
+        else {
+            return false;
+        };
+        let view = self.viewer.view;
+        let has_later =
+            |collection| records::last(view.rows, user, collection, key).is_some_and(|(last, _)| last.hlc > at);
+        // These count only after their mute or follow, and the tables do not keep that order for an import.
+        let has_ended = if *collection == Collection::ListMember {
+            let followed = |member: ListMember| Follows::new(view).requested_at(user, member.account);
+            value.get().and_then(followed).is_some_and(|since| since.hlc > at)
+        } else {
+            *collection == Collection::MuteOptions && has_later(Collection::Mute)
+        };
+        has_ended || has_later(*collection)
+    }
+
+    fn read_log(&mut self, cursor: &mut ExportCursor) {
+        let (view, from) = (self.viewer.view, cursor.held.clone());
+        for record in LogReader::between(view.rows, &from, view.upto) {
+            self.scanned += 1;
+            let new = entry::decode(&record.bytes).ok().filter(|entry| self.is_new(entry, &cursor.held));
+            cursor.held.raise(record.id.origin, record.id.seq);
+            if let Some(entry) = new {
+                self.push(
+                    entry::backdated(&entry).unwrap_or(entry.hlc),
+                    entry.user,
+                    (entry.request, entry.payload),
+                    cursor,
+                );
+            }
+            if self.is_full() {
+                return;
+            }
+        }
+    }
+
+    /// Whether an entry still counts and repeats no delivered one. The log may hold texts that are deleted by now.
+    fn is_new(&self, entry: &Entry, delivered: &VersionVector) -> bool {
+        let rows = self.viewer.view.rows;
+        if let Payload::Revision(revision) = &entry.payload {
+            let row = RequestRow::<Payload>::get(rows, revision.post.author, &revision.post.request);
+            return row.is_some_and(|row| row.revisions.iter().any(|known| known.entry.id() == entry.id));
+        }
+        let Some(row) = RequestRow::<Payload>::get(rows, entry.user, &entry.request) else { return false };
+        let is_retry = row.entries.iter().any(|known| known.id() != entry.id && delivered.holds(known.id()));
+        row.entries.first().map(|first| first.content) == Some(entry::content(&entry.payload))
+            && !is_retry
+            && row.with_payload(rows, entry.user).payload.is_some()
+    }
+}
+
+impl tables::Sink for Page<'_> {
+    fn is_full_before_row(&mut self) -> bool {
+        let is_full = self.is_full();
+        self.scanned += 1;
+        is_full
+    }
+
+    fn push_item(&mut self, item: &Item, entry: (RequestId, Payload), cursor: &ExportCursor) {
+        self.push(item.timestamp.hlc, item.user, entry, cursor);
+    }
+}

@@ -1,0 +1,71 @@
+//! The social graph: the admission of follows, approvals and removals, and lists of related accounts.
+//!
+//! Which follows are in effect is an access rule, and is defined in the viewer.
+
+pub(crate) mod lists;
+
+use crate::social::auth::credentials::derived_id;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::account::FollowState;
+use crate::social::model::collection::Collection;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::moderation;
+use crate::social::tables::names;
+use crate::social::viewer::Follows;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PublicKey, RequestId, UserId};
+
+/// Rejects a follow that would deliver no posts: one account blocks the other, or the followee is suspended.
+pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refusal> {
+    let blocks = |one, other| cx.view().is_on(one, Collection::Block, &RecordKey::Account(other));
+    let name = || names::shown_or_id(cx.rows, followee);
+    let (code, message) = if cx.is_import() {
+        return Ok(());
+    } else if blocks(followee, cx.user) {
+        (ErrorCode::Blocked, format!("{} has blocked you", name()))
+    } else if blocks(cx.user, followee) {
+        (ErrorCode::Blocked, format!("you have blocked {0}: unblock {0} first", name()))
+    } else if moderation::is_suspended(cx.rows, followee) {
+        (ErrorCode::UnknownUser, format!("the account {} is deleted or suspended", name()))
+    } else if Follows::new(cx.view()).is_pending(cx.user, followee) {
+        (ErrorCode::AlreadyJoined, format!("you have already requested to follow {}", name()))
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(code, message))
+}
+
+/// Rejects an approval unless that account has a pending follow request.
+pub(crate) fn check_approval(cx: Context<'_>, follower: UserId, value: &Value) -> Result<(), Refusal> {
+    if *value != Value::On {
+        return Err(bad_request("an approval cannot be undone: remove the follower instead"));
+    }
+    let name = names::shown_or_id(cx.rows, follower);
+    match Follows::new(cx.view()).state(follower, cx.user) {
+        _ if cx.is_import() => Ok(()),
+        FollowState::Requested => Ok(()),
+        FollowState::Following => Err(Refusal::new(ErrorCode::AlreadyJoined, format!("{name} already follows you"))),
+        FollowState::None => Err(Refusal::new(ErrorCode::NotJoined, format!("{name} has not requested to follow you"))),
+    }
+}
+
+/// The record that removes a follower of `followee`. It is an unfollow in the follower's name, so a removal, an unfollow
+/// and a new follow merge as writes of one record.
+pub(crate) fn removal(followee: UserId) -> Record {
+    Record { collection: Collection::Follow, key: RecordKey::Account(followee), value: Value::Off }
+}
+
+/// The id of a removal among the follower's requests. It is a hash, so the caller can neither take nor probe those ids.
+pub(crate) fn removal_id(followee: UserId, id: &RequestId) -> RequestId {
+    let hash = blake3::derive_key("gaggle follower removal", &[&followee.0[..], id.as_str().as_bytes()].concat());
+    derived_id("removal", UserId::of(&PublicKey(hash)))
+}
+
+/// Admits the removal of a follower, or the rejection of a follow request.
+pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refusal> {
+    let record = removal(cx.user);
+    if !cx.view().is_on(names::resolve(cx.rows, name)?, Collection::Follow, &record.key) {
+        return Err(Refusal::new(ErrorCode::NotJoined, format!("{name} neither follows you nor has requested to")));
+    }
+    Ok(record)
+}

@@ -1,0 +1,133 @@
+//! The topology file of an enrolled machine: the operator's settings, then a marker line, then the members.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use crate::social::model::host::{Machine, Member, PROCESSES};
+use gaggle_base::id::{HostId, InvalidName, ProcessId, PublicKey};
+use gaggle_base::topology::{Role, Topology, TopologyError, Web, is_dns_name};
+
+/// Separates the operator's part of the file from the generated part.
+pub const MARKER: &str = "# Gaggle rewrites everything below this line. Use `gaggle host` to change it.\n";
+
+/// Each process's role, and the suffix of its id: in full, and for host names that leave no space for that.
+const ROLES: [(Role, &str, &str); PROCESSES] = [
+    (Role::Master, "master", "m"),
+    (Role::Worker, "worker1", "w1"),
+    (Role::Worker, "worker2", "w2"),
+    (Role::Connector, "connector", "c"),
+];
+/// The gateway's port behind a proxy.
+const PROXIED_PORT: u16 = 6080;
+/// The longest address of a machine, which bounds the size of its record.
+const ADDRESS_BYTES_MAX: usize = 253;
+
+/// The operator's part of a file, if it has the marker.
+pub fn settings_of(text: &str) -> Option<&str> {
+    text.split_once(MARKER).map(|(settings, _)| settings)
+}
+
+/// The valid topology file with these settings and members.
+pub fn render(settings: &str, members: &[Member]) -> Result<String, String> {
+    let parse = |text: &str| Topology::parse_with_settings(text, "").map_err(|error| reason(&error));
+    let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
+    let (topology, extra) = parse(&format!("{settings}{MARKER}{probe}"))?;
+    let hosts = members
+        .iter()
+        .map(|member| member.section(&topology.web, extra.floating_address))
+        .collect::<Result<String, _>>()?;
+    let text = format!("{settings}{MARKER}{hosts}");
+    parse(&text).map(|_| text)
+}
+
+/// Checks that these members can form one cluster. It ignores this machine's settings, so that all machines agree.
+pub(super) fn check(members: &[Member]) -> Result<(), String> {
+    render("cluster = \"c\"\n[web]\nurl = \"https://c.invalid\"\ncert = \"c\"\nkey = \"k\"\n", members).map(drop)
+}
+
+/// The parser's message without line numbers, which refer to a text that nobody sees.
+fn reason(error: &TopologyError) -> String {
+    let Some((before, after)) = error.reason().split_once(" on line ") else { return error.reason().to_owned() };
+    format!("{before}{}", after.trim_start_matches(|digit: char| digit.is_ascii_digit()))
+}
+
+impl Member {
+    /// The ids of the processes of a host with this name.
+    pub fn process_ids(name: HostId) -> Result<Vec<ProcessId>, String> {
+        let full: Result<_, InvalidName> = ROLES.iter().map(|(_, full, _)| format!("{name}-{full}").parse()).collect();
+        full.or_else(|_| ROLES.iter().map(|(_, _, short)| format!("{name}-{short}").parse()).collect())
+            .map_err(|_: InvalidName| format!("the host name {name} is longer than 13 characters"))
+    }
+
+    /// The id and public key of each process.
+    pub fn processes(&self) -> impl Iterator<Item = (ProcessId, PublicKey)> {
+        Self::process_ids(self.name).unwrap_or_default().into_iter().zip(self.keys)
+    }
+
+    fn section(&self, web: &Web, floating: Option<IpAddr>) -> Result<String, String> {
+        let machine = &self.machine;
+        let mut text = format!("\n[[host]]\nname = \"{}\"\n", self.name);
+        text.extend(machine.public.map(|ip| format!("public = \"{ip}\"\n")));
+        for ((id, (role, ..)), port) in Self::process_ids(self.name)?.into_iter().zip(ROLES).zip(machine.ports()?) {
+            let addr = machine.addr(port)?;
+            text.push_str(&format!("\n[[host.process]]\nid = \"{id}\"\nrole = \"{role}\"\naddr = \"{addr}\"\n"));
+            text.extend(machine.listen.map(|ip| format!("listen = \"{}\"\n", SocketAddr::new(ip, port))));
+            if role == Role::Master {
+                let metrics = machine.metrics.unwrap_or(SocketAddr::new(machine.loopback(), port));
+                text.push_str(&format!("http = \"{}\"\nmetrics = \"{metrics}\"\n", machine.gateway(web, floating)));
+            }
+        }
+        Ok(text)
+    }
+}
+
+impl Machine {
+    /// Its address, unless that is a DNS name.
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.address.parse().ok()
+    }
+
+    /// The UDP ports of its processes.
+    pub fn ports(&self) -> Result<Vec<u16>, String> {
+        let ports: Vec<u16> = (self.port..=u16::MAX).take(PROCESSES).collect();
+        let is_valid = self.port != 0 && ports.len() == PROCESSES;
+        is_valid.then_some(ports).ok_or_else(|| format!("{PROCESSES} ports cannot start at {}", self.port))
+    }
+
+    /// The `addr` of a process. The address comes from another machine, so it is checked before it enters a file.
+    fn addr(&self, port: u16) -> Result<String, String> {
+        match self.ip() {
+            Some(ip) => Ok(SocketAddr::new(ip, port).to_string()),
+            None if is_dns_name(&self.address) => Ok(format!("{}:{port}", self.address)),
+            None => {
+                let address: String = self.address.chars().take(ADDRESS_BYTES_MAX).collect();
+                Err(format!("the address must be an IP address or a DNS name, without a port, not {address:?}"))
+            }
+        }
+    }
+
+    /// Hosts that share a machine have loopback addresses of their own.
+    fn loopback(&self) -> IpAddr {
+        self.ip().filter(IpAddr::is_loopback).unwrap_or(Ipv4Addr::LOCALHOST.into())
+    }
+
+    /// A gateway that terminates TLS binds all addresses, which include a floating one. Any other stays on loopback.
+    fn gateway(&self, web: &Web, floating: Option<IpAddr>) -> SocketAddr {
+        let url = web.url.as_deref().unwrap_or_default();
+        let port = url.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        let default = if web.behind_proxy || url.is_empty() {
+            (self.loopback(), PROXIED_PORT)
+        } else if url.starts_with("http:") {
+            (self.loopback(), port.unwrap_or(80))
+        } else {
+            let own = self.listen.or(self.ip());
+            let has_v6 = [own, self.public, floating].iter().flatten().any(IpAddr::is_ipv6);
+            let all = if has_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
+            // Any single address would exclude the floating one.
+            if let Some(http) = self.http.filter(|_| floating.is_some()) {
+                return SocketAddr::new(all, http.port());
+            }
+            (own.filter(IpAddr::is_loopback).unwrap_or(all), port.unwrap_or(443))
+        };
+        self.http.unwrap_or(default.into())
+    }
+}

@@ -1,0 +1,56 @@
+//! The jobs that posts and votes cause: the end of a poll, and the preview of a link.
+
+use crate::social::model::collection::Collection;
+use crate::social::model::job::{Job, Task};
+use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::post::{PostId, Revision};
+use crate::social::model::record::{Record, RecordKey};
+use crate::social::posts::{links, polls};
+use crate::social::tables::records;
+use crate::social::tables::view::View;
+use crate::social::viewer::embeds;
+use gaggle_base::id::UserId;
+
+/// The jobs of an entry.
+///
+/// Each vote has a job of its own, because it may arrive after the end, from the other side of a partition. The author's end
+/// starts one for each voter too, because an edit may have moved the end since.
+pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
+    let of_post = |post: &PostId, has_poll: bool, text: &str| {
+        let end = has_poll.then(|| end(view, entry, post, post.author)).flatten();
+        end.into_iter().chain(text.contains("://").then(|| preview(view, entry, post)).flatten()).collect()
+    };
+    match &entry.payload {
+        Payload::Post(post) => {
+            let id = PostId { author: entry.user, request: entry.request.clone() };
+            of_post(&id, post.extension.poll.is_some(), post.text.as_str())
+        }
+        Payload::Revision(Revision { post, change }) => {
+            of_post(post, change.poll.is_some(), change.text.as_ref().map_or("", |text| text.as_str()))
+        }
+        Payload::Record(Record { collection: Collection::Vote, key: RecordKey::Post(post), .. }) => {
+            Vec::from_iter(end(view, entry, post, entry.user))
+        }
+        Payload::Record(Record { collection: Collection::PollEnd, key: key @ RecordKey::Post(post), .. })
+            if entry.user == post.author =>
+        {
+            let voters = records::owners(view.rows, &[Collection::Vote], key).into_iter();
+            voters.filter_map(|voter| end(view, entry, post, voter)).collect()
+        }
+        Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
+    }
+}
+
+/// The job that notifies an account of the end of a poll, unless that is done.
+fn end(view: View<'_>, entry: &Entry, post: &PostId, user: UserId) -> Option<Job> {
+    let is_done = view.is_on(user, Collection::PollEnd, &RecordKey::Post(post.clone()));
+    let (_, end) = polls::find(view.rows, post).filter(|_| !is_done)?;
+    let due = if embeds::is_poll_closed(view.rows, post) { end.min(entry.hlc.wall()) } else { end };
+    Some(Job::new(Task::EndPoll(post.clone(), user, due, entry.hlc), due))
+}
+
+fn preview(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
+    let link =
+        links::previewed(view.rows, post).filter(|link| embeds::link_preview(view.rows, post, link).is_none())?;
+    Some(Job::new(Task::Preview(post.clone(), link, entry.hlc), entry.hlc.wall()))
+}

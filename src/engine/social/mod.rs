@@ -1,0 +1,45 @@
+//! The microblog: what entries mean, who may write them, and who may read them. Pure: no clock, no I/O, no randomness.
+//!
+//! | layer | modules | job |
+//! |---|---|---|
+//! | data | [`model`] | entries, requests and responses |
+//! | storage | [`tables`] | rows and indexes; implements the engine's payload trait |
+//! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
+//! | features | one folder each | admission of its writes, and its queries |
+//! | dispatch | [`admission`], [`commands`], [`query`] | routes a request to its feature |
+//!
+//! The tests are in `service/tests`.
+
+pub(crate) mod accounts;
+mod admin;
+pub mod admission;
+pub(crate) mod auth;
+pub mod cache;
+pub mod commands;
+pub mod context;
+mod conversations;
+mod dated;
+pub mod evidence;
+mod export;
+mod graph;
+pub mod hosts;
+pub(crate) mod implied;
+pub mod jobs;
+pub mod model;
+mod moderation;
+mod notifications;
+mod personal;
+mod posts;
+pub mod query;
+pub mod records;
+mod reports;
+mod roles;
+mod scheduled;
+pub mod search;
+mod site;
+pub mod streams;
+pub mod tables;
+mod timelines;
+mod trends;
+pub mod uploads;
+mod viewer;

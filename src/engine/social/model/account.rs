@@ -1,0 +1,176 @@
+//! Accounts: registrations, devices, profiles and relationships.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::admin::Role;
+use super::files::MediaFiles;
+use super::post::Visibility;
+use super::tagged::positional;
+use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
+use gaggle_base::time::Hlc;
+
+/// An entry that claims a name for a key. The entry's user is the hash of that key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Register {
+    /// The account's first key.
+    pub key: PublicKey,
+    /// The name, in the case in which it was typed.
+    pub name: UserName,
+}
+
+/// A request to log in under a name. It registers the name the first time, and confirms it afterwards.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Login {
+    /// The name.
+    pub name: UserName,
+    /// The invite code, if the cluster needs one.
+    pub invite: Option<PostText>,
+}
+
+/// A key that acts for an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Device {
+    /// The hash of the key.
+    pub key: UserId,
+    /// When it was added.
+    pub added: Hlc,
+    /// Its label; empty if it has none.
+    pub name: String,
+}
+
+positional!(Login, Device);
+
+/// An account as a viewer sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Profile {
+    /// The permanent id of the account.
+    #[n(0)]
+    pub user: UserId,
+    /// The name, with a suffix if another account claimed it first.
+    #[n(1)]
+    pub name: String,
+    /// The display name; empty if there is none.
+    #[n(2)]
+    pub display_name: String,
+    /// The bio; empty if there is none.
+    #[n(3)]
+    pub about: String,
+    /// The preferences that apps have stored, as JSON. Only gateways receive them.
+    #[n(4)]
+    pub preferences: String,
+    /// The time of the newest post or boost that the viewer may know of.
+    #[n(5)]
+    pub last_post: Option<Hlc>,
+    /// The number of posts that the viewer may know of, without direct messages.
+    #[n(6)]
+    pub posts: u32,
+    /// The number of accounts that it follows.
+    #[n(7)]
+    pub following: u32,
+    /// The number of its followers.
+    #[n(8)]
+    pub followers: u32,
+    /// When it was registered.
+    #[n(9)]
+    pub since: Hlc,
+    /// Whether new followers need its approval.
+    #[n(10)]
+    pub locked: bool,
+    /// The visibility of posts that name none. Only in the viewer's own profile, and only if it was set.
+    #[n(11)]
+    pub default_visibility: Option<Visibility>,
+    /// The number of pending follow requests. Zero except in the viewer's own profile.
+    #[n(12)]
+    pub follow_requests: u32,
+    /// The uploaded avatar.
+    #[n(13)]
+    pub avatar: Option<Box<MediaFiles>>,
+    /// The uploaded header picture.
+    #[n(14)]
+    pub header: Option<Box<MediaFiles>>,
+    /// Its role, if it is an admin or a moderator.
+    #[n(60)]
+    #[doc(hidden)]
+    pub role: Option<Role>,
+    /// `Some(true)` if it may make itself the admin of a new site. Only in the viewer's own profile.
+    #[n(61)]
+    #[doc(hidden)]
+    pub admin_offer: Option<bool>,
+    /// The lowercase names of the accounts that the bio and the profile's fields mention. Never an empty list.
+    #[n(20)]
+    pub mentions: Option<Vec<String>>,
+    /// `Some(true)` if it has opted out of search.
+    #[n(21)]
+    #[doc(hidden)]
+    pub search_opt_out: Option<bool>,
+    /// `Some(true)` if it hides its follows and followers.
+    #[n(22)]
+    #[doc(hidden)]
+    pub hides_follows: Option<bool>,
+    /// Its picture descriptions and further fields, if it has set any.
+    #[n(23)]
+    #[doc(hidden)]
+    pub extras: Option<Box<ProfileExtras>>,
+}
+
+/// The texts of a profile that do not fit into its preferences.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct ProfileExtras {
+    #[n(0)]
+    pub avatar_description: String,
+    #[n(1)]
+    pub header_description: String,
+    /// The websites that may credit the account as an author. Only in the viewer's own profile.
+    #[n(2)]
+    pub attribution_domains: Vec<String>,
+    /// The name-value fields after those in the preferences.
+    #[n(3)]
+    pub fields: Vec<(String, String)>,
+}
+
+/// The state of a follow in one direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(index_only)]
+#[non_exhaustive]
+pub enum FollowState {
+    /// There is no follow, or a block suspends it.
+    #[default]
+    #[n(0)]
+    None,
+    /// The followed account is locked and has not approved it yet.
+    #[n(1)]
+    Requested,
+    /// The follow is in effect.
+    #[n(2)]
+    Following,
+}
+
+/// The relationship between the viewer and another account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Relationship {
+    /// The other account.
+    #[n(0)]
+    pub user: UserId,
+    /// The viewer's follow of the other account.
+    #[n(1)]
+    pub outgoing: FollowState,
+    /// The other account's follow of the viewer.
+    #[n(2)]
+    pub incoming: FollowState,
+    /// Whether the viewer has muted it.
+    #[n(3)]
+    pub muted: bool,
+    /// Whether the viewer has blocked it.
+    #[n(4)]
+    pub blocked: bool,
+    /// `Some(true)` if it is suspended or deleted.
+    #[n(5)]
+    pub suspended: Option<bool>,
+}

@@ -1,0 +1,173 @@
+//! Administration: the values of its records, and the filters of its queries.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::post::PostId;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// What an account may do besides what every user may. A higher role includes the lower one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    /// Handles reports, accounts and invites.
+    #[n(0)]
+    Moderator,
+    /// Also changes the site's settings, its announcements and other accounts' roles.
+    #[n(1)]
+    Admin,
+}
+
+impl Role {
+    /// Its name in commands and in the audit log.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Moderator => "moderator",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// An entry of the audit log.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Event {
+    /// The moderator or admin who acted; `None` for an operator's command.
+    #[n(0)]
+    pub by: Option<UserId>,
+    /// What was done, such as `suspend_account`.
+    #[n(1)]
+    pub action: String,
+    /// The account that it concerns.
+    #[n(2)]
+    pub account: Option<UserId>,
+    /// A reason, or what else it concerns. Every moderator can read it.
+    #[n(3)]
+    pub detail: Option<String>,
+}
+
+impl Event {
+    pub fn new(action: &str) -> Self {
+        Self { by: None, action: action.to_owned(), account: None, detail: None }
+    }
+
+    /// The same event about an account.
+    pub fn account(self, user: UserId) -> Self {
+        Self { account: Some(user), ..self }
+    }
+
+    /// The same event with the start of a text as its detail.
+    pub fn detail(self, text: impl AsRef<str>) -> Self {
+        let text: String = text.as_ref().chars().take(limits::AUDIT_DETAIL_CHARS_MAX).collect();
+        Self { detail: (!text.is_empty()).then_some(text), ..self }
+    }
+}
+
+/// The kind of problem that a report names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Serialize, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum Category {
+    #[default]
+    #[n(0)]
+    Other,
+    #[n(1)]
+    Spam,
+    #[n(2)]
+    Legal,
+    /// It breaks rules of the site.
+    #[n(3)]
+    Violation,
+}
+
+/// The category of a report, and the rules that a violation breaks.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Classification {
+    #[n(0)]
+    pub category: Category,
+    /// The ids of the rules.
+    #[n(1)]
+    pub rules: Vec<u32>,
+}
+
+/// A report, as a record of the account that filed it. It never changes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Report {
+    /// The reported account.
+    #[n(0)]
+    pub account: UserId,
+    /// Posts of that account, which the reporter could read. Moderators may read them from then on.
+    #[n(1)]
+    pub posts: Vec<PostId>,
+    #[n(2)]
+    pub comment: String,
+    #[n(3)]
+    pub classification: Classification,
+}
+
+/// What moderators have decided about a report.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Triage {
+    /// Who resolved it, and when.
+    #[n(0)]
+    pub resolved: Option<(UserId, Hlc)>,
+    #[n(1)]
+    pub assigned: Option<UserId>,
+    /// Replaces the reporter's classification.
+    #[n(2)]
+    pub classification: Option<Classification>,
+}
+
+/// A text that admins or gateways store: a setting of the site, an announcement, or the name of a reaction.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Text {
+    #[n(0)]
+    pub text: String,
+}
+
+/// Selects accounts. Deleted ones are never listed.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct AccountFilter {
+    #[n(0)]
+    #[doc(hidden)]
+    pub is_suspended: Option<bool>,
+    /// The account has one of these roles.
+    #[n(1)]
+    #[doc(hidden)]
+    pub roles: Option<Vec<Role>>,
+    /// The start of the name.
+    #[n(2)]
+    #[doc(hidden)]
+    pub name: Option<String>,
+    /// A part of the display name.
+    #[n(3)]
+    #[doc(hidden)]
+    pub display_name: Option<String>,
+}
+
+/// Selects reports.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct ReportFilter {
+    #[n(0)]
+    #[doc(hidden)]
+    pub is_resolved: Option<bool>,
+    /// The name of the reporter.
+    #[n(1)]
+    #[doc(hidden)]
+    pub by: Option<String>,
+    /// The name of the reported account.
+    #[n(2)]
+    #[doc(hidden)]
+    pub about: Option<String>,
+}

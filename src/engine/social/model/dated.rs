@@ -1,0 +1,36 @@
+//! An imported write with the time that it had in the exporting cluster. A post has that time in a field of its own.
+
+use minicbor::{Decode, Encode};
+
+use super::account::Login;
+use super::post::Revision;
+use super::record::Record;
+use gaggle_base::time::Hlc;
+
+/// An imported registration, record or revision with its original time.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Dated {
+    #[n(0)]
+    #[doc(hidden)]
+    pub at: Hlc,
+    #[n(1)]
+    #[doc(hidden)]
+    pub write: DatedWrite,
+}
+
+/// The writes that can be dated. It does not hold an operation, so that a request cannot nest without limit.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum DatedWrite {
+    #[n(0)]
+    Register(#[n(0)] Login),
+    #[n(1)]
+    Record(#[n(0)] Record<String>),
+    #[n(2)]
+    Revision(#[n(0)] Revision),
+    /// The delete of a public or unlisted post. An export omits that post, and its delete keeps the thread connected.
+    #[n(3)]
+    Tombstone(#[n(0)] Revision),
+}

@@ -1,0 +1,38 @@
+//! The data types of the microblog: what entries hold, what clients ask for, and what they get back.
+//!
+//! Nothing here reads a table. These types may gain fields and variants, because they travel with tagged optional
+//! fields ([`tagged`]). The frozen types of the version 1 protocol are in `wire::v1` and convert to and from these.
+
+pub mod access;
+pub mod account;
+pub mod acme;
+pub mod admin;
+pub mod admin_views;
+pub mod attachment;
+mod audit;
+pub mod collection;
+pub mod command;
+mod conversation;
+pub mod dated;
+pub mod evidence;
+pub mod export;
+pub mod files;
+pub(crate) mod host;
+pub mod job;
+pub mod numbered;
+pub mod operation;
+pub mod payload;
+pub mod personal;
+pub mod poll;
+pub mod post;
+pub mod preferences;
+pub mod preview;
+pub mod query;
+pub mod quote;
+pub mod record;
+pub mod references;
+pub mod response;
+pub mod site;
+pub mod tagged;
+pub mod text;
+pub mod trend;

@@ -1,0 +1,41 @@
+//! Link previews: what a linked page says about itself.
+
+use minicbor::{Decode, Encode};
+
+use super::text::Part;
+
+/// The longest link that gets a preview or can trend, in bytes.
+const LINK_BYTES_MAX: usize = 1_000;
+
+/// The title and description of a linked page.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct LinkPreview {
+    /// The link, as the post has it.
+    #[n(0)]
+    pub url: String,
+    /// The page's title.
+    #[n(1)]
+    pub title: String,
+    /// Its description, or an empty string.
+    #[n(2)]
+    pub description: String,
+    /// The name of its site, or an empty string.
+    #[n(3)]
+    pub site: String,
+}
+
+impl LinkPreview {
+    /// The bytes of its texts.
+    #[doc(hidden)]
+    pub fn content_bytes(&self) -> usize {
+        self.url.len() + self.title.len() + self.description.len() + self.site.len()
+    }
+}
+
+/// The link of a text that gets a preview: the first.
+pub fn first_link<'a>(parts: &[Part<'a>]) -> Option<&'a str> {
+    let link = parts.iter().find_map(|part| if let Part::Link(link) = part { Some(*link) } else { None });
+    link.filter(|link| link.len() <= LINK_BYTES_MAX)
+}

@@ -1,0 +1,64 @@
+//! Suspended accounts and removed posts. Both take effect as soon as a host has them, as deletes do.
+
+use crate::replica::rows::Rows;
+use crate::social::model::collection::Collection;
+use crate::social::model::post::PostId;
+use crate::social::model::record::RecordKey;
+use crate::social::tables::item::Item;
+use crate::social::tables::records;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+
+/// Whether an account is suspended or deleted.
+pub(crate) fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
+    records::has_owner(rows, Collection::Suspend, &RecordKey::Account(user))
+}
+
+/// Rejects a suspended or deleted account.
+pub(crate) fn check_active(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    if !is_suspended(rows, user) {
+        return Ok(());
+    }
+    check_not_deleted(rows, user)?;
+    Err(Refusal::new(ErrorCode::Suspended, "your account is suspended: ask the operators of this site why"))
+}
+
+/// Rejects an account that its user has deleted. That cannot be undone.
+pub(crate) fn check_not_deleted(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    match records::last(rows, user, Collection::Suspend, &RecordKey::Account(user)) {
+        Some(_) => Err(Refusal::new(ErrorCode::Suspended, "this account was deleted")),
+        None => Ok(()),
+    }
+}
+
+/// What operators hide. That is usually nothing, and then two lookups serve a whole list.
+pub(crate) struct Hidden<'a> {
+    rows: &'a dyn Rows,
+    in_use: Vec<Collection>,
+}
+
+impl<'a> Hidden<'a> {
+    pub(crate) fn new(rows: &'a dyn Rows) -> Self {
+        let collections = [Collection::Suspend, Collection::Remove].into_iter();
+        Self { rows, in_use: collections.filter(|collection| records::is_in_use(rows, *collection)).collect() }
+    }
+
+    /// Whether an account is suspended.
+    pub(crate) fn has_account(&self, user: UserId) -> bool {
+        self.in_use.contains(&Collection::Suspend) && is_suspended(self.rows, user)
+    }
+
+    /// Whether a post is removed, or its author is suspended.
+    pub(crate) fn has_post(&self, post: &PostId) -> bool {
+        let is_removed = || records::has_owner(self.rows, Collection::Remove, &RecordKey::Post(post.clone()));
+        self.has_account(post.author) || (self.in_use.contains(&Collection::Remove) && is_removed())
+    }
+
+    /// [`Self::has_post`] for the item of a post.
+    pub(crate) fn has_item(&self, item: &Item) -> bool {
+        match self.in_use.contains(&Collection::Remove).then(|| item.cause(self.rows)).flatten() {
+            Some(cause) => self.has_post(&PostId { author: item.user, request: cause.request }),
+            None => self.has_account(item.user),
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Notifications: what other accounts did that concerns the viewer. The read marker is shared by all devices.
+
+mod policy;
+
+use std::collections::BTreeSet;
+
+use crate::replica::keys::Timestamp;
+use crate::replica::rows;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Kind;
+use crate::social::model::personal::Verdict;
+use crate::social::model::post::Visibility;
+use crate::social::model::query::{ReadOnes, Scope};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
+use crate::social::moderation;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::records::RecordRow;
+use crate::social::tables::topic::Topic;
+use crate::social::tables::{names, posts};
+use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
+pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {
+    select(viewer, Verdict::Accept, read, before, limit)
+}
+
+/// The newest notifications that the viewer's policy has filtered.
+pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
+    let has_policy = viewer.view.has_written(viewer.user, Collection::NotificationPolicy);
+    select(viewer, Verdict::Filter, ReadOnes::Included, None, if has_policy { u32::MAX } else { 0 })
+}
+
+/// The notifications with this verdict.
+fn select(
+    viewer: &Viewer<'_>,
+    wanted: Verdict,
+    read: ReadOnes,
+    before: Option<Timestamp>,
+    limit: u32,
+) -> QueryResponse {
+    let (view, user) = (viewer.view, viewer.user);
+    let position = |collection| view.text(user, collection).parse().map_or(Hlc::ZERO, Hlc);
+    let marker = match read {
+        ReadOnes::LeftOut => position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)),
+        ReadOnes::Included => Hlc::ZERO,
+    };
+    let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();
+    let mut sources = vec![Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
+    if viewer.preferences.is_used() {
+        let authors = view.accounts_on(user, Collection::NotifyOfPosts).into_iter();
+        sources.extend(authors.map(|(author, since)| Source { topic: Some(Topic::By(author)), after: Some(since) }));
+    }
+    let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
+    let (mut scanned, mut upto, mut toggled) = (0, Hlc::ZERO, BTreeSet::new());
+    let found: Vec<Notification> = Merged::new(view, &sources, before)
+        .take(limits::ANSWER_EFFECTS_MAX)
+        .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
+        .take_while(|item| item.timestamp.hlc > marker)
+        // Of the viewer's own records, only the end of a poll is in the inbox.
+        .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
+        // Only the last write of a toggle counts.
+        .filter(|item| item.kind != Kind::Record || toggled.insert((item.user, item.subject.clone())))
+        .filter_map(|item| {
+            let found = match item.revised_post() {
+                Some(post) => for_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
+                None => for_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
+            };
+            found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)
+        })
+        .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
+        .collect();
+    let next = (scanned == limits::ANSWER_EFFECTS_MAX && upto > marker).then_some(upto);
+    QueryResponse::Notifications { found, cursor: view.upto.clone(), next }
+}
+
+/// [`for_edit`], if the viewer accepts it.
+pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
+    let by = post.details().user;
+    for_edit(viewer, timestamp, post).filter(|one| policy::verdict(viewer, by, one) == Verdict::Accept)
+}
+
+/// [`for_item`], if the viewer accepts it.
+pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
+    for_item(viewer, item, post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
+}
+
+/// Whether a post is here only because the viewer has asked to be notified of all posts of its author.
+fn is_only_subscribed(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    viewer.preferences.is_used()
+        && viewer.view.is_on(viewer.user, Collection::NotifyOfPosts, &RecordKey::Account(post.details.user))
+        && !post.details.recipients().contains(&viewer.user)
+        && !viewer.is_mentioned_in(post)
+}
+
+/// Whether a post of a subscribed author notifies: it must belong in the home timeline, and not reply to somebody else.
+fn is_announced(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    let author = post.details.user;
+    post.visibility() != Visibility::Direct
+        && viewer.view.post(&post.post_id()).is_some_and(|item| !item.is_imported(viewer.view.rows))
+        && post.details.reply_to.as_ref().is_none_or(|parent| parent.author == author)
+        && Follows::new(viewer.view).is_following(viewer.user, author)
+        && viewer.preferences.follow_admits(author, &post.details)
+}
+
+/// The notification for an edit at this timestamp, if it was the first to mention the viewer and the post still does.
+fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
+    let post = viewer.with_marks(viewer.reveal(post)?);
+    let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
+    (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
+        kind: NotificationKind::Mention,
+        by: post.author.clone(),
+        timestamp,
+        post: Some(post),
+    })
+}
+
+/// The notification for an item in the viewer's inbox. `post` is the post that the item created or refers to, and `by` the
+/// name of the item's account.
+fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
+    let view = viewer.view;
+    if moderation::is_suspended(view.rows, item.user) {
+        return None;
+    }
+    let post = post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
+    let kind = if item.kind == Kind::Post {
+        let post = post.as_ref()?;
+        // A mention that an edit added notifies at the time of that edit.
+        if post.details.edited.is_some() && posts::notifying_edit(view.rows, &post.post_id(), viewer.user).is_some() {
+            return None;
+        }
+        let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author == viewer.user);
+        if is_reply {
+            NotificationKind::Reply
+        } else if post.quoted().is_some_and(|quoted| quoted.details.user == viewer.user) {
+            NotificationKind::Quote
+        } else if is_only_subscribed(viewer, post) {
+            is_announced(viewer, post).then_some(NotificationKind::Status)?
+        } else {
+            is_addressed(viewer, post).then_some(NotificationKind::Mention)?
+        }
+    } else {
+        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+        // A later write may have undone it.
+        view.record(item.user, record.collection, &record.key).filter(|(last, _)| *last == item.timestamp)?;
+        match (record.collection, &post) {
+            (Collection::Follow, _) if !Follows::new(view).is_pending(item.user, viewer.user) => {
+                NotificationKind::Follow
+            }
+            // Version 1 has no such kind.
+            (Collection::Follow, _) if viewer.scope == Scope::All => NotificationKind::FollowRequest,
+            (Collection::Like, Some(_)) => NotificationKind::Like,
+            (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
+            (Collection::PollEnd, Some(_)) if viewer.scope == Scope::All => NotificationKind::Poll,
+            (_, _) => return None,
+        }
+    };
+    let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
+    Some(Notification { kind, by, timestamp: item.timestamp, post })
+}
+
+/// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.
+fn is_addressed(viewer: &Viewer<'_>, post: &PostView) -> bool {
+    post.details.quote.is_none() || post.details.recipients().contains(&viewer.user) || viewer.is_mentioned_in(post)
+}

@@ -1,0 +1,241 @@
+//! The admission of new posts, which fixes their audience, and of toggles and replies that refer to a post.
+
+use std::collections::BTreeSet;
+
+use super::{polls, quotes};
+use crate::replica::rows::Rows;
+use crate::social::accounts::profile;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Kind;
+use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
+use crate::social::model::query::Scope;
+use crate::social::model::record::RecordKey;
+use crate::social::model::text::{self, Syntax};
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::names;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::topic::Topic;
+use crate::social::uploads;
+use crate::social::viewer::{Viewer, unknown_post};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PostText, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// Admits a post.
+pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
+    // The parent of an imported post may be gone.
+    let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
+    parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
+    check_old_client(cx)?;
+    let mut recipients = BTreeSet::new();
+    let visibility = request.visibility.unwrap_or_else(|| {
+        let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
+        profile::default_visibility(cx.view(), cx.user).max(inherited).unwrap_or_default()
+    });
+    let audience = visibility.is_restricted().then(|| audience(cx, request, visibility, recipients)).transpose()?;
+    if audience.is_none() && !request.to.is_empty() {
+        return Err(bad_request("only a private or direct post has recipients: set its visibility"));
+    }
+    let has_restricted_parent =
+        request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
+    let mut post =
+        stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
+    post.extension.created = request.created;
+    post.extension.syntax = syntax(cx, &post);
+    check_text(cx, &post)?;
+    post.check(cx.user).map_err(bad_request)?;
+    check_embeds(cx, request, visibility)?;
+    post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
+    Ok(post)
+}
+
+/// Rejects a poll or a quote that a new post with this visibility may not have.
+pub(crate) fn check_embeds(cx: Context<'_>, request: &NewPost, visibility: Visibility) -> Result<(), Refusal> {
+    if let Some(poll) = request.poll.as_deref() {
+        poll.check().map_err(bad_request)?;
+        polls::check_new(cx, poll, Hlc::at(cx.wall))?;
+    }
+    // The post that an imported one quotes may be gone, or have another policy by now.
+    let quoted = request.quote.as_ref().filter(|_| !cx.is_import());
+    quoted.map_or(Ok(()), |quoted| quotes::check(cx, quoted, visibility))
+}
+
+/// Rejects a post of a version 1 client, which is always public, if the account's posts are restricted by default.
+fn check_old_client(cx: Context<'_>) -> Result<(), Refusal> {
+    let is_restricted = || profile::default_visibility(cx.view(), cx.user).is_some_and(Visibility::is_restricted);
+    if cx.scope == Scope::Unrestricted && !cx.is_import() && is_restricted() {
+        return Err(bad_request(
+            "your posts are private by default, and this client can only post in public: upgrade it",
+        ));
+    }
+    Ok(())
+}
+
+/// Rejects the deletion of an account by a version 1 client, if that has left restricted posts behind.
+pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
+    let is_restricted = |item: Item| item.kind == Kind::Post && !item.subject.is_empty();
+    let has_restricted = || Merged::new(cx.view(), &[Source::all(Topic::By(cx.user))], None).any(is_restricted);
+    if cx.scope == Scope::Unrestricted && !cx.is_import() && has_restricted() {
+        return Err(bad_request(
+            "this client cannot delete your private posts: upgrade it, and delete the account again",
+        ));
+    }
+    Ok(())
+}
+
+/// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
+fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
+    let (_, row) = posts::find(rows, parent)?;
+    let PostRow { presentation, extension: PostExtension { audience, .. }, .. } = PostRow::decode(&row)?;
+    let visibility = Visibility::of(audience.as_ref(), presentation.as_deref());
+    recipients.insert(parent.author);
+    recipients.extend(audience.into_iter().flat_map(|audience| audience.recipients));
+    Some(visibility)
+}
+
+/// Resolves the recipients of a restricted post to account ids.
+fn audience(
+    cx: Context<'_>,
+    request: &NewPost,
+    visibility: Visibility,
+    mut recipients: BTreeSet<UserId>,
+) -> Result<Audience, Refusal> {
+    let max = limits::POST_RECIPIENTS_MAX;
+    let too_many = || bad_request(format!("a post may have up to {max} recipients"));
+    // The caller may name itself.
+    if request.to.len() > max + 1 {
+        return Err(too_many());
+    }
+    for name in &request.to {
+        recipients.insert(names::resolve(cx.rows, name)?);
+    }
+    // A mention in an imported text may name another account by now.
+    if !cx.is_import() && request.created.is_none() {
+        recipients.extend(mentioned(cx.rows, &request.text));
+    }
+    recipients.remove(&cx.user);
+    if recipients.len() > max {
+        return Err(too_many());
+    }
+    Ok(Audience { visibility, recipients: recipients.into_iter().collect() })
+}
+
+fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
+    let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
+    let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
+    let extension = PostExtension { attachments, ..extension };
+    let (poll, quote, quote_policy) = (request.poll.clone(), request.quote.clone(), request.quote_policy);
+    let extension = PostExtension { poll, quote, quote_policy, ..extension };
+    Post { text, reply_to, presentation: request.presentation_for(visibility), extension }
+}
+
+/// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
+pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
+    let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let candidates = |visibility, audience: Option<Audience>| {
+        let extension = |(has_restricted_parent, syntax)| PostExtension {
+            audience: audience.clone(),
+            has_restricted_parent,
+            syntax,
+            ..PostExtension::default()
+        };
+        let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
+        let marks = syntaxes.into_iter().flat_map(|syntax| [(None, syntax), (Some(true), syntax)]);
+        marks.map(|marks| stored(request, visibility, extension(marks))).collect::<Vec<_>>()
+    };
+    let Some(audience) = Post::audience_in(subject) else {
+        let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
+        return visibilities.flat_map(|visibility| candidates(visibility, None)).collect();
+    };
+    let is_recipient = |name: &String| {
+        let named = names::resolve_name(cx.rows, name);
+        audience
+            .recipients
+            .iter()
+            .chain([&cx.user])
+            .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
+    };
+    let is_same = allows(&audience.visibility) && request.to.iter().all(is_recipient);
+    if is_same { candidates(audience.visibility, Some(audience)) } else { Vec::new() }
+}
+
+/// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster
+/// version.
+pub(super) fn mentioned(rows: &dyn Rows, text: &PostText) -> impl Iterator<Item = UserId> {
+    Syntax::SecondWithHyphens.mentions(text.as_str()).filter_map(|name| names::resolve_name(rows, name))
+}
+
+/// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or
+/// if older processes remain. A post that is too long for those always does, and then waits for the upgrade.
+pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
+    let text = post.text.as_str();
+    let is_hyphenated_account =
+        |name: &str| (name.ends_with('-') || name.contains("--")) && names::resolve_name(cx.rows, name).is_some();
+    // A message for `@ann-` must not reach `ann`, even at a host that does not know `ann-` yet.
+    let keeps_hyphens =
+        post.extension.audience.is_some() || Syntax::SecondWithHyphens.mentions(text).any(is_hyphenated_account);
+    let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
+    let differs = || cx.version >= limits::VERSION_6 && syntax.parts(text) != Syntax::First.parts(text);
+    (post.is_long() || differs()).then_some(syntax)
+}
+
+/// Rejects a text that is too long, or has more mentions and hashtags than are indexed: the last ones would have no effect.
+pub(super) fn check_text(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
+    // Released clients may post 1,000 code points, however short their links are.
+    if post.is_long() {
+        text::check_length(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
+    }
+    let max = limits::POST_TOPICS_MAX;
+    if !cx.is_import() && posts::named(post).nth(max).is_some() {
+        return Err(bad_request(format!("it has more than {max} mentions and hashtags: write several posts")));
+    }
+    Ok(())
+}
+
+/// Rejects a post that is deleted, trimmed or unknown.
+pub(crate) fn check_exists(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal> {
+    posts::find(rows, post).map(drop).ok_or_else(|| unknown_post(post))
+}
+
+/// Rejects a reply to, or a toggle on, a post that the caller may not read.
+fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
+    Viewer::new(cx.view(), cx.user, cx.scope).check_known(post)?;
+    if cx.view().is_on(post.author, Collection::Block, &RecordKey::Account(cx.user)) {
+        return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
+    }
+    Ok(())
+}
+
+/// Rejects a like, boost, bookmark, pin or removal that the post does not allow.
+pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostId) -> Result<(), Refusal> {
+    // These have rules of their own, and do not need a readable post.
+    if matches!(collection, Collection::PollEnd | Collection::QuoteRevocation) {
+        return Ok(());
+    }
+    // An imported toggle may be older than a block or an unfollow.
+    if collection == Collection::Remove || cx.is_import() {
+        return check_exists(cx.rows, post);
+    }
+    check_target(cx, post)?;
+    match (collection, posts::audience(cx.rows, post).map(|audience| audience.visibility)) {
+        (Collection::Boost, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be boosted")),
+        (Collection::Boost, Some(_)) if post.author != cx.user => {
+            Err(bad_request("only its author can boost a followers-only post"))
+        }
+        (Collection::Pin, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be pinned")),
+        // The first release had no limit.
+        (Collection::Pin, _) if cx.scope == Scope::All && pinned_count(cx) >= limits::PINNED_MAX => {
+            Err(bad_request(format!("you can pin up to {} posts: unpin one first", limits::PINNED_MAX)))
+        }
+        (_, _) => Ok(()),
+    }
+}
+
+/// The number of existing posts that the caller has pinned.
+fn pinned_count(cx: Context<'_>) -> usize {
+    let pins = cx.view().keys_on(cx.user, Collection::Pin).into_iter();
+    pins.filter(|(key, _)| matches!(key, RecordKey::Post(post) if posts::find(cx.rows, post).is_some())).count()
+}

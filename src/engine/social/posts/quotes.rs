@@ -1,0 +1,34 @@
+//! The admission of quotes and their revocation. A policy applies when a quote is written; changing it leaves earlier quotes.
+
+use crate::social::context::{Context, bad_request};
+use crate::social::model::post::{PostId, Visibility};
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::viewer::{Viewer, embeds, unknown_post};
+use gaggle_base::error::Refusal;
+
+/// Rejects a quote, in a post with this visibility, that the quoted post does not allow.
+pub(super) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) -> Result<(), Refusal> {
+    let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
+    viewer.check_readable(quoted)?;
+    let (_, row) = posts::find(cx.rows, quoted).ok_or_else(|| unknown_post(quoted))?;
+    let PostRow { presentation, extension, .. } = PostRow::decode(&row).ok_or_else(|| unknown_post(quoted))?;
+    let original = Visibility::of(extension.audience.as_ref(), presentation.as_deref());
+    let policy = embeds::quote_policy(cx.rows, quoted, extension.quote_policy);
+    if !viewer.may_quote(quoted.author, original, policy) {
+        return Err(bad_request(match original {
+            Visibility::Direct => "a direct message cannot be quoted",
+            Visibility::Private => "only its author can quote a followers-only post",
+            Visibility::Public | Visibility::Unlisted => "the author of this post does not allow you to quote it",
+        }));
+    }
+    if original.is_restricted() && !visibility.is_restricted() {
+        return Err(bad_request("a quote of a followers-only post must be followers-only or direct"));
+    }
+    Ok(())
+}
+
+/// Rejects the revocation of a post that quotes none of the caller's. The caller need not be able to read it.
+pub(crate) fn check_revocation(cx: Context<'_>, quote: &PostId) -> Result<(), Refusal> {
+    let quoted = posts::find(cx.rows, quote).and_then(|(_, row)| PostRow::decode(&row)?.extension.quote);
+    quoted.filter(|quoted| quoted.author == cx.user).map(drop).ok_or_else(|| unknown_post(quote))
+}

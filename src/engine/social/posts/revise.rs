@@ -1,0 +1,133 @@
+//! The admission of edits and deletes.
+//!
+//! A revision is stored in the row of the request that created its post. So it may arrive before the post, and a trim
+//! removes both together. A delete wins over everything, permanently, and removes the text from all tables.
+
+use std::collections::BTreeSet;
+
+use super::{polls, publish};
+use crate::replica::payload::{Carrier, KnownRevision};
+use crate::replica::requests::RequestRow;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, Post, PostId, Revision};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::{names, posts};
+use crate::social::uploads;
+use crate::social::viewer::unknown_post;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+
+/// The held entry that has already done what a revision asks for.
+pub(crate) fn done_before(cx: Context<'_>, Revision { post, change }: &Revision) -> Option<Carrier> {
+    let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
+    let change = &change.requested();
+    let is_done = |known: &&KnownRevision<Change>| {
+        let is_retry = known.request == *cx.id && known.change.requested() == *change;
+        cx.held.holds(known.entry.id()) && (is_retry || (known.change.is_delete() && change.is_delete()))
+    };
+    row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| unchanged_since(cx, row, change))
+}
+
+/// The entry since which the post says what an edit would make it say.
+///
+/// An import stores every edit. So does a host that is cut off, because the post may differ elsewhere; but only up to half
+/// of the limit, so that a script that repeats one text leaves capacity for real edits.
+fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -> Option<Carrier> {
+    let may_differ = cx.rules.is_cut_off && row.revisions.len() < limits::POST_EDITS_MAX / 2;
+    if may_differ || cx.is_import() || change.is_delete() {
+        return None;
+    }
+    let row = row.with_payload(cx.rows, cx.user);
+    let Payload::Post(now) = row.effect()? else { return None };
+    let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;
+    let change = Change { syntax: now.extension.syntax, ..change.clone() };
+    (now.clone().revised(&change) == now && cx.held.holds(last.id())).then(|| last.clone())
+}
+
+/// Admits an edit or a delete, and adds what the indexes need to know about it.
+pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Result<Revision, Refusal> {
+    let PostId { author, request: id } = post;
+    if *author != cx.user {
+        return Err(Refusal::new(
+            ErrorCode::NotAuthor,
+            format!("the post {id} is not yours: only its author can change it"),
+        ));
+    }
+    publish::check_exists(cx.rows, post)?;
+    let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
+    let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
+    let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_6);
+    if change.is_delete() {
+        change.parent = before.reply_to.filter(|_| is_upgraded);
+    } else {
+        check_repeats(cx, id, &row, &change)?;
+        let mut after = before.clone().revised(&change);
+        change.syntax = publish::syntax(cx, &after);
+        after.extension.syntax = change.syntax;
+        check_edit(cx, &before, &after)?;
+        after.extension.poll.as_deref().map_or(Ok(()), |poll| polls::check_edit(cx, post, poll))?;
+        change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
+    }
+    change.check().map_err(bad_request)?;
+    Ok(Revision { post: post.clone(), change })
+}
+
+/// Rejects an edit that reuses the id of another one, or is one too many.
+fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, change: &Change) -> Result<(), Refusal> {
+    // It would count as a retry, and change nothing.
+    if row.revisions.iter().any(|known| known.request == *cx.id && known.change.text != change.text) {
+        let message = format!("the id {} was used for another edit of this post: choose a new one", cx.id);
+        return Err(Refusal::new(ErrorCode::IdReused, message));
+    }
+    let edits = row.revisions.len();
+    if edits >= limits::POST_EDITS_MAX {
+        return Err(bad_request(format!(
+            "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
+        )));
+    }
+    Ok(())
+}
+
+/// Rejects the result of an edit.
+fn check_edit(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
+    publish::check_text(cx, after)?;
+    after.check(cx.user).map_err(bad_request)?;
+    let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
+    added.try_for_each(|files| uploads::check_attachable(cx, files))?;
+    check_mentions(cx, before, after)
+}
+
+/// The accounts that the edited post notifies and no earlier version did. A restricted post notifies only its recipients, which
+/// never change.
+fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> Option<Vec<UserId>> {
+    let Some(Payload::Post(first)) = &row.payload else { return None };
+    let mentioned = |post: &Post| -> BTreeSet<UserId> {
+        let account = |topic| if let Topic::Mention(name) = topic { names::resolve_name(cx.rows, &name) } else { None };
+        posts::named(post).filter_map(account).collect()
+    };
+    let mut added = if after.extension.audience.is_none() { mentioned(after) } else { BTreeSet::new() };
+    added.retain(|user| *user != cx.user && after.reply_to.as_ref().is_none_or(|parent| parent.author != *user));
+    let edited = row.revisions.iter().map(|known| first.clone().revised(&known.change));
+    for version in edited.chain([first.clone()]) {
+        if !added.is_empty() {
+            added = &added - &mentioned(&version);
+        }
+    }
+    (!added.is_empty()).then(|| added.into_iter().collect())
+}
+
+/// Rejects an edit of a restricted post that adds a mention of a non-recipient, who would get nothing.
+fn check_mentions(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
+    let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import()) else { return Ok(()) };
+    let known: BTreeSet<UserId> =
+        publish::mentioned(cx.rows, &before.text).chain(audience.recipients.iter().copied()).collect();
+    match publish::mentioned(cx.rows, &after.text).find(|user| *user != cx.user && !known.contains(user)) {
+        Some(user) => {
+            let name = names::shown_or_id(cx.rows, user);
+            Err(bad_request(format!("an edit cannot add {name} to the recipients of a private post: write a new post")))
+        }
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,121 @@
+//! Threads: a post with its ancestors and all replies to them.
+//!
+//! A thread ends at a post outside the viewer's audience. Posts beyond it would reveal that it exists. It continues across a
+//! deleted post, whose delete records what it replied to.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::replica::keys::Timestamp;
+use crate::social::model::post::{Post, PostId};
+use crate::social::model::response::{PostView, QueryResponse};
+use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::topic::Topic;
+use crate::social::timelines;
+use crate::social::viewer::{Filter, Interests, Reader, Viewer};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// The thread of a post, the oldest first. If it does not fit, the ancestors come first and then authors take turns, so
+/// that nobody fills a thread alone. Accounts that the viewer hides take no space.
+pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
+    viewer.check_readable(post)?;
+    let view = viewer.view;
+    let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
+    let (interests, hidden) = (Interests::new(view, viewer.user), Hidden::new(view.rows));
+    let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
+    let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
+    let mut parents: BTreeMap<PostId, PostId> = ids.iter().cloned().zip(ids.iter().skip(1).cloned()).collect();
+    let mut deleted_left = limits::THREAD_REPLIES_MAX;
+    // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
+    // replied to themselves without end.
+    let (mut queue, mut last_queue) = (VecDeque::from(ids), VecDeque::new());
+    let (mut turns, mut below) = (Turns::default(), BTreeSet::new());
+    while let Some(id) =
+        queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
+    {
+        let deletes = Merged::new(view, &[Source::all(Topic::DeletedReplies(id.clone()))], None);
+        // Half of what is left, so that a flood leaves some for other posts.
+        for deleted in deletes.take(deleted_left.div_ceil(2)).filter_map(|delete| delete.revised_post()) {
+            deleted_left -= 1;
+            if viewer.may_know_post(&deleted) && parents.insert(deleted.clone(), id.clone()).is_none() {
+                queue.push_back(deleted);
+            }
+        }
+        for (turn, reply) in replies(viewer, id.clone(), &above, &mut turns) {
+            if !viewer.may_know(reply.user, Post::audience_in(&reply.subject).as_ref()) {
+                continue;
+            }
+            let is_hidden = interests.hides(reply.user) || hidden.has_account(reply.user);
+            let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
+            parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));
+            if is_hidden {
+                last_queue.extend(reply_id);
+            } else {
+                queue.extend(reply_id);
+                below.insert((turn, reply));
+            }
+        }
+    }
+    let in_turn = above.into_iter().chain(below.into_iter().map(|(_, reply)| reply));
+    let mut response = timelines::first_that_fit(&mut Reader::new(viewer, Filter::Nothing), in_turn, limit);
+    if let QueryResponse::Posts { posts, .. } = &mut response {
+        bridge_gaps(posts, &parents);
+    }
+    Ok(response)
+}
+
+/// Gives each post whose parent is missing from the list its nearest ancestor in it.
+fn bridge_gaps(posts: &mut [PostView], parents: &BTreeMap<PostId, PostId>) {
+    let listed: BTreeSet<PostId> = posts.iter().map(PostView::post_id).collect();
+    for post in posts {
+        let Some(missing) = parents.get(&post.post_id()).filter(|parent| !listed.contains(parent)) else { continue };
+        let mut ancestors = std::iter::successors(Some(missing), |id| parents.get(id)).take(limits::THREAD_POSTS_MAX);
+        post.details.nearest_ancestor = ancestors.find(|id| listed.contains(id)).cloned();
+    }
+}
+
+/// How many replies of each author a thread has taken.
+#[derive(Default)]
+struct Turns {
+    of: BTreeMap<UserId, usize>,
+    taken: usize,
+    /// Replies beyond their author's share. They are counted separately, or one flood would use up the scan for everybody.
+    skipped: usize,
+}
+
+impl Turns {
+    /// The first replies that are within their authors' shares, each with its turn, and the timestamp of the last one
+    /// scanned if there may be more. It uses half of the remaining skips, so that a flood leaves some for other replies.
+    fn take(&mut self, replies: impl Iterator<Item = Item>) -> (Vec<(usize, Item)>, Option<Timestamp>) {
+        let skipped_max = self.skipped + limits::THREAD_PASSED_MAX.saturating_sub(self.skipped) / 2;
+        let mut taken = Vec::new();
+        for reply in replies {
+            let (turn, at) = (self.of.entry(reply.user).or_default(), reply.timestamp);
+            if *turn < limits::THREAD_AUTHOR_POSTS_MAX {
+                (*turn, self.taken) = (*turn + 1, self.taken + 1);
+                taken.push((*turn, reply));
+            } else {
+                self.skipped += 1;
+            }
+            if taken.len() == limits::THREAD_REPLIES_MAX / 2 || self.skipped > skipped_max {
+                return (taken, Some(at));
+            }
+        }
+        (taken, None)
+    }
+}
+
+/// The replies to a post that are not in `known`. Of very many, the newest and the oldest, so that a flood hides neither.
+fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mut Turns) -> Vec<(usize, Item)> {
+    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post))], |reply: &Item| !known.contains(reply));
+    let (mut replies, last) = turns.take(Merged::new(viewer.view, &sources, None).filter(is_new));
+    if let Some(last) = last {
+        let oldest = Merged::rising(viewer.view, &sources, Hlc::ZERO).take_while(|reply| reply.timestamp < last);
+        replies.extend(turns.take(oldest.filter(is_new)).0);
+    }
+    replies
+}

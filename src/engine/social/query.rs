@@ -1,0 +1,158 @@
+//! Routes each query to its feature. Every feature gets the caller as a [`Viewer`].
+
+use std::collections::BTreeSet;
+
+use crate::replica::meta;
+use crate::replica::rows::{Rows, Table};
+use crate::social::accounts::{self, directory, profile, ranking, suggestions};
+use crate::social::admission::needs_upgrade;
+use crate::social::auth::{devices, invites, recovery};
+use crate::social::cache::Cache;
+use crate::social::model::collection::Collection;
+use crate::social::model::files::MediaId;
+use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::QueryResponse;
+use crate::social::posts::{history, thread};
+use crate::social::search::{self, hashtags};
+use crate::social::tables::view::View;
+use crate::social::tables::{names, posts};
+use crate::social::trends;
+use crate::social::viewer::{PostCache, Viewer};
+use crate::social::{admin, conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::topology::Readers;
+
+/// A query, and who sends it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct QueryRequest {
+    /// The hash of the key that the caller proved.
+    pub key: UserId,
+    /// The query.
+    pub query: Query,
+    /// Which posts the caller can handle.
+    pub scope: Scope,
+    /// Who may read the site.
+    pub readers: Readers,
+    /// The entries that the response reflects.
+    pub high_watermark: VersionVector,
+}
+
+impl QueryRequest {
+    /// Evaluates the query on one consistent view of the rows.
+    pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
+        self.evaluate_with(rows, None)
+    }
+
+    /// [`Self::evaluate`] with fewer lookups, if the query is for a timeline.
+    #[doc(hidden)]
+    pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
+        self.evaluate_with(rows, cache.refresh(rows))
+    }
+
+    fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
+        let user = devices::authenticate_reader(rows, self.key, self.readers)?;
+        let mut view = View::new(rows, &self.high_watermark);
+        view.newest = cache.map(|cache| &cache.newest);
+        let viewer = &Viewer::new(view, user, self.scope);
+        Ok(match &self.query {
+            Query::WhoAmI => who_am_i(view, user)?,
+            Query::Names { part, after } => directory::list(view, user, *part, after),
+            Query::Posts(query) => read_posts(viewer, query, cache.map(|cache| &cache.posts))?,
+            Query::Profile(name) => {
+                let account = name.as_ref().map_or(Ok(user), |name| accounts::resolve(view, name))?;
+                let profile = profile::read(viewer, account).ok_or_else(devices::not_registered)?;
+                QueryResponse::Profiles { profiles: vec![profile], next: None }
+            }
+            Query::Profiles(accounts) => shared_profiles(view, accounts),
+            Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
+            Query::SearchAccounts { text, after } => directory::search(viewer, text, after),
+            Query::Notifications { read, before, limit } => notifications::read(viewer, *read, *before, *limit),
+            Query::Related { accounts, before, limit } => graph::lists::read(viewer, accounts, *before, *limit)?,
+            // A list must have one order at every host, or a client that fails over would lose its place.
+            Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
+                if meta::version(rows) < limits::VERSION_6 =>
+            {
+                return Err(needs_upgrade());
+            }
+            Query::RelatedByTime(of, range, last) => graph::lists::read_by_time(viewer, of, *range, last.as_deref())?,
+            Query::FollowedTagsByTime(range) => graph::lists::followed_tags(viewer, *range),
+            Query::Directory { order, offset, limit } => ranking::read(viewer, *order, *offset, *limit),
+            Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
+            Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
+            Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
+            Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
+            Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
+            Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),
+            Query::Records(collection, after) => records::list::page(view, user, *collection, after.as_ref()),
+            Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
+                Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
+                value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),
+            },
+            Query::Trends { kind, now, offset, limit } => trends::read(viewer, *kind, *now, *offset, *limit),
+            Query::Suggestions(limit) => suggestions::read(viewer, *limit),
+            Query::Activity(now) => trends::activity(viewer, *now),
+            Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
+            Query::Personal(query) => super::personal::read(viewer, query)?,
+            Query::FollowedTags => hashtags::followed(view, user),
+            Query::Totals => {
+                QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }
+            }
+            Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
+            Query::Conversations { before, limit } => conversations::list(viewer, *before, *limit),
+            Query::Conversation(id) => conversations::one(viewer, *id),
+            Query::MediaFiles(owner, id, now) => {
+                QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
+            }
+            Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
+            Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&jobs::read(view, user, scanned, *now)?)),
+            Query::AccountRecord(owner, collection, key) => jobs::record(view, user, (*owner, *collection, key))?,
+            Query::Admin(query) => admin::read(view, user, query)?,
+            Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
+            Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
+        })
+    }
+}
+
+/// The value of one of an account's records.
+pub(super) fn read_record(
+    view: View<'_>,
+    user: UserId,
+    collection: Collection,
+    key: &RecordKey<String>,
+) -> Result<Value, Refusal> {
+    Ok(match (collection, key) {
+        (Collection::Password, _) => devices::password(view.rows, user).map_or(Value::Off, Value::Text),
+        (Collection::Upload, RecordKey::Id(id)) => uploads::redraft::upload(view, user, MediaId(*id)),
+        (_, _) => view.value(user, collection, &key.clone().try_map(|name| names::resolve(view.rows, &name))?),
+    })
+}
+
+fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
+    let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
+    let name = names::shown_or_id(view.rows, user);
+    Ok(QueryResponse::WhoAmI { name, registered: row.registered.name, key: row.registered.key })
+}
+
+/// Profiles as an anonymous reader sees them, because gateways share them among their users.
+fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
+    let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
+    let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
+    let profiles = users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
+    QueryResponse::Profiles { profiles: profiles.collect(), next: None }
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]
+fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery, cache: Option<&PostCache>) -> Result<QueryResponse, Refusal> {
+    match &query.of {
+        Timeline::Thread(post) => thread::read(viewer, post, query.limit),
+        Timeline::Versions(post) => history::read(viewer, post, query.limit),
+        Timeline::At(hlc) => timelines::one(viewer, timelines::items_at(viewer.view, *hlc)),
+        Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),
+        Timeline::Search(text) => search::posts(viewer, text, query.before, query.limit),
+        _ => timelines::read(viewer, query, cache),
+    }
+}

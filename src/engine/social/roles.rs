@@ -1,0 +1,36 @@
+//! Roles, and the offer of the admin role to the first account of a new site.
+//!
+//! Nothing here derives the offer from an account's age: the first account of an upgraded or imported site must not get it.
+//! A gateway writes the offer when it has registered an account at a site that had none.
+
+use crate::replica::rows::Table;
+use crate::social::context::{Context, bad_request};
+use crate::social::model::admin::Role;
+use crate::social::model::collection::Collection;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::moderation;
+use crate::social::tables::view::View;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+
+/// The role of an account. A change counts as soon as the host stores it, as a suspension does.
+pub(crate) fn of(view: View<'_>, user: UserId) -> Option<Role> {
+    view.unbounded().value(operator_id(), Collection::Role, &RecordKey::Account(user)).get()
+}
+
+/// Whether an account may make itself the admin. The first role that anybody gets ends the offer.
+pub(crate) fn is_offered(view: View<'_>, user: UserId) -> bool {
+    view.unbounded().is_on(operator_id(), Collection::AdminOffer, &RecordKey::Account(user))
+        && !view.has_written(operator_id(), Collection::Role)
+}
+
+/// Rejects an offer unless the site certainly has only one account. An unreachable host may know others.
+pub(crate) fn check_offer(cx: Context<'_>) -> Result<(), Refusal> {
+    let is_new = cx.rows.count(Table::Names) == 1 && !cx.rules.is_cut_off;
+    if is_new { Ok(()) } else { Err(bad_request("only the first account of a new site is offered the admin role")) }
+}
+
+/// Rejects a role for a deleted account.
+pub(crate) fn check_grant(cx: Context<'_>, user: UserId) -> Result<(), Refusal> {
+    if cx.is_import() { Ok(()) } else { moderation::check_not_deleted(cx.rows, user) }
+}

@@ -1,0 +1,60 @@
+//! The admission of scheduled posts, and of their publication. On one host, a post is either cancelled or published.
+
+use std::time::Duration;
+
+use crate::social::context::{Context, bad_request};
+use crate::social::model::collection::Collection;
+use crate::social::model::job::{ScheduledPost, Task, scheduled_key};
+use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::posts::publish;
+use crate::social::tables::{jobs, posts};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::micros;
+
+/// How far a gateway's clock may be ahead of the primary's.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(5);
+
+/// Rejects a job's post unless its record is due. The user may have cancelled or moved it since the gateway read it.
+pub(crate) fn check_publication(cx: Context<'_>) -> Result<(), Refusal> {
+    scheduled_key(cx.id).filter(|_| cx.is_job()).map_or(Ok(()), |key| check_due(cx, key))
+}
+
+fn check_due(cx: Context<'_>, key: UserId) -> Result<(), Refusal> {
+    let stored = cx.view().value(cx.user, Collection::ScheduledPost, &RecordKey::Id(key)).get::<ScheduledPost>();
+    let latest = cx.wall.0.saturating_add(micros(CLOCK_SKEW_MAX));
+    match stored.is_some_and(|post| post.failure.is_none() && post.at.0 <= latest) {
+        true => Ok(()),
+        false => Err(Refusal::new(ErrorCode::NotJoined, "this scheduled post was cancelled or is not due")),
+    }
+}
+
+/// The admission of a write to `ScheduledPost`.
+pub(crate) fn check_record(cx: Context<'_>, key: UserId, value: &Value) -> Result<(), Refusal> {
+    if cx.is_import() || (cx.is_job() && *value == Value::Off) {
+        return Ok(());
+    }
+    let post = PostId { author: cx.user, request: Task::Publish(cx.user, key).request_id() };
+    if posts::request(cx.rows, &post).is_some() {
+        return Err(Refusal::new(ErrorCode::UnknownPost, "this scheduled post is published already"));
+    }
+    if cx.is_job() {
+        return check_due(cx, key);
+    }
+    let Value::Typed(bytes) = value else { return Ok(()) };
+    if let Some(ScheduledPost { post, .. }) = value.get() {
+        // A gateway leaves the visibility open only for a reply to a restricted post.
+        publish::check_embeds(cx, &post, post.visibility.unwrap_or(Visibility::Private))?;
+    }
+    // A failure and a timestamp may be added later.
+    if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > limits::LARGE_RECORD_BYTES_MAX {
+        return Err(bad_request("this post is too long to be scheduled: shorten it"));
+    }
+    let (pending, max) = (jobs::live_keys(cx.rows, cx.user, Collection::ScheduledPost), limits::SCHEDULED_POSTS_MAX);
+    if pending.len() >= max && !pending.contains(&key) {
+        return Err(bad_request(format!("you can schedule up to {max} posts: cancel one first")));
+    }
+    Ok(())
+}

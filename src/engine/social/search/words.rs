@@ -1,0 +1,164 @@
+//! Search by words: a scan of all posts that may hold them ([`super::index`]), a million in a fifth of a second.
+//!
+//! Most rows are judged by their bytes alone: each word is looked for by its rarest letter, and the one that was missing last
+//! is looked for first. Only a row that may hold all words is decoded, or one with letters that fold to others.
+
+use std::cell::Cell;
+
+use crate::social::model::text::{fold, has_word, is_variant, terms};
+use crate::social::tables::posts::PostRow;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::PostText;
+use gaggle_base::limits;
+
+/// Letters and digits from the most frequent to the rarest, roughly as texts have them.
+const FREQUENT: &[u8] = b"etaoinsrhldcumfpgwybvkxjqz0123456789";
+
+/// The starts of words that a post must hold, whatever their case, width and Latin accents.
+#[derive(Debug)]
+pub(crate) struct Words {
+    all: Vec<Word>,
+    /// Those that must be adjacent, whatever punctuation is between them.
+    phrases: Vec<String>,
+    /// What to look up in the index.
+    pub(super) terms: Vec<String>,
+    /// The place of the word that was missing last: it is probably the rarest.
+    missing: Cell<usize>,
+}
+
+#[derive(Debug)]
+struct Word {
+    /// Folded.
+    text: String,
+    /// The place of the byte to look for, if the word can be written in ASCII only.
+    rarest: Option<usize>,
+}
+
+impl Words {
+    pub(crate) fn new(text: &str) -> Result<Self, Refusal> {
+        if text.chars().count() > limits::POST_CHARS_MAX {
+            return Err(too_many());
+        }
+        let text = fold(text);
+        let word = |word: &str| {
+            let text = word.to_owned();
+            let rank = |at: &usize| FREQUENT.iter().position(|byte| *byte == text.as_bytes()[*at]);
+            let rarest = (0..text.len()).max_by_key(|at| rank(at).map_or(FREQUENT.len(), |rank| rank));
+            let rarest = rarest.filter(|_| text.is_ascii() && !text.contains('\''));
+            Word { text, rarest }
+        };
+        let is_phrase = |part: &&str| part.contains(char::is_whitespace) && runs(part).nth(1).is_some();
+        let (phrases, single): (Vec<&str>, Vec<&str>) =
+            parts(&text).into_iter().filter(|part| !part.is_empty()).partition(is_phrase);
+        let all: Vec<Word> = phrases.iter().flat_map(|phrase| runs(phrase)).chain(single).map(word).collect();
+        if all.len() > limits::SEARCH_WORDS_MAX {
+            return Err(too_many());
+        }
+        let phrases = phrases.into_iter().map(without_signs).collect();
+        // They only rule blocks of posts out, so the first ones will do.
+        let terms =
+            all.iter().flat_map(|word| terms(&word.text)).take(limits::SEARCH_WORDS_MAX).map(str::to_owned).collect();
+        Ok(Self { all, phrases, terms, missing: Cell::new(0) })
+    }
+
+    /// Whether there are none: the text had only spaces or empty quotes.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    /// Whether a row of Posts holds all of them in its text, or in the warning before it.
+    pub(crate) fn are_in(&self, row: &[u8]) -> bool {
+        let folds = |text: &[u8]| !text.is_ascii() && String::from_utf8_lossy(text).contains(is_variant);
+        if !self.may_be_in(row) && !PostRow::texts(row).is_some_and(|texts| texts.into_iter().any(folds)) {
+            return false;
+        }
+        let Some(post) = PostRow::decode(row) else { return false };
+        let text = searched(&post);
+        let has_phrases = || {
+            let text = without_signs(&text);
+            self.phrases.iter().all(|phrase| has_word(&text, phrase))
+        };
+        self.all.iter().all(|word| has_word(&text, &word.text)) && (self.phrases.is_empty() || has_phrases())
+    }
+
+    /// Whether the bytes of a row may hold all of them, in any case.
+    fn may_be_in(&self, row: &[u8]) -> bool {
+        if self.all.get(self.missing.get()).is_some_and(|first| !first.may_be_in(row)) {
+            return false;
+        }
+        let missing = self.all.iter().position(|word| !word.may_be_in(row));
+        missing.inspect(|missing| self.missing.set(*missing)).is_none()
+    }
+}
+
+fn too_many() -> Refusal {
+    let message = format!(
+        "a search may have up to {} words, and be no longer than a post: remove some",
+        limits::SEARCH_WORDS_MAX
+    );
+    Refusal::new(ErrorCode::BadRequest, message)
+}
+
+/// What is searched of a post: its text, and the warning before it.
+pub(crate) fn searched(post: &PostRow<'_>) -> String {
+    let warning = post.presentation.as_ref().and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
+    fold(&format!("{warning}\n{}", post.text))
+}
+
+/// The letters and digits of a text that stand together.
+fn runs(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric()).filter(|run| !run.is_empty())
+}
+
+fn without_signs(text: &str) -> String {
+    runs(text).collect::<Vec<_>>().join(" ")
+}
+
+/// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.
+fn parts(text: &str) -> Vec<&str> {
+    const CURLY: [char; 3] = ['“', '”', '„'];
+    const SIGNS: [char; 17] =
+        ['.', ',', ';', ':', '!', '?', '،', '؛', '؟', '。', '、', '！', '？', '，', '।', '॥', '…'];
+    let (mut parts, mut rest) = (Vec::new(), text.trim_start());
+    while !rest.is_empty() {
+        let phrase = match rest.strip_prefix('"') {
+            Some(rest) => rest.split_once('"'),
+            None => rest.strip_prefix(CURLY).and_then(|rest| rest.split_once(CURLY)),
+        };
+        let phrase = phrase.map(|(phrase, after)| (phrase, after.trim_start_matches(SIGNS)));
+        let (part, after) = phrase.or_else(|| rest.split_once(char::is_whitespace)).unwrap_or((rest, ""));
+        let word = part.trim().trim_end_matches(SIGNS);
+        parts.push(if word.is_empty() { part.trim() } else { word });
+        rest = after.trim_start();
+    }
+    parts
+}
+
+impl Word {
+    fn may_be_in(&self, bytes: &[u8]) -> bool {
+        let Some(rarest) = self.rarest else { return true };
+        let word = self.text.as_bytes();
+        let letter = word[rarest];
+        memchr::memchr2_iter(letter, letter.to_ascii_uppercase(), bytes).any(|at| {
+            let start = at.checked_sub(rarest);
+            start
+                .and_then(|start| bytes.get(start..start + word.len()))
+                .is_some_and(|found| found.eq_ignore_ascii_case(word))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quotes_keep_words_together_where_they_begin_one() {
+        assert_eq!(parts(" wild  \"two geese\" \"\"x"), ["wild", "two geese", "", "x"]);
+        assert_eq!(parts("5\" bolt 3\" nut"), ["5\"", "bolt", "3\"", "nut"]);
+        assert_eq!(parts("“two geese”, where? ..."), ["two geese", "where", "..."]);
+        assert_eq!(parts("食べました！ رائع،"), ["食べました", "رائع"]);
+        assert_eq!(fold("한국"), fold("\u{1112}\u{1161}\u{11ab}\u{1100}\u{116e}\u{11a8}"));
+        assert_eq!(parts("\"she said “hello” again\""), ["she said “hello” again"]);
+    }
+}

@@ -1,0 +1,41 @@
+//! The site's icon and custom emoji. They are records of the operators, so their files are kept like those of avatars.
+
+use std::iter::successors;
+
+use crate::social::context::{Context, bad_request};
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::Collection;
+use crate::social::model::files::MediaFiles;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::site::{SitePictures, shortcode};
+use crate::social::tables::view::View;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::Hashtag;
+use gaggle_base::limits;
+
+/// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.
+pub(crate) fn read(view: View<'_>) -> SitePictures {
+    let icon = files(view, Collection::SiteIcon, &RecordKey::Own);
+    SitePictures { icon, emoji: emoji(view).take(limits::EMOJI_MAX).collect() }
+}
+
+/// The admission of a new or changed emoji.
+pub(crate) fn check_emoji(cx: Context<'_>, name: &Hashtag) -> Result<(), Refusal> {
+    shortcode(name.as_str()).map_err(bad_request)?;
+    if emoji(cx.view()).filter(|(other, _)| other != name.as_str()).count() >= limits::EMOJI_MAX {
+        return Err(bad_request(format!("a site can have at most {} emoji: remove one first", limits::EMOJI_MAX)));
+    }
+    Ok(())
+}
+
+fn emoji(view: View<'_>) -> impl Iterator<Item = (String, MediaFiles)> {
+    let next = move |after: Option<&RecordKey>| view.next_key(operator_id(), Collection::Emoji, after);
+    successors(next(None), move |key| next(Some(key))).filter_map(move |key| {
+        let RecordKey::Tag(name) = &key else { return None };
+        Some((name.to_string(), files(view, Collection::Emoji, &key)?))
+    })
+}
+
+fn files(view: View<'_>, collection: Collection, key: &RecordKey) -> Option<MediaFiles> {
+    view.value(operator_id(), collection, key).get().map(|picture: Attachment| picture.files)
+}

@@ -1,0 +1,424 @@
+//! Turns each entry into the events of the streams that it concerns.
+//!
+//! Which streams an entry concerns is decided as of their cursor. What each may read is decided by its viewer, as of
+//! now: an old cursor gives no access that has ended since.
+//!
+//! A delete goes to every stream whose viewer may know of the post. Nothing that is stored says who was shown it, and a
+//! client ignores the delete of a post that it does not have.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::slice;
+
+use super::subscribers::{Listener, StreamSubscription, Subscribers, hidden_from};
+use crate::replica::keys::Timestamp;
+use crate::replica::payload::{KnownRevision, Payload as _};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::{Entry, Kind, Payload};
+use crate::social::model::post::{Change, Post, PostId, Revision, Visibility};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::response::{PostView, StreamEvent};
+use crate::social::moderation::{self, Hidden};
+use crate::social::tables::item::Item;
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::tables::{lists, posts, records};
+use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer, Viewer};
+use crate::social::{notifications, timelines};
+use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
+use gaggle_base::limits;
+
+/// The streams that are at one cursor, while they advance.
+pub(super) struct Walk<'a> {
+    view: View<'a>,
+    /// The viewer of each stream.
+    viewers: Vec<Viewer<'a>>,
+    pub(super) subscribers: Subscribers,
+    /// The listeners of each author, looked up once.
+    listeners: BTreeMap<UserId, Rc<[Listener]>>,
+    renderer: Renderer<'a>,
+    /// The events of each stream.
+    pub(super) events: Vec<Vec<StreamEvent>>,
+    /// The number of events of all streams together.
+    pub(super) delivered: usize,
+    pub(super) reached: VersionVector,
+    /// What `reached` held of an origin before the current entry.
+    before: Option<(Origin, Seq)>,
+}
+
+impl<'a> Walk<'a> {
+    pub(super) fn new(view: View<'a>, from: &VersionVector, streams: &[StreamSubscription]) -> Self {
+        let viewers: Vec<Viewer<'a>> =
+            streams.iter().map(|stream| Viewer::new(view, stream.user, stream.scope)).collect();
+        Self {
+            view,
+            subscribers: Subscribers::new(streams, &viewers),
+            viewers,
+            listeners: BTreeMap::new(),
+            renderer: Renderer::new(view),
+            events: vec![Vec::new(); streams.len()],
+            delivered: 0,
+            reached: from.clone(),
+            before: None,
+        }
+    }
+
+    /// Passes one entry. Returns the most bytes that its events take in one stream's frame.
+    pub(super) fn pass(&mut self, entry: &Entry) -> usize {
+        let origin = entry.id.origin;
+        self.before = Some((origin, self.reached.get(origin)));
+        self.reached.raise(origin, entry.id.seq);
+        match &entry.payload {
+            Payload::Post(_) => self.pass_item(entry),
+            Payload::Record(record) => self.pass_record(entry, record),
+            Payload::Revision(Revision { post, change }) => match posts::request(self.view.rows, post) {
+                Some(row) if change.is_delete() => self.pass_delete(entry, post, &row),
+                Some(row) => self.pass_edit(entry, post, &row) + self.pass_added_mentions(entry, post, change),
+                None => 0,
+            },
+            Payload::Register(_) | Payload::Trim(_) => 0,
+        }
+    }
+
+    fn pass_record(&mut self, entry: &Entry, Record { collection, key, value }: &Record) -> usize {
+        match (collection, key) {
+            (Collection::Boost, _) if *value == Value::Off => self.pass_undone_boost(entry, key),
+            (Collection::Remove, RecordKey::Post(post)) => self.pass_removal(entry, post),
+            (_, RecordKey::Post(_)) => self.pass_item(entry),
+            (Collection::Suspend, RecordKey::Account(user)) => self.pass_suspension(entry, *user),
+            (_, RecordKey::Account(other)) => {
+                self.listeners.remove(other);
+                self.listeners.remove(&entry.user);
+                let bytes = self.pass_item(entry);
+                match (collection, value) {
+                    (Collection::Follow, Value::On) => bytes + self.pass_follow(entry, entry.user, *other),
+                    (Collection::FollowApproval, _) => bytes + self.pass_follow(entry, *other, entry.user),
+                    (_, _) => bytes,
+                }
+            }
+            (Collection::Locked, _) => {
+                self.listeners.remove(&entry.user);
+                let followers =
+                    self.subscribers.homes_on(self.view, Collection::Follow, &RecordKey::Account(entry.user));
+                followers
+                    .into_iter()
+                    .map(|(follower, _)| self.pass_follow(entry, follower, entry.user))
+                    .max()
+                    .unwrap_or(0)
+            }
+            (_, _) => 0,
+        }
+    }
+
+    /// Adds an event of the current entry to a stream.
+    fn emit(&mut self, index: usize, mut event: StreamEvent) {
+        event.cursor_mut().clone_from(&self.reached);
+        // Only the last event of an entry has a cursor that holds the entry.
+        let last = self.events[index].last_mut().map(StreamEvent::cursor_mut);
+        if let Some((cursor, (origin, seq))) = last.filter(|cursor| **cursor == self.reached).zip(self.before) {
+            cursor.set(origin, seq);
+        }
+        self.events[index].push(event);
+        self.delivered += 1;
+    }
+
+    /// Delivers a post to those of these streams whose viewer may read it. Returns its size in a frame.
+    fn emit_post(
+        &mut self,
+        streams: impl IntoIterator<Item = usize>,
+        post: &Rendered,
+        event: fn(PostView) -> StreamEvent,
+    ) -> usize {
+        // Nobody has marked a post that is new.
+        let may_be_marked = post.details().edited.is_some() || post.details().boosted_by.is_some();
+        for index in streams {
+            let viewer = &self.viewers[index];
+            if let Some(post) = viewer.reveal(post.clone()) {
+                self.emit(index, event(if may_be_marked { viewer.with_marks(post) } else { viewer.annotated(post) }));
+            }
+        }
+        self.event_bytes(post.content_bytes())
+    }
+
+    fn event_bytes(&self, content: usize) -> usize {
+        timelines::item_bytes(content, self.reached.len())
+    }
+
+    /// The home streams that follow an author, as of their cursor.
+    fn listeners(&mut self, author: UserId) -> Rc<[Listener]> {
+        let (view, subscribers) = (View::new(self.view.rows, &self.reached), &self.subscribers);
+        self.listeners.entry(author).or_insert_with(|| subscribers.listeners(view, author).into()).clone()
+    }
+
+    /// The home streams that have a post because `by` wrote or boosted it at this timestamp, or because of its hashtags.
+    fn homes(&mut self, by: UserId, at: Timestamp, post: &Rendered, topics: &[Topic]) -> BTreeSet<usize> {
+        let listeners = self.listeners(by);
+        let view = View::new(self.view.rows, &self.reached);
+        let is_plain = Interests::all_followers_want(post);
+        // An account may have many streams, and follow many of the hashtags.
+        let mut decided = BTreeMap::new();
+        let mut wants = |index: &usize| {
+            let user = self.viewers[*index].user;
+            *decided.entry(user).or_insert_with(|| Interests::new(view, user).wants(by, post))
+        };
+        let mut homes: BTreeSet<usize> = listening(&listeners, at).filter(|index| is_plain || wants(index)).collect();
+        homes.extend(listening(&self.subscribers.tag_listeners(view, topics), at).filter(wants));
+        homes.retain(|index| self.viewers[*index].preferences.home_admits(by, post.details()));
+        homes
+    }
+
+    /// Delivers a post or a toggle: to timelines, and as a notification. Imported ones are not news.
+    fn pass_item(&mut self, entry: &Entry) -> usize {
+        if crate::replica::entry::backdated(entry).is_some() {
+            return 0;
+        }
+        let (rows, by) = (self.view.rows, entry.user);
+        let topics = entry.payload.topics(by);
+        let view = View::new(rows, &self.reached);
+        let has_homes = !self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(by).is_empty();
+        let is_for_homes = topics.contains(&Topic::By(by)) && has_homes;
+        let others = self.subscribers.others(&self.viewers, by, entry.payload.kind(), &topics);
+        let notified = self.subscribers.notified(self.view, by, &topics);
+        if !is_for_homes && others.is_empty() && notified.is_empty() {
+            return 0;
+        }
+        let Some((item, timestamp, seq)) = self.first_arrival(entry) else { return 0 };
+        let post = self.renderer.render(&item).map(|post| post.at(timestamp, seq));
+        let mut bytes = 0;
+        if let Some(post) = &post {
+            let homes = if is_for_homes { self.homes(by, timestamp, post, &topics) } else { BTreeSet::new() };
+            let others = listed(&self.viewers, others, by, post);
+            bytes += self.emit_post(homes.into_iter().chain(others), post, StreamEvent::Post);
+        }
+        let before = self.delivered;
+        for index in notified {
+            let name = self.renderer.name(by);
+            if let Some(mut notification) = notifications::of_item(&self.viewers[index], &item, post.clone(), name) {
+                notification.timestamp = timestamp;
+                self.emit(index, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+            }
+        }
+        bytes
+            + if self.delivered > before {
+                self.event_bytes(post.as_ref().map_or(0, Rendered::content_bytes))
+            } else {
+                0
+            }
+    }
+
+    /// The effect of an entry and its position, unless another entry of the same request has been passed.
+    fn first_arrival(&self, entry: &Entry) -> Option<(Item, Timestamp, Seq)> {
+        let row = RequestRow::<Payload>::get(self.view.rows, entry.user, &entry.request)?;
+        if row.entries.iter().any(|known| known.id() != entry.id && self.reached.holds(known.id())) {
+            return None;
+        }
+        // The first entry gives the effect its position, once readers see that entry.
+        let first = row.entries.first().filter(|first| self.view.upto.holds(first.id()));
+        let (timestamp, seq) = first.map_or((entry.timestamp(), entry.id.seq), |first| (first.timestamp(), first.seq));
+        Some((Item::of_request(entry.user, &entry.request, &row)?, timestamp, seq))
+    }
+
+    /// Delivers an edit to the streams of all lists that have the post, or had it with an earlier text.
+    fn pass_edit(&mut self, entry: &Entry, id: &PostId, row: &RequestRow<Payload>) -> usize {
+        let is_retry = |known: &KnownRevision<Change>| {
+            known.request == entry.request && known.entry.id() != entry.id && self.reached.holds(known.entry.id())
+        };
+        let (rows, author, key) = (self.view.rows, id.author, RecordKey::Post(id.clone()));
+        let Some(at) = row.first_in(&self.reached).filter(|_| !row.revisions.iter().any(is_retry)) else { return 0 };
+        let Some(post) = self.view.post(id).and_then(|item| self.renderer.render(&item)) else { return 0 };
+        let edited = row.revisions.iter().filter_map(|known| Some(row.payload.clone()?.revised(&known.change)));
+        let topics: BTreeSet<Topic> =
+            row.payload.clone().into_iter().chain(edited).flat_map(|version| version.topics(author)).collect();
+        let topics: Vec<Topic> = topics.into_iter().collect();
+        let mut streams = self.homes(author, at, &post, &topics);
+        let view = View::new(rows, &self.reached);
+        streams.extend(self.subscribers.marked(view, &key));
+        // Whoever got a boost has the post, whatever it replies to.
+        let hiding = hidden_from(self.view, author);
+        for (user, at) in boosts(view, &key) {
+            let listeners = self.listeners(user);
+            streams.extend(listening(&listeners, at).filter(|index| !hiding.contains(&self.viewers[*index].user)));
+        }
+        let others = self.subscribers.others(&self.viewers, author, Kind::Post, &topics);
+        streams.extend(listed(&self.viewers, others, author, &post));
+        streams.extend(self.subscribers.notified(self.view, author, &topics));
+        self.emit_post(streams, &post, StreamEvent::Edited)
+    }
+
+    /// Notifies the accounts that an edit mentions for the first time.
+    fn pass_added_mentions(&mut self, entry: &Entry, id: &PostId, change: &Change) -> usize {
+        let inboxes: Vec<Topic> = change.notifies.iter().flatten().copied().map(Topic::Inbox).collect();
+        let notified = self.subscribers.notified(self.view, id.author, &inboxes);
+        let item = if notified.is_empty() { None } else { self.view.post(id) };
+        let Some(post) = item.and_then(|item| self.renderer.render(&item)) else { return 0 };
+        for index in notified {
+            if let Some(notification) = notifications::of_edit(&self.viewers[index], entry.timestamp(), post.clone()) {
+                self.emit(index, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+            }
+        }
+        self.event_bytes(post.content_bytes())
+    }
+
+    fn pass_undone_boost(&mut self, entry: &Entry, key: &RecordKey) -> usize {
+        if self.listeners(entry.user).is_empty() {
+            return 0;
+        }
+        let Some((item, ..)) = self.first_arrival(entry) else { return 0 };
+        let boost = self.view.record_before(entry.user, Collection::Boost, key, Some(item.timestamp));
+        boost.filter(|(_, row)| row.is_on()).map_or(0, |(at, _)| self.emit_gone_boost(entry.user, at, key))
+    }
+
+    /// Reports that a boost is gone to the home streams that had it.
+    fn emit_gone_boost(&mut self, by: UserId, at: Timestamp, key: &RecordKey) -> usize {
+        let RecordKey::Post(post) = key else { return 0 };
+        let (listeners, before, audience) = (self.listeners(by), self.delivered, posts::audience(self.view.rows, post));
+        for index in listening(&listeners, at) {
+            if self.viewers[index].may_know(post.author, audience.as_ref()) {
+                self.emit(index, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
+            }
+        }
+        if self.delivered > before { self.event_bytes(0) } else { 0 }
+    }
+
+    /// Reports a delete. The tables no longer have the post's entry, so the stream may not have passed it.
+    fn pass_delete(&mut self, entry: &Entry, post: &PostId, row: &RequestRow<Payload>) -> usize {
+        let is_retry = |known: &KnownRevision<Change>| {
+            known.change.is_delete() && known.entry.id() != entry.id && self.reached.holds(known.entry.id())
+        };
+        if row.first_in(self.view.upto).is_none() || row.revisions.iter().any(is_retry) {
+            return 0;
+        }
+        self.emit_deleted(slice::from_ref(post))
+    }
+
+    /// Reports a removal as a delete, unless operators have undone it.
+    fn pass_removal(&mut self, entry: &Entry, post: &PostId) -> usize {
+        let was_visible =
+            posts::request(self.view.rows, post).is_some_and(|row| row.first_in(self.view.upto).is_some());
+        let is_new = was_visible && Hidden::new(self.view.rows).has_post(post) && self.first_arrival(entry).is_some();
+        if is_new { self.emit_deleted(slice::from_ref(post)) } else { 0 }
+    }
+
+    /// Reports the newest posts and boosts of a suspended account as deleted. A stream that reads the tables misses this,
+    /// but its client was away for so long that it reloads its lists.
+    fn pass_suspension(&mut self, entry: &Entry, user: UserId) -> usize {
+        let view = self.view;
+        if !moderation::is_suspended(view.rows, user) || self.first_arrival(entry).is_none() {
+            return 0;
+        }
+        let count = limits::FEEDS_ITEMS_MAX / self.viewers.len().max(1);
+        let count = count.clamp(limits::FEED_SUSPENDED_POSTS_MIN, limits::FEED_SUSPENDED_POSTS_MAX);
+        let (posts, boosts): (Vec<Item>, Vec<Item>) = lists::newest_after(view, Topic::By(user), None, count)
+            .into_iter()
+            .partition(|item| item.kind == Kind::Post);
+        let posts = posts
+            .iter()
+            .filter_map(|item| item.cause(view.rows))
+            .map(|cause| PostId { author: user, request: cause.request });
+        let bytes = self.emit_deleted(&posts.collect::<Vec<_>>());
+        let boosts = boosts
+            .iter()
+            .filter_map(|item| Some((item.timestamp, rows::decode::<records::RecordRow>(&item.row(view.rows)?)?)));
+        bytes + boosts.map(|(at, row)| self.emit_gone_boost(user, at, &row.record.key)).sum::<usize>()
+    }
+
+    /// Reports that these posts are gone, and then their boosts: apps show each boost as a post of its own.
+    fn emit_deleted(&mut self, deleted: &[PostId]) -> usize {
+        let view = self.view;
+        for post in deleted {
+            let Some(row) = posts::request(view.rows, post) else { continue };
+            let Some((first, retries)) = row.entries.split_first() else { continue };
+            let audience = Post::audience_in(&row.subject);
+            for index in 0..self.viewers.len() {
+                if !self.viewers[index].may_know(post.author, audience.as_ref()) {
+                    continue;
+                }
+                self.emit(
+                    index,
+                    StreamEvent::Deleted { post: post.clone(), created: first.hlc, cursor: VersionVector::new() },
+                );
+                // A post that two hosts accepted may have been delivered with either timestamp.
+                for retry in retries {
+                    self.emit(index, StreamEvent::Gone { created: retry.hlc, cursor: VersionVector::new() });
+                }
+            }
+        }
+        let (mut bytes, events_max) = (deleted.len() * self.event_bytes(0), self.delivered + limits::FEEDS_ITEMS_MAX);
+        for key in deleted.iter().rev().cloned().map(RecordKey::Post) {
+            for (by, at) in boosts(view, &key) {
+                // The frame of one stream has a limit too.
+                if self.delivered >= events_max || bytes >= limits::ANSWER_BYTES_MAX {
+                    return bytes;
+                }
+                bytes += self.emit_gone_boost(by, at, &key);
+            }
+        }
+        bytes
+    }
+
+    /// Delivers the posts that belong in a home timeline because this entry puts a follow into effect, or moves its start
+    /// back, but that arrived before the entry.
+    fn pass_follow(&mut self, entry: &Entry, follower: UserId, followee: UserId) -> usize {
+        let Some(streams) = self.subscribers.homes.get(&follower).filter(|_| follower != followee).cloned() else {
+            return 0;
+        };
+        let rows = self.view.rows;
+        let Some(request) = RequestRow::<Payload>::get(rows, entry.user, &entry.request) else { return 0 };
+        let mut before = self.reached.clone();
+        self.before.into_iter().for_each(|(origin, seq)| before.set(origin, seq));
+        let (now, then) = (View::new(rows, &self.reached), View::new(rows, &before));
+        let [since, until] = [now, then].map(|view| Follows::new(view).since(follower, followee));
+        let Some(since) = since.filter(|_| since != until) else { return 0 };
+        // If the request was known with a later timestamp, its row has the earlier one by now, and says nothing of then.
+        let is_new = request.first_in(&before).is_none();
+        let was_delivered = |at: Timestamp| {
+            let follow = || then.record_before(follower, Collection::Follow, &RecordKey::Account(followee), Some(at));
+            let is_approved = |requested| {
+                Follows::new(then).approved_at(follower, followee, requested).is_some_and(|since| since < at)
+            };
+            until.is_some_and(|until| at > until)
+                || (is_new && follow().is_some_and(|(requested, row)| row.is_on() && is_approved(requested)))
+        };
+        let interests = Interests::new(now, follower);
+        let late = lists::newest_after(then, Topic::By(followee), Some(since), limits::FEED_LATE_POSTS_MAX).into_iter();
+        let late =
+            late.filter(|item| !was_delivered(then.timestamp_of(item))).filter_map(|item| self.renderer.render(&item));
+        let late: Vec<Rendered> = late.filter(|post| interests.wants(followee, post)).collect();
+        let mut bytes = 0;
+        let is_over = |post: &Rendered| {
+            bytes += post.content_bytes();
+            bytes > limits::FEED_BYTES_MAX
+        };
+        let newest = &late[late.iter().rposition(is_over).map_or(0, |last| last + 1)..];
+        newest.iter().map(|post| self.emit_post(streams.iter().copied(), post, StreamEvent::Post)).sum()
+    }
+}
+
+/// Those streams of single lists whose filter keeps a post.
+fn listed(viewers: &[Viewer<'_>], streams: Vec<(usize, Filter)>, by: UserId, post: &Rendered) -> Vec<usize> {
+    let is_public = post.details().visibility() == Visibility::Public;
+    let keeps = |(index, filter): &(usize, Filter)| {
+        if let Filter::List(id) = filter {
+            return viewers[*index].preferences.list_admits(*id, by, post.details());
+        }
+        is_public || *filter != Filter::Public
+    };
+    streams.into_iter().filter(keeps).map(|(index, _)| index).collect()
+}
+
+/// The streams that were listening at a timestamp.
+fn listening(listeners: &[Listener], at: Timestamp) -> impl Iterator<Item = usize> {
+    listeners.iter().filter(move |(_, after)| after.is_none_or(|after| at > after)).map(|(index, _)| *index)
+}
+
+/// Who boosted a post and when; only the first of very many.
+fn boosts(view: View<'_>, post: &RecordKey) -> Vec<(UserId, Timestamp)> {
+    let mut found = Vec::new();
+    records::each_owner(view.rows, Collection::Boost, post, &mut |user| {
+        found.extend(view.record(user, Collection::Boost, post).map(|(at, _)| (user, at)));
+        if found.len() < limits::FEED_LATE_POSTS_MAX { rows::Walk::On } else { rows::Walk::Stop }
+    });
+    found
+}

@@ -1,0 +1,18 @@
+//! How entries become rows and index rows, and the raw lookups on them. Nothing here checks who is reading.
+//!
+//! Every row here is a function of the set of entries. A change to a merged row changes the digest, so it needs a new
+//! cluster version. Rows in `Meta` are local to a host, and are not part of the digest.
+
+pub(crate) mod backdated;
+pub mod files;
+pub(crate) mod item;
+pub mod jobs;
+pub mod lists;
+pub mod names;
+pub mod posts;
+pub mod records;
+mod schema;
+pub(crate) mod search_state;
+pub(crate) mod spellings;
+pub(crate) mod topic;
+pub mod view;

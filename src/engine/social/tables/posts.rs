@@ -1,0 +1,203 @@
+//! The table of posts, and the indexes of posts and their revisions.
+
+use serde::Deserialize;
+
+use crate::replica::digest::Digested;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::payload::{Carrier, Carriers, Cause, Effect, KnownRevision};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, RowsMut, Table};
+use crate::social::model::payload::{Kind, Payload};
+use crate::social::model::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
+use crate::social::model::tagged;
+use crate::social::model::text::Part;
+use crate::social::tables::topic::{Topic, TopicRow};
+use gaggle_base::convert;
+use gaggle_base::id::{Hashtag, PostText, RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// The prefix in Meta of the aliases; the timestamp of a retry follows. No other key of Meta starts with it.
+const ALIAS: &[u8] = b"a";
+/// The key in Meta of the number of restricted posts.
+const RESTRICTED: &[u8] = b"restricted";
+
+/// A row of Posts: the version 1 fields, followed by the extension if it has a field.
+pub(crate) struct PostRow<'a> {
+    pub(crate) cause: Cause,
+    /// It was validated when it was written, and is not validated again.
+    pub(crate) text: &'a str,
+    pub(crate) reply_to: Option<PostId>,
+    pub(crate) presentation: Option<Box<Presentation>>,
+    pub(crate) extension: PostExtension,
+}
+
+impl<'a> PostRow<'a> {
+    pub(crate) fn decode(row: &'a [u8]) -> Option<Self> {
+        #[derive(Deserialize)]
+        struct Fields<'a>(Cause, &'a str, Option<PostId>, Option<Box<Presentation>>);
+        let (Fields(cause, text, reply_to, presentation), rest) = postcard::take_from_bytes(row).ok()?;
+        let extension = if rest.is_empty() { PostExtension::default() } else { tagged::decode(rest).ok()? };
+        Some(Self { cause, text, reply_to, presentation, extension })
+    }
+
+    /// The bytes of the text and the content warning in a row. This is much cheaper than [`Self::decode`].
+    pub(crate) fn texts(row: &'a [u8]) -> Option<[&'a [u8]; 2]> {
+        type Start<'a> = ((Carriers, &'a [u8], bool), &'a [u8], Option<(UserId, &'a [u8])>, Option<Option<&'a [u8]>>);
+        let (_, text, _, warning) = rows::decode_first::<Start<'_>>(row)?;
+        Some([text, warning.flatten().unwrap_or_default()])
+    }
+
+    pub(super) fn into_post(self) -> Option<Post> {
+        let Self { text, reply_to, presentation, extension, .. } = self;
+        Some(Post { text: PostText::stored(text.to_owned()).ok()?, reply_to, presentation, extension })
+    }
+}
+
+/// The inverse of [`PostRow::decode`].
+pub(super) fn to_row(cause: &Cause, post: &Post) -> Vec<u8> {
+    let mut row = convert::encode(&(cause, &post.text, &post.reply_to, &post.presentation));
+    if !post.extension.is_empty() {
+        row.extend(tagged::encode(&post.extension));
+    }
+    row
+}
+
+/// The key of a post. Keys sort by timestamp, so the oldest and the newest posts of all accounts are each one range.
+pub fn key(author: UserId, at: Timestamp) -> Vec<u8> {
+    keys::listed(&[], at, author)
+}
+
+/// The request that created a post. It outlives a delete.
+pub(crate) fn request(rows: &dyn Rows, post: &PostId) -> Option<RequestRow<Payload>> {
+    RequestRow::get(rows, post.author, &post.request).filter(|row| row.kind == Kind::Post)
+}
+
+/// The audience of a post, also of a deleted one; `None` if it is unrestricted or unknown.
+pub(crate) fn audience(rows: &dyn Rows, post: &PostId) -> Option<Audience> {
+    Post::audience_in(&request(rows, post)?.subject)
+}
+
+/// The audience of the parent of a reply. A restricted parent that retention has forgotten has an audience of nobody.
+pub(crate) fn parent_audience(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Audience> {
+    match request(rows, parent) {
+        Some(request) => Post::audience_in(&request.subject),
+        None => reply.has_restricted_parent.map(|_| Audience::NOBODY),
+    }
+}
+
+/// The timestamp and the row of a post that is neither deleted nor trimmed.
+pub fn find(rows: &dyn Rows, post: &PostId) -> Option<(Timestamp, Vec<u8>)> {
+    let at = request(rows, post)?.entries.first()?.timestamp();
+    Some((at, rows.get(Table::Posts, &key(post.author, at))?))
+}
+
+/// The lists of the mentions and hashtags in a post's text.
+pub fn named(post: &Post) -> impl Iterator<Item = Topic> {
+    post.extension.syntax.unwrap_or_default().parts(post.text.as_str()).into_iter().filter_map(|part| match part {
+        Part::Hashtag(tag) => Some(Topic::Hashtag(Hashtag::fold(tag))),
+        Part::Mention(name) => Some(Topic::Mention(name[1..].to_ascii_lowercase())),
+        Part::Plain(_) | Part::Link(_) => None,
+    })
+}
+
+/// The lists in which a post appears. A restricted post is in no hashtag's list, and notifies by id instead of by name.
+pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
+    let mut topics = vec![Topic::By(author)];
+    topics.extend(post.extension.created.map(|_| Topic::Imported(author)));
+    match &post.extension.audience {
+        None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
+        Some(audience) => {
+            topics.extend(audience.recipients.iter().copied().map(Topic::Inbox));
+            if let Some(conversation) = audience.conversation(author) {
+                topics.extend(audience.recipients.iter().copied().chain([author]).map(Topic::Direct));
+                topics.push(Topic::Conversation(conversation));
+            }
+        }
+    }
+    if let Some(parent) = &post.reply_to {
+        topics.extend((parent.author != author).then_some(Topic::Inbox(parent.author)));
+        topics.push(Topic::RepliesTo(parent.clone()));
+    }
+    if let Some(quoted) = &post.extension.quote {
+        topics.extend((quoted.author != author).then_some(Topic::Inbox(quoted.author)));
+        topics.push(Topic::QuotesOf(quoted.clone()));
+    }
+    topics.sort_unstable();
+    topics.dedup();
+    topics
+}
+
+/// What a deleted post replied to, if its delete recorded that.
+pub(crate) fn parent_of_deleted(rows: &dyn Rows, post: &PostId) -> Option<PostId> {
+    request(rows, post)?.revisions.into_iter().find_map(|known| known.change.parent)
+}
+
+/// The timestamp of the edit that added a post's first mention of an account.
+pub(crate) fn notifying_edit(rows: &dyn Rows, post: &PostId, user: UserId) -> Option<Timestamp> {
+    let notifies =
+        |known: &&KnownRevision<Change>| known.change.notifies.as_ref().is_some_and(|all| all.contains(&user));
+    request(rows, post)?.revisions.iter().find(notifies).map(|known| known.entry.timestamp())
+}
+
+/// The keys of an edit or a delete in all lists that have it.
+fn revision_keys(author: UserId, known: &KnownRevision<Change>) -> Vec<Vec<u8>> {
+    let notified = known.change.notifies.iter().flatten().copied().map(Topic::Inbox);
+    let topics = notified.chain(known.change.parent.clone().map(Topic::DeletedReplies)).chain([Topic::Revisions]);
+    topics.map(|topic| keys::listed(&topic.key(), known.entry.timestamp(), author)).collect()
+}
+
+/// Updates the lists of edits and deletes with the revisions of one post.
+pub(super) fn index_revisions(
+    rows: &mut Digested<'_>,
+    (author, request): (UserId, &RequestId),
+    old: &[KnownRevision<Change>],
+    new: &[KnownRevision<Change>],
+) {
+    for gone in old.iter().filter(|known| !new.contains(known)) {
+        revision_keys(author, gone).iter().for_each(|key| rows.delete(Table::Topics, key));
+    }
+    for added in new.iter().filter(|known| !old.contains(known)) {
+        let entries = Carriers { seq: added.entry.seq, also: Vec::new() };
+        let row = TopicRow { entries, kind: Kind::Revision, subject: request.as_str().into() };
+        revision_keys(author, added).iter().for_each(|key| rows.put(Table::Topics, key, &rows::encode(&row)));
+    }
+}
+
+fn alias_key(hlc: Hlc) -> Vec<u8> {
+    [ALIAS, &keys::timestamp_of(hlc)].concat()
+}
+
+/// Maps the timestamp of each retry of a request to that of its first entry. Apps know a post by its timestamp, and may
+/// have been given either.
+pub(super) fn index_aliases(rows: &mut Digested<'_>, old: &[Carrier], new: &[Carrier]) {
+    if old == new {
+        return;
+    }
+    old.iter().skip(1).for_each(|retry| rows.delete(Table::Meta, &alias_key(retry.hlc)));
+    if let Some((first, retries)) = new.split_first() {
+        retries.iter().for_each(|retry| rows.put(Table::Meta, &alias_key(retry.hlc), &rows::encode(&first.hlc)));
+    }
+}
+
+/// The timestamp of the first entry of a request, if `hlc` is that of a retry.
+pub(crate) fn resolve_alias(rows: &dyn Rows, hlc: Hlc) -> Option<Hlc> {
+    rows::decode(&rows.get(Table::Meta, &alias_key(hlc))?)
+}
+
+/// The number of followers-only and direct posts.
+pub(crate) fn restricted_count(rows: &dyn Rows) -> u64 {
+    rows.get(Table::Meta, RESTRICTED).and_then(|row| rows::decode(&row)).unwrap_or(0)
+}
+
+/// Keeps the local tally of restricted posts, so that the site's total can omit them without a scan.
+pub(super) fn count_restricted(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, change: i64) {
+    if effect.kind == Kind::Post && !effect.subject.is_empty() {
+        rows.put(Table::Meta, RESTRICTED, &rows::encode(&restricted_count(rows).saturating_add_signed(change)));
+    }
+}
+
+/// The number of public and unlisted posts.
+pub(crate) fn unrestricted_count(rows: &dyn Rows) -> u64 {
+    rows.count(Table::Posts).saturating_sub(restricted_count(rows))
+}

@@ -1,0 +1,228 @@
+//! The table of records, and its inverse index. The lookups here see all rows; [`super::view`] has those as of a vector.
+//!
+//! Every write of a record stays as a row, under `owner, collection, key, timestamp`. The last one is the value.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::replica::digest::Digested;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::payload::Cause;
+use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::social::model::collection::{Collection, KeyType};
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
+use crate::social::tables::names;
+use crate::social::tables::topic::Topic;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::{Wall, micros};
+
+/// A row of the table of records.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordRow {
+    pub cause: Cause,
+    pub record: Record,
+}
+
+impl RecordRow {
+    /// Decodes a row and the timestamp at the end of its key.
+    pub(crate) fn parse(key: &[u8], value: &[u8]) -> Option<(Timestamp, Self)> {
+        keys::parse_timestamp(key.get(key.len().checked_sub(keys::TIMESTAMP)?..)?).zip(rows::decode(value))
+    }
+
+    pub(crate) fn is_on(&self) -> bool {
+        self.record.value == Value::On
+    }
+
+    /// Whether a code that was written at `written`, with its expiry as the value, is still valid. The writer chooses the
+    /// expiry, so it is capped at `longest`.
+    pub(crate) fn is_valid_at(&self, written: Timestamp, longest: Duration, wall: Wall) -> bool {
+        let until = self.record.value.clone().into_text().and_then(|until| until.as_str().parse().ok());
+        until.is_some_and(|until: u64| wall.0 <= until.min(written.hlc.wall().0.saturating_add(micros(longest))))
+    }
+}
+
+/// Whether retention removes a record with this subject: one whose key is a post, which is older than it; an upload,
+/// which has expired long before; or the copy of a post in a report.
+pub(super) fn is_dependent(subject: &[u8]) -> bool {
+    rows::decode_first::<Collection>(subject).is_some_and(|collection| {
+        matches!(collection, Collection::Upload | Collection::Redraft | Collection::Evidence)
+            || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
+    })
+}
+
+/// The lists in which a write of a record appears.
+pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) -> Vec<Topic> {
+    let notify = |user: UserId| (user != owner).then_some(Topic::Inbox(user));
+    let marked = Some(Topic::Marked(owner, *collection));
+    let topics = match (collection, key, *value == Value::On) {
+        (Collection::Follow, RecordKey::Account(user), true) => [notify(*user), None, None],
+        (Collection::Like, RecordKey::Post(post), true) => [marked, notify(post.author), None],
+        (Collection::Boost, RecordKey::Post(post), true) => {
+            [Some(Topic::By(owner)), Some(Topic::Boosts), notify(post.author)]
+        }
+        (Collection::PollEnd, _, true) => [Some(Topic::Inbox(owner)), None, None],
+        (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
+        (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],
+        (Collection::Locked, _, true) => [Some(Topic::Locks), None, None],
+        (Collection::Report | Collection::AuditLog, _, _) if *value != Value::Off => {
+            [Some(Topic::Marked(operator_id(), *collection)), None, None]
+        }
+        (_, RecordKey::Post(_), true) => [marked, None, None],
+        (_, _, _) => [None, None, None],
+    };
+    topics.into_iter().flatten().collect()
+}
+
+/// Updates the inverse index, which lists the owners whose toggle is on for a key. It also lists votes, each with its value, so
+/// that one scan counts a poll.
+pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
+    let last = last_with_prefix(rows, &[&owner.0[..], subject].concat());
+    let listed = last.and_then(|(_, RecordRow { record, .. })| match record.value {
+        Value::On => Some(Vec::new()),
+        Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
+        Value::Off | Value::Text(_) | Value::Typed(_) => None,
+    });
+    let inverse = [subject, &owner.0].concat();
+    match (listed, rows.get(Table::SettingsBySubject, &inverse)) {
+        (Some(new), None) => rows.put_new(Table::SettingsBySubject, &inverse, &new),
+        (Some(new), Some(old)) if new != old => rows.put(Table::SettingsBySubject, &inverse, &new),
+        (None, Some(_)) => rows.delete(Table::SettingsBySubject, &inverse),
+        (Some(_), Some(_)) | (None, None) => {}
+    }
+}
+
+/// The key of a record as messages name it.
+pub(crate) fn key_name(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> String {
+    match key {
+        RecordKey::Own => names::shown_or_id(rows, owner),
+        RecordKey::Account(user) => names::shown_or_id(rows, *user),
+        RecordKey::Post(post) => post.request.to_string(),
+        RecordKey::Id(id) => id.to_string(),
+        RecordKey::Tag(tag) => format!("#{tag}"),
+    }
+}
+
+/// The prefix of all writes of one record.
+pub(super) fn prefix(owner: UserId, collection: Collection, key: &RecordKey) -> Vec<u8> {
+    [&owner.0[..], &key.subject(collection)].concat()
+}
+
+/// The prefix of all writes of an owner in a collection.
+pub(super) fn collection_prefix(owner: UserId, collection: Collection) -> Vec<u8> {
+    [&owner.0[..], &[collection as u8]].concat()
+}
+
+/// The last write of a record.
+pub fn last(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> Option<(Timestamp, RecordRow)> {
+    last_with_prefix(rows, &prefix(owner, collection, key))
+}
+
+pub(super) fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, RecordRow)> {
+    let mut last = None;
+    rows.descend(Table::Settings, prefix, &keys::end(prefix), &mut |key, value| {
+        last = RecordRow::parse(key, value);
+        Walk::Stop
+    });
+    last
+}
+
+/// All writes of a record, the oldest first.
+pub(crate) fn history(
+    rows: &dyn Rows,
+    owner: UserId,
+    collection: Collection,
+    key: &RecordKey,
+) -> Vec<(Timestamp, Value)> {
+    let (prefix, mut writes) = (prefix(owner, collection, key), Vec::new());
+    rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
+        writes.extend(RecordRow::parse(key, row).map(|(at, row)| (at, row.record.value)));
+        Walk::On
+    });
+    writes
+}
+
+/// Whether any write of a record has this value.
+pub(crate) fn has_had(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey, value: &Value) -> bool {
+    let (prefix, mut found) = (prefix(owner, collection, key), false);
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
+        found = RecordRow::parse(key, row).is_some_and(|(_, row)| row.record.value == *value);
+        if found { Walk::Stop } else { Walk::On }
+    });
+    found
+}
+
+/// Visits all writes of an owner in a collection, by key and then by timestamp.
+pub(crate) fn each_write(
+    rows: &dyn Rows,
+    owner: UserId,
+    collection: Collection,
+    visit: &mut dyn FnMut(Timestamp, RecordRow),
+) {
+    let prefix = collection_prefix(owner, collection);
+    rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+        if let Some((at, row)) = RecordRow::parse(key, value) {
+            visit(at, row);
+        }
+        Walk::On
+    });
+}
+
+/// Visits the owners whose toggle is on for a key.
+pub(crate) fn each_owner(
+    rows: &dyn Rows,
+    collection: Collection,
+    key: &RecordKey,
+    visit: &mut dyn FnMut(UserId) -> Walk,
+) {
+    let prefix = key.subject(collection);
+    rows.ascend(Table::SettingsBySubject, &prefix, &keys::end(&prefix), &mut |key, _| {
+        key.get(prefix.len()..).and_then(keys::parse_user).map_or(Walk::On, &mut *visit)
+    });
+}
+
+/// The owners whose toggle is on for a key in any of these collections.
+pub(crate) fn owners(rows: &dyn Rows, collections: &[Collection], key: &RecordKey) -> BTreeSet<UserId> {
+    let mut found = BTreeSet::new();
+    for collection in collections {
+        each_owner(rows, *collection, key, &mut |owner| {
+            found.insert(owner);
+            Walk::On
+        });
+    }
+    found
+}
+
+/// Whether any owner's toggle is on for a key.
+pub(crate) fn has_owner(rows: &dyn Rows, collection: Collection, key: &RecordKey) -> bool {
+    let prefix = key.subject(collection);
+    rows.has_any(Table::SettingsBySubject, &prefix, &keys::end(&prefix))
+}
+
+/// Whether any toggle of a collection is on.
+pub fn is_in_use(rows: &dyn Rows, collection: Collection) -> bool {
+    has_owner(rows, collection, &RecordKey::Own)
+}
+
+/// The number of owners whose toggle is on for a key, and who count.
+pub(crate) fn count_owners(
+    rows: &dyn Rows,
+    collection: Collection,
+    key: &RecordKey,
+    counts: impl Fn(UserId) -> bool,
+) -> u32 {
+    let prefix = key.subject(collection);
+    count(rows, Table::SettingsBySubject, &prefix, |key, _| keys::parse_user(&key[prefix.len()..]).is_some_and(&counts))
+}
+
+/// The number of rows with a prefix that count, up to `COUNT_MAX`. At most twice as many are scanned.
+pub(crate) fn count(rows: &dyn Rows, table: Table, prefix: &[u8], counts: impl Fn(&[u8], &[u8]) -> bool) -> u32 {
+    let (mut scanned, mut count) = (0, 0);
+    rows.ascend(table, prefix, &keys::end(prefix), &mut |key, value| {
+        (scanned, count) = (scanned + 1, count + u32::from(counts(key, value)));
+        if count < limits::COUNT_MAX && scanned < 2 * limits::COUNT_MAX { Walk::On } else { Walk::Stop }
+    });
+    count
+}

@@ -1,0 +1,188 @@
+//! Connects the microblog's payload to the replication engine. Each method dispatches to the table of a kind.
+
+use crate::replica::digest::Digested;
+use crate::replica::payload::{self, Action, Cause, Effect, Known, Lifetime};
+use crate::replica::rows::{self, Rows, Table};
+use crate::replica::trim::Trim;
+use crate::social::model::payload::{Kind, Payload};
+use crate::social::model::post::{Change, PostId, Revision};
+use crate::social::tables::search_state::SearchState;
+use crate::social::tables::{backdated, files, item, jobs, names, posts, records, topic};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::time::Hlc;
+
+impl Payload {
+    /// The lists in which the effect appears. They depend on nothing else, so the order of entries does not matter.
+    pub(crate) fn topics(&self, user: UserId) -> Vec<topic::Topic> {
+        match self {
+            Self::Post(post) => posts::topics(user, post),
+            Self::Record(record) => records::topics(user, record),
+            Self::Register(_) | Self::Trim(_) | Self::Revision(_) => Vec::new(),
+        }
+    }
+
+    /// The name of what an entry of this user concerns: an account, a post or a hashtag.
+    pub(crate) fn concerns(&self, rows: &dyn Rows, user: UserId) -> String {
+        match self {
+            Self::Record(record) => records::key_name(rows, user, &record.key),
+            Self::Revision(revision) => revision.post.request.to_string(),
+            Self::Register(_) | Self::Post(_) | Self::Trim(_) => names::shown_or_id(rows, user),
+        }
+    }
+}
+
+impl payload::Payload for Payload {
+    type Kind = Kind;
+    type Change = Change;
+
+    const EXPIRING: Kind = Kind::Post;
+    const EXPIRING_TABLE: Table = Table::Posts;
+
+    fn action(&self) -> Action<'_, Change> {
+        match self {
+            Self::Register(_) | Self::Post(_) | Self::Record(_) => Action::Effect,
+            Self::Trim(trim) => Action::Trim(trim.before),
+            Self::Revision(Revision { post, change }) => Action::Revise(post.author, &post.request, change),
+        }
+    }
+
+    fn trim(before: Hlc) -> Self {
+        Self::Trim(Trim { before })
+    }
+
+    fn revision(author: UserId, request: RequestId, change: Change) -> Self {
+        Self::Revision(Revision { post: PostId { author, request }, change })
+    }
+
+    fn is_delete(change: &Change) -> bool {
+        change.is_delete()
+    }
+
+    fn revised(self, change: &Change) -> Self {
+        if let Self::Post(post) = self { Self::Post(post.revised(change)) } else { self }
+    }
+
+    fn check(&self, user: UserId, hlc: Hlc) -> Result<(), &'static str> {
+        let require = |holds: bool, reason| if holds { Ok(()) } else { Err(reason) };
+        require(self.backdated() <= Some(hlc), "a post that is dated after its entry")?;
+        match self {
+            Self::Register(register) => {
+                require(UserId::of(&register.key) == user, "a registration for another account's key")
+            }
+            Self::Post(post) => {
+                require(post.extension.replaced.is_none(), "a new post with replaced files").and(post.check(user))
+            }
+            Self::Record(record) => record.check(user),
+            Self::Trim(trim) => {
+                require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
+            }
+            Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
+                .and(revision.change.check()),
+        }
+    }
+
+    fn since(&self) -> u16 {
+        match self {
+            Self::Register(_) => 0,
+            Self::Post(post) => post.extension.since(),
+            Self::Record(record) => record.since(),
+            Self::Trim(_) => 1,
+            Self::Revision(revision) => revision.change.since(),
+        }
+    }
+
+    fn backdated(&self) -> Option<Hlc> {
+        if let Self::Post(post) = self { post.extension.created } else { None }
+    }
+
+    fn kind(&self) -> Kind {
+        match self {
+            Self::Register(_) => Kind::Register,
+            Self::Post(_) => Kind::Post,
+            Self::Record(_) => Kind::Record,
+            Self::Trim(_) => Kind::Trim,
+            Self::Revision(_) => Kind::Revision,
+        }
+    }
+
+    fn subject(&self) -> Vec<u8> {
+        match self {
+            Self::Post(post) => post.subject(),
+            Self::Record(record) => record.key.subject(record.collection),
+            Self::Register(_) | Self::Trim(_) | Self::Revision(_) => Vec::new(),
+        }
+    }
+
+    fn lifetime(kind: Kind, subject: &[u8]) -> Lifetime {
+        match kind {
+            Kind::Post | Kind::Revision => Lifetime::Expiring,
+            Kind::Record if records::is_dependent(subject) => Lifetime::Dependent,
+            Kind::Register | Kind::Record | Kind::Trim => Lifetime::Permanent,
+        }
+    }
+
+    fn locate(effect: &Effect<'_, Kind>) -> (Table, Vec<u8>) {
+        item::locate(effect)
+    }
+
+    fn to_row(&self, cause: &Cause) -> Vec<u8> {
+        match self {
+            Self::Register(register) => rows::encode(&(cause, register)),
+            Self::Post(post) => posts::to_row(cause, post),
+            Self::Record(record) => rows::encode(&(cause, record)),
+            // These have no effect of their own.
+            Self::Trim(_) | Self::Revision(_) => rows::encode(cause),
+        }
+    }
+
+    fn from_row(kind: Kind, row: &[u8]) -> Option<Self> {
+        match kind {
+            Kind::Register => rows::decode::<names::UserRow>(row).map(|row| Self::Register(row.registered)),
+            Kind::Post => posts::PostRow::decode(row)?.into_post().map(Self::Post),
+            Kind::Record => rows::decode::<records::RecordRow>(row).map(|row| Self::Record(row.record)),
+            Kind::Trim | Kind::Revision => None,
+        }
+    }
+
+    fn unindex(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, old: Option<&Self>) {
+        if effect.kind == Kind::Register {
+            names::unindex(rows, effect.user);
+        }
+        if let Some(old) = old {
+            topic::remove(rows, effect, &old.topics(effect.user));
+            posts::count_restricted(rows, effect, -1);
+            files::remove(rows, effect, old);
+        }
+    }
+
+    fn index(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, new: Option<(&Cause, &Self)>) {
+        if let Some((cause, new)) = new {
+            topic::add(rows, effect, &cause.entries, &new.topics(effect.user));
+            posts::count_restricted(rows, effect, 1);
+            files::add(rows, effect, cause, new);
+        }
+        match effect.kind {
+            Kind::Register => names::index(rows, effect.user),
+            Kind::Record => {
+                records::index(rows, effect.user, effect.subject);
+                jobs::index(rows, effect.user, effect.subject);
+            }
+            Kind::Post | Kind::Trim | Kind::Revision => {}
+        }
+    }
+
+    fn index_request(
+        rows: &mut Digested<'_>,
+        request: (UserId, &RequestId),
+        old: Known<'_, Self>,
+        new: Known<'_, Self>,
+    ) {
+        backdated::index(rows, old, new);
+        posts::index_aliases(rows, old.0, new.0);
+        posts::index_revisions(rows, request, old.1, new.1);
+    }
+
+    fn is_index_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
+        SearchState::is_due(rows, version, entries)
+    }
+}

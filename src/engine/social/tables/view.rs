@@ -1,0 +1,247 @@
+//! The rows as of a version vector.
+//!
+//! An effect is visible as soon as the vector holds any entry that carries its request. So a retry that two hosts
+//! accepted during a partition is one effect, whichever entry arrived first.
+
+use std::iter::successors;
+
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::memo::Memo;
+use crate::replica::payload::{Carriers, Cause};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
+use crate::social::model::post::PostId;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::tables::item::Item;
+use crate::social::tables::names::{self, UserRow};
+use crate::social::tables::posts;
+use crate::social::tables::records::{self, RecordRow};
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::limits;
+
+/// A scan steps over so many writes of one record. After that, a seek to the last write is cheaper.
+const WRITES_SCANNED: usize = 16;
+
+/// The newest items of each author.
+pub(crate) type NewestCache = Memo<UserId, Vec<Item>>;
+
+/// Whether a view ends at its vector.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Bound {
+    Vector,
+    None,
+}
+
+/// The rows as of a version vector.
+#[derive(Clone, Copy)]
+pub struct View<'a> {
+    pub rows: &'a dyn Rows,
+    pub upto: &'a VersionVector,
+    /// A cache that is valid for these rows.
+    pub(crate) newest: Option<&'a NewestCache>,
+    bound: Bound,
+}
+
+impl<'a> View<'a> {
+    pub fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
+        Self { rows, upto, newest: None, bound: Bound::Vector }
+    }
+
+    /// The view of every stored row, also of entries that readers do not see yet.
+    pub(crate) fn unbounded(self) -> Self {
+        Self { bound: Bound::None, ..self }
+    }
+
+    /// Whether the effect with these entries is visible.
+    pub(crate) fn sees(&self, at: Timestamp, entries: &Carriers) -> bool {
+        self.bound == Bound::None || entries.any_in(self.upto, at.origin)
+    }
+
+    fn visible(&self, key: &[u8], value: &[u8]) -> Option<(Timestamp, RecordRow)> {
+        RecordRow::parse(key, value).filter(|(at, row)| self.sees(*at, &row.cause.entries))
+    }
+
+    /// Decodes a row of a list, if its effect is visible.
+    pub fn item(&self, table: Table, key: &[u8], value: &[u8]) -> Option<Item> {
+        Item::parse(table, key, value).filter(|item| self.sees(item.timestamp, &item.entries))
+    }
+
+    /// The item of a post, if the post exists and is visible.
+    pub fn post(&self, post: &PostId) -> Option<Item> {
+        let item = Item::of_request(post.author, &post.request, &posts::request(self.rows, post)?)?;
+        (self.sees(item.timestamp, &item.entries) && item.row(self.rows).is_some()).then_some(item)
+    }
+
+    /// The last write of a record.
+    pub fn record(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<(Timestamp, RecordRow)> {
+        self.record_before(owner, collection, key, None)
+    }
+
+    /// The last write of a record before a timestamp.
+    pub(crate) fn record_before(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        key: &RecordKey,
+        before: Option<Timestamp>,
+    ) -> Option<(Timestamp, RecordRow)> {
+        let prefix = records::prefix(owner, collection, key);
+        let end = before.map_or_else(|| keys::end(&prefix), |before| [&prefix[..], &keys::timestamp(before)].concat());
+        let mut found = None;
+        self.rows.descend(Table::Settings, &prefix, &end, &mut |key, value| {
+            found = self.visible(key, value);
+            if found.is_some() { Walk::Stop } else { Walk::On }
+        });
+        found
+    }
+
+    /// The timestamp of the first write after `after` that gave an owner's record this key and value.
+    pub(crate) fn first_write_after(&self, owner: UserId, record: &Record, after: Timestamp) -> Option<Timestamp> {
+        let prefix = records::prefix(owner, record.collection, &record.key);
+        let from = keys::after(&[&prefix[..], &keys::timestamp(after)].concat());
+        let mut found = None;
+        self.rows.ascend(Table::Settings, &from, &keys::end(&prefix), &mut |key, value| {
+            found = self.visible(key, value).filter(|(_, row)| row.record.value == record.value).map(|(at, _)| at);
+            if found.is_some() { Walk::Stop } else { Walk::On }
+        });
+        found
+    }
+
+    /// The value of a record; the tombstone if it has none.
+    pub fn value(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Value {
+        self.record(owner, collection, key).map_or(Value::Off, |(_, row)| row.record.value)
+    }
+
+    /// The text of an owner's only record in a collection; empty if it has none.
+    pub fn text(&self, owner: UserId, collection: Collection) -> String {
+        self.value(owner, collection, &RecordKey::Own).into_text().map(String::from).unwrap_or_default()
+    }
+
+    /// Whether a toggle is on.
+    pub(crate) fn is_on(&self, owner: UserId, collection: Collection, key: &RecordKey) -> bool {
+        self.value(owner, collection, key) == Value::On
+    }
+
+    /// Whether an owner has ever written to a collection.
+    pub(crate) fn has_written(&self, owner: UserId, collection: Collection) -> bool {
+        let prefix = records::collection_prefix(owner, collection);
+        self.rows.has_any(Table::Settings, &prefix, &keys::end(&prefix))
+    }
+
+    /// Whether an owner has ever written to a collection from `first` to `last`.
+    pub(crate) fn has_written_between(&self, owner: UserId, first: Collection, last: Collection) -> bool {
+        let [first, last] = [first, last].map(|collection| records::collection_prefix(owner, collection));
+        self.rows.has_any(Table::Settings, &first, &keys::end(&last))
+    }
+
+    /// Since when a toggle is on. Each side of a partition may have turned it on, and then the first write counts.
+    pub(crate) fn on_since(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<Timestamp> {
+        let on = |before| self.record_before(owner, collection, key, before).filter(|(_, row)| row.is_on());
+        let (at, row) = successors(on(None), |(at, _)| on(Some(*at))).take(limits::HOSTS_MAX).last()?;
+        Some(self.first_seen(owner, at, &row.cause))
+    }
+
+    /// The smallest timestamp among the visible entries of an effect.
+    pub(crate) fn first_seen(&self, user: UserId, at: Timestamp, cause: &Cause) -> Timestamp {
+        if cause.entries.also.is_empty() || self.bound == Bound::None {
+            return at;
+        }
+        RequestRow::<Payload>::get(self.rows, user, &cause.request)
+            .and_then(|row| row.first_in(self.upto))
+            .unwrap_or(at)
+    }
+
+    /// The timestamp that an item had when only this view's entries were known.
+    pub(crate) fn timestamp_of(&self, item: &Item) -> Timestamp {
+        let cause = (!item.entries.also.is_empty()).then(|| item.cause(self.rows)).flatten();
+        cause.map_or(item.timestamp, |cause| self.first_seen(item.user, item.timestamp, &cause))
+    }
+
+    /// The accounts for which an owner's toggle is on, each with the timestamp since when.
+    pub(crate) fn accounts_on(&self, owner: UserId, collection: Collection) -> Vec<(UserId, Timestamp)> {
+        let account = |(key, since)| if let RecordKey::Account(user) = key { Some((user, since)) } else { None };
+        self.keys_on(owner, collection).into_iter().filter_map(account).collect()
+    }
+
+    /// The keys for which an owner's toggle is on, each with the timestamp since when. A record with thousands of writes
+    /// costs only a few lookups.
+    pub(crate) fn keys_on(&self, owner: UserId, collection: Collection) -> Vec<(RecordKey, Timestamp)> {
+        let prefix = records::collection_prefix(owner, collection);
+        let (mut from, to) = (Some(prefix.clone()), keys::end(&prefix));
+        let mut last: Vec<(RecordKey, Timestamp, Value)> = Vec::new();
+        while let Some(start) = from.take() {
+            let mut writes = 0;
+            self.rows.ascend(Table::Settings, &start, &to, &mut |row_key, value| {
+                if let Some((at, RecordRow { cause, record: Record { key, value, .. } })) = self.visible(row_key, value)
+                {
+                    let before = last.pop_if(|(before, ..)| *before == key);
+                    writes = if before.is_some() { writes + 1 } else { 0 };
+                    let earlier = before.filter(|(.., before)| *before == Value::On).map(|(_, since, _)| since);
+                    last.push((key, earlier.unwrap_or_else(|| self.first_seen(owner, at, &cause)), value));
+                }
+                if writes < WRITES_SCANNED {
+                    return Walk::On;
+                }
+                from = row_key.len().checked_sub(keys::TIMESTAMP).map(|end| keys::end(&row_key[..end]));
+                Walk::Stop
+            });
+            if from.is_some()
+                && let Some((key, ..)) = last.pop()
+                && let Some(since) = self.on_since(owner, collection, &key)
+            {
+                last.push((key, since, Value::On));
+            }
+        }
+        last.retain(|(.., value)| *value == Value::On);
+        last.into_iter().map(|(key, at, _)| (key, at)).collect()
+    }
+
+    /// The first key after `after` that an owner has ever written in a collection.
+    pub fn next_key(&self, owner: UserId, collection: Collection, after: Option<&RecordKey>) -> Option<RecordKey> {
+        let prefix = records::collection_prefix(owner, collection);
+        let from = after.map_or_else(|| prefix.clone(), |key| keys::end(&records::prefix(owner, collection, key)));
+        let mut found = None;
+        self.rows.ascend(Table::Settings, &from, &keys::end(&prefix), &mut |key, value| {
+            found = RecordRow::parse(key, value).map(|(_, row)| row.record.key);
+            Walk::Stop
+        });
+        found
+    }
+
+    /// The number of keys that an owner has ever written in a collection, up to `max`. All other writes wait meanwhile,
+    /// so this decodes no values and skips long histories.
+    pub(crate) fn count_keys(&self, owner: UserId, collection: Collection, max: usize) -> usize {
+        let prefix = records::collection_prefix(owner, collection);
+        let (mut from, to) = (Some(prefix.clone()), keys::end(&prefix));
+        let (mut count, mut last) = (0, Vec::new());
+        while let Some(start) = from.take() {
+            let mut writes = 0;
+            self.rows.ascend(Table::Settings, &start, &to, &mut |key, _| {
+                let record = &key[..key.len().saturating_sub(keys::TIMESTAMP)];
+                if record == last {
+                    writes += 1;
+                } else {
+                    (count, writes) = (count + 1, 0);
+                    last.clear();
+                    last.extend_from_slice(record);
+                }
+                from = (writes == WRITES_SCANNED).then(|| keys::end(record));
+                if from.is_none() && count < max { Walk::On } else { Walk::Stop }
+            });
+        }
+        count
+    }
+
+    /// The first visible registration of an account.
+    pub fn registration(&self, user: UserId) -> Option<(Timestamp, UserRow)> {
+        let mut found = None;
+        self.rows.ascend(Table::Users, &user.0, &keys::end(&user.0), &mut |key, value| {
+            let row = names::parse_user_key(key).map(|(_, at)| at).zip(rows::decode::<UserRow>(value));
+            found = row.filter(|(at, row)| self.sees(*at, &row.cause.entries));
+            if found.is_some() { Walk::Stop } else { Walk::On }
+        });
+        found
+    }
+}

@@ -1,0 +1,132 @@
+//! Timelines: which lists each one merges, and what it omits.
+
+mod page;
+
+pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
+
+use crate::replica::keys;
+use crate::replica::log;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{Table, Walk};
+use crate::social::accounts;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
+use crate::social::model::query::{PostsQuery, Timeline};
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::response::QueryResponse;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::Source;
+use crate::social::tables::topic::{IMPORTED, Topic};
+use crate::social::tables::view::View;
+use crate::social::tables::{backdated, posts, spellings};
+use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
+use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
+use gaggle_base::time::Hlc;
+
+/// One page of a timeline that merges lists.
+pub(crate) fn read(
+    viewer: &Viewer<'_>,
+    query: &PostsQuery,
+    cache: Option<&PostCache>,
+) -> Result<QueryResponse, Refusal> {
+    let moderator =
+        matches!(query.of, Timeline::Readable | Timeline::Marked(Collection::Remove)).then(|| viewer.moderating());
+    let viewer = moderator.as_ref().unwrap_or(viewer);
+    let (sources, filter) = sources(viewer, &query.of)?;
+    let reader = &mut Reader::new(viewer, filter).with_cache(cache);
+    Ok(match (&query.since, query.after) {
+        (Some(since), _) => page::after_cursor(reader, &sources, since, query),
+        (None, Some(after)) => page::first_after(reader, &sources, after, query.limit),
+        (None, None) => page::newest(reader, &sources, query.before, query.limit),
+    })
+}
+
+/// The lists that hold a timeline's posts, and what it omits. Timelines that merge no lists have none.
+pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>, Filter), Refusal> {
+    let account = |name| accounts::resolve(viewer.view, name);
+    let (topic, filter) = match of {
+        Timeline::Home => return Ok((home(viewer, Filter::Home), Filter::Home)),
+        Timeline::HomeWithHistory => return Ok((home(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory)),
+        Timeline::List(id) => return Ok((list(viewer, *id), Filter::List(*id))),
+        Timeline::Public => return Ok((vec![Source::POSTS], Filter::Public)),
+        Timeline::Readable => return Ok((vec![Source::POSTS], Filter::Muted)),
+        Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
+        Timeline::Profile(name) => (Topic::By(account(name)?), Filter::Muted),
+        Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),
+        Timeline::Hashtag(tag) => {
+            return Ok((spellings::topics(viewer.view.rows, tag).map(Source::all).collect(), Filter::Public));
+        }
+        Timeline::Marked(Collection::Remove) => (Topic::Marked(operator_id(), Collection::Remove), Filter::Removed),
+        Timeline::Marked(collection) => (Topic::Marked(viewer.user, *collection), Filter::Nothing),
+        Timeline::Quotes(post) => (viewer.check_readable(post).map(|()| Topic::QuotesOf(post.clone()))?, Filter::Muted),
+        Timeline::Direct => (Topic::Direct(viewer.user), Filter::Muted),
+        Timeline::Conversation(id) => (Topic::Conversation(*id), Filter::Muted),
+        Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
+            return Ok((Vec::new(), Filter::Nothing));
+        }
+    };
+    Ok((vec![Source::all(topic)], filter))
+}
+
+/// The lists of the home timeline: the viewer's own, and those of followed accounts and hashtags.
+fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
+    let (view, user) = (viewer.view, viewer.user);
+    let follows = Follows::new(view);
+    let followees = follows.followees(user).filter(|(author, _)| *author != user && !viewer.is_blocked_by(*author));
+    // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
+    let adds_imported =
+        filter != Filter::HomeWithHistory && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
+    let followees = followees.flat_map(|(author, since)| {
+        let posts =
+            Source { topic: Some(Topic::By(author)), after: (filter != Filter::HomeWithHistory).then_some(since) };
+        let adds_imported = adds_imported && !backdated::contains(view.rows, since);
+        std::iter::once(posts).chain(adds_imported.then(|| Source::all(Topic::Imported(author))))
+    });
+    let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {
+        let RecordKey::Tag(tag) = key else { return None };
+        let topics = spellings::topics(view.rows, tag.as_str());
+        Some(topics.map(move |topic| Source { topic: Some(topic), after: Some(since) }))
+    });
+    std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags.flatten()).collect()
+}
+
+/// The posts and boosts of a list's members whose follow is in effect. A deleted list has none.
+fn list(viewer: &Viewer<'_>, id: u64) -> Vec<Source> {
+    let follows = Follows::new(viewer.view);
+    let members = viewer.preferences.list(id).map(|_| viewer.preferences.members(id)).unwrap_or_default().into_iter();
+    let members = members.filter(|member| *member == viewer.user || follows.is_following(viewer.user, *member));
+    members.map(|member| Source::all(Topic::By(member))).collect()
+}
+
+/// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.
+pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) -> Result<QueryResponse, Refusal> {
+    let response = newest_of(&mut Reader::new(viewer, Filter::Nothing), items.into_iter(), viewer.view.upto.clone(), 1);
+    if matches!(&response, QueryResponse::Posts { posts, .. } if !posts.is_empty()) {
+        return Ok(response);
+    }
+    Err(no_such_post())
+}
+
+/// The error for a post that does not exist, or that the caller may not read.
+pub(crate) fn no_such_post() -> Refusal {
+    Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}"))
+}
+
+/// The posts and boosts with this timestamp, or with a retry that has it.
+pub(crate) fn items_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
+    // Retries that were merged before aliases existed are found in the log.
+    let in_log = || {
+        let entry = log::find::<Payload>(view.rows, view.upto, hlc)?;
+        Some(RequestRow::<Payload>::get(view.rows, entry.user, &entry.request)?.entries.first()?.hlc)
+    };
+    let hlc = posts::resolve_alias(view.rows, hlc).or_else(in_log).unwrap_or(hlc);
+    let mut items = Vec::new();
+    for (table, list) in [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place) {
+        let prefix = [&list[..], &keys::timestamp_of(hlc)].concat();
+        view.rows.ascend(table, &prefix, &keys::end(&prefix), &mut |key, value| {
+            items.extend(view.item(table, key, value));
+            Walk::On
+        });
+    }
+    items
+}

@@ -1,0 +1,208 @@
+//! Pages of a timeline, each post with the cursor after it.
+//!
+//! A post's cursor is a vector that holds the items up to it and none of the later ones. From the end of the timeline
+//! backwards, each item lowers the cursor below every entry that carries its request. That is exact, because within an
+//! origin sequence numbers and timestamps rise together. In one case a cursor repeats an item, but it never skips one:
+//! if two hosts accepted a post and only the later entry is visible yet, the cursor cannot hold the earlier one.
+//! Imported posts are in pages by time, but never after a cursor.
+
+use std::collections::BTreeSet;
+
+use crate::replica::keys::Timestamp;
+use crate::replica::log;
+use crate::social::model::payload::Payload;
+use crate::social::model::query::PostsQuery;
+use crate::social::model::response::{PostView, QueryResponse};
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::view::View;
+use crate::social::viewer::Reader;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::{Origin, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// Items after a page that are scanned for one of each origin.
+const LATER_ITEMS: usize = 256;
+
+/// The most bytes that a post takes in a response, with this much content and a cursor of so many origins.
+pub(crate) fn item_bytes(content: usize, origins: usize) -> usize {
+    content + 512 + origins * 40
+}
+
+/// What one response can still take.
+pub(crate) struct Capacity {
+    posts: usize,
+    bytes: usize,
+}
+
+impl Capacity {
+    pub(crate) fn new(limit: u32) -> Self {
+        Self { posts: to_usize(limit.min(limits::ANSWER_POSTS_MAX)), bytes: limits::ANSWER_BYTES_MAX }
+    }
+
+    /// Reserves space for a post with a cursor of so many origins, if there is enough.
+    pub(crate) fn takes(&mut self, post: &PostView, origins: usize) -> bool {
+        let bytes = item_bytes(post.content_bytes(), origins);
+        let fits = self.posts > 0 && self.bytes >= bytes;
+        if fits {
+            self.posts -= 1;
+            self.bytes -= bytes;
+        }
+        fits
+    }
+}
+
+/// The first `limit` posts after a timestamp.
+pub(super) fn first_after(reader: &mut Reader<'_>, sources: &[Source], after: Hlc, limit: u32) -> QueryResponse {
+    let view = reader.viewer.view;
+    let (mut scanned, mut last) = (0, after);
+    let items = Merged::rising(view, sources, Hlc(after.0.saturating_add(1))).take(limits::ANSWER_EFFECTS_MAX);
+    let posts = items.filter_map(|item| {
+        (scanned, last) = (scanned + 1, item.timestamp.hlc);
+        reader.read(&item)
+    });
+    let posts: Vec<PostView> = posts.take(to_usize(limit.min(limits::ANSWER_POSTS_MAX))).collect();
+    if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
+        return QueryResponse::OnlyHidden { upto: last };
+    }
+    QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() }
+}
+
+/// The newest `limit` posts before a timestamp.
+pub(super) fn newest(
+    reader: &mut Reader<'_>,
+    sources: &[Source],
+    before: Option<Timestamp>,
+    limit: u32,
+) -> QueryResponse {
+    let view = reader.viewer.view;
+    let mut cursor = view.upto.clone();
+    if let Some(before) = before {
+        // Earlier pages have delivered the items from there on.
+        let later = Merged::rising(view, sources, before.hlc).filter(|item| item.timestamp >= before);
+        let later = later.take(limits::ANSWER_EFFECTS_MAX).filter(|item| reader.viewer.may_know_item(item));
+        let later = later.filter(|item| !item.is_imported(view.rows));
+        lower_below(view, later, &VersionVector::new(), &mut cursor);
+    }
+    newest_of(reader, Merged::new(view, sources, before), cursor, limit)
+}
+
+/// The first `limit` posts of items that come newest first. `cursor` is that of the response.
+pub(crate) fn newest_of(
+    reader: &mut Reader<'_>,
+    items: impl Iterator<Item = Item>,
+    cursor: VersionVector,
+    limit: u32,
+) -> QueryResponse {
+    let origins = reader.viewer.view.upto.len();
+    let (mut capacity, mut more) = (Capacity::new(limit), false);
+    let (mut posts, mut below) = (Vec::new(), cursor.clone());
+    let (mut scanned, mut last) = (0, Hlc::ZERO);
+    let readable = items.take(limits::ANSWER_EFFECTS_MAX).filter_map(|item| {
+        (scanned, last) = (scanned + 1, item.timestamp.hlc);
+        reader.read(&item).map(|post| (item, post))
+    });
+    for (item, mut post) in readable.take(to_usize(limit)) {
+        more = !capacity.takes(&post, origins);
+        if more {
+            break;
+        }
+        post.cursor = below.clone();
+        posts.push(post);
+        item.lower(&mut below);
+    }
+    if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
+        return QueryResponse::OnlyHidden { upto: last };
+    }
+    more |= scanned == limits::ANSWER_EFFECTS_MAX;
+    posts.reverse();
+    QueryResponse::Posts { posts, more, cursor }
+}
+
+/// As many of these items' posts as fit in one response, sorted by timestamp.
+pub(crate) fn first_that_fit(reader: &mut Reader<'_>, items: impl Iterator<Item = Item>, limit: u32) -> QueryResponse {
+    let upto = reader.viewer.view.upto;
+    let (mut capacity, mut more) = (Capacity::new(limit), false);
+    let mut page: Vec<(Item, PostView)> = Vec::new();
+    for (item, post) in items.filter_map(|item| reader.read(&item).map(|post| (item, post))) {
+        more = !capacity.takes(&post, upto.len());
+        if more {
+            break;
+        }
+        page.push((item, post));
+    }
+    page.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    let mut below = upto.clone();
+    for (item, post) in page.iter_mut().rev() {
+        post.cursor = below.clone();
+        item.lower(&mut below);
+    }
+    QueryResponse::Posts { posts: page.into_iter().map(|(_, post)| post).collect(), more, cursor: upto.clone() }
+}
+
+/// Lowers a cursor below these items, which come oldest first and belong to other pages. `held` holds none of them.
+fn lower_below(view: View<'_>, later: impl Iterator<Item = Item>, held: &VersionVector, cursor: &mut VersionVector) {
+    let mut later = later.peekable();
+    let Some(first) = later.peek().map(|first| first.timestamp.hlc) else { return };
+    // Only the first item of an origin can lower the cursor.
+    let has_later = |origin: &Origin| log::last_hlc(view.rows, *origin).is_none_or(|last| last >= first);
+    let new = view.upto.iter().filter(|(origin, seq)| held.get(*origin) < *seq).map(|(origin, _)| origin);
+    let mut left: BTreeSet<Origin> = new.filter(has_later).collect();
+    for scanned in 0..limits::ANSWER_EFFECTS_MAX {
+        if scanned == LATER_ITEMS {
+            // These origins have little or nothing in the lists. Their logs give the position too, unless they are truncated.
+            left.retain(|origin| {
+                let before = log::held_before(view.rows, *origin, view.upto.get(*origin), first);
+                before.is_none_or(|before| {
+                    cursor.set(*origin, cursor.get(*origin).min(before.max(held.get(*origin))));
+                    false
+                })
+            });
+        }
+        let Some(item) = later.next().filter(|_| !left.is_empty()) else { return };
+        item.lower(cursor);
+        left.remove(&item.timestamp.origin);
+    }
+}
+
+/// The first posts after a cursor, by timestamp.
+pub(super) fn after_cursor(
+    reader: &mut Reader<'_>,
+    sources: &[Source],
+    since: &VersionVector,
+    query: &PostsQuery,
+) -> QueryResponse {
+    let (viewer, view) = (reader.viewer, reader.viewer.view);
+    let new = Merged::rising(view, sources, log::first_clock_after::<Payload>(view.rows, since));
+    let new = new.filter(|item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item));
+    let mut new = new.filter(|item| !item.is_imported(view.rows)).peekable();
+    let (mut capacity, mut more) = (Capacity::new(query.limit), false);
+    let (mut passed, mut count) = (Vec::new(), 0);
+    while count < query.limit
+        && let Some(item) = new.peek().filter(|item| query.before.is_none_or(|before| item.timestamp < before))
+    {
+        let post = reader.read(item);
+        if let Some(post) = &post {
+            more = !capacity.takes(post, view.upto.len() + since.len());
+            if more {
+                break;
+            }
+            count += 1;
+        }
+        passed.extend(new.next().map(|item| (item, post)));
+    }
+    let mut cursor = view.upto.clone();
+    cursor.merge(since);
+    lower_below(view, new, since, &mut cursor);
+    let (reached, mut posts) = (cursor.clone(), Vec::new());
+    for (item, post) in passed.into_iter().rev() {
+        if let Some(mut post) = post {
+            post.cursor = cursor.clone();
+            posts.push(post);
+        }
+        item.lower(&mut cursor);
+    }
+    posts.reverse();
+    QueryResponse::Posts { posts, more, cursor: reached }
+}

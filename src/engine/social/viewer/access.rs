@@ -1,0 +1,206 @@
+//! The access rules for one reader.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::follows::Follows;
+use super::preferences::Preferences;
+use crate::replica::rows;
+use crate::social::model::collection::Collection;
+use crate::social::model::payload::Kind;
+use crate::social::model::personal::Annotations;
+use crate::social::model::poll::Vote;
+use crate::social::model::post::{Audience, PostExtension, PostId, Visibility};
+use crate::social::model::query::Scope;
+use crate::social::model::quote::QuotePolicy;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::response::{PostDetails, PostView};
+use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::posts::PostRow;
+use crate::social::tables::records::RecordRow;
+use crate::social::tables::view::View;
+use crate::social::tables::{names, posts, records};
+use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// Whether an account may have marked a post, judging by its details alone.
+type MayHave = fn(&PostDetails, UserId) -> bool;
+
+/// The toggles that a post shows for its viewer.
+const MARKS: [(Collection, MayHave); 4] = [
+    (Collection::Like, |details, _| details.likes > 0),
+    (Collection::Boost, |details, _| details.boosts > 0),
+    (Collection::Bookmark, |_, _| true),
+    (Collection::Pin, |details, user| details.user == user),
+];
+
+/// The error for a post that does not exist, and equally for one outside the viewer's audience.
+pub(crate) fn unknown_post(post: &PostId) -> Refusal {
+    Refusal::new(ErrorCode::UnknownPost, format!("there is no post {}: {WHY_MISSING}", post.request))
+}
+
+/// One reader, and what that reader may see. It lives for one read transaction, and looks each fact up once.
+pub struct Viewer<'a> {
+    pub view: View<'a>,
+    /// The account, or the hash of a key without one.
+    pub user: UserId,
+    pub scope: Scope,
+    pub preferences: Preferences<'a>,
+    /// Whether audiences do not apply.
+    is_moderating: bool,
+    blocked_by: OnceCell<BTreeSet<UserId>>,
+    /// Whether the host has any restricted post.
+    has_restricted: OnceCell<bool>,
+    follows: RefCell<BTreeMap<UserId, bool>>,
+    /// The toggles that the account has ever used. No other needs a lookup for each post.
+    marks: OnceCell<Vec<(Collection, MayHave)>>,
+}
+
+impl<'a> Viewer<'a> {
+    pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
+        let (blocked_by, has_restricted, follows, marks) = Default::default();
+        Self {
+            view,
+            user,
+            scope,
+            preferences: Preferences::new(view, user),
+            is_moderating: false,
+            blocked_by,
+            has_restricted,
+            follows,
+            marks,
+        }
+    }
+
+    /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
+    /// anonymous reader, because gateways have an operator's key too.
+    pub(crate) fn moderating(&self) -> Self {
+        Self { is_moderating: self.user == operator_id(), ..Self::new(self.view, self.user, self.scope) }
+    }
+
+    /// Whether an account has blocked the viewer.
+    pub(crate) fn is_blocked_by(&self, user: UserId) -> bool {
+        let load = || records::owners(self.view.rows, &[Collection::Block], &RecordKey::Account(self.user));
+        self.blocked_by.get_or_init(load).contains(&user)
+    }
+
+    /// Whether the viewer's follow is in effect both for readers and by everything that the host stores.
+    fn follows(&self, author: UserId) -> bool {
+        let check = || {
+            [self.view, self.view.unbounded()].iter().all(|view| Follows::new(*view).is_following(self.user, author))
+        };
+        *self.follows.borrow_mut().entry(author).or_insert_with(check)
+    }
+
+    /// Whether the viewer may know that a post with this audience exists.
+    pub(crate) fn may_know(&self, author: UserId, audience: Option<&Audience>) -> bool {
+        let Some(audience) = audience else { return true };
+        self.scope == Scope::All
+            && (self.is_moderating
+                || author == self.user
+                || audience.recipients.contains(&self.user)
+                || (audience.visibility == Visibility::Private && self.follows(author)))
+    }
+
+    /// [`Self::may_know`] for a post by its id, also a deleted one.
+    pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
+        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
+    }
+
+    /// [`Self::may_know`] for the parent of a reply.
+    pub(crate) fn may_know_parent(&self, parent: &PostId, reply: &PostExtension) -> bool {
+        self.may_know(parent.author, posts::parent_audience(self.view.rows, parent, reply).as_ref())
+    }
+
+    /// [`Self::may_know`] for an item of a list. Other items must not move a cursor or count towards a limit.
+    pub(crate) fn may_know_item(&self, item: &Item) -> bool {
+        let rows = self.view.rows;
+        if !self.has_restricted.get_or_init(|| posts::restricted_count(rows) > 0) {
+            return true;
+        }
+        let Some(row) = item.row(rows) else { return true };
+        if item.kind == Kind::Post {
+            return PostRow::decode(&row).is_some_and(|row| self.may_know(item.user, row.extension.audience.as_ref()));
+        }
+        let key = rows::decode::<RecordRow>(&row).map(|row| row.record.key);
+        !matches!(key, Some(RecordKey::Post(post)) if !self.may_know_post(&post))
+    }
+
+    /// Whether the viewer may read a post with this audience.
+    pub(crate) fn may_read(&self, author: UserId, audience: Option<&Audience>) -> bool {
+        self.may_know(author, audience) && !self.is_blocked_by(author)
+    }
+
+    /// Whether the viewer may quote a post that it may read.
+    pub(crate) fn may_quote(&self, author: UserId, visibility: Visibility, policy: QuotePolicy) -> bool {
+        match (visibility, policy) {
+            (Visibility::Direct, _) => false,
+            _ if author == self.user => true,
+            (Visibility::Private, _) | (_, QuotePolicy::Nobody) => false,
+            (_, QuotePolicy::Followers) => self.follows(author),
+            (_, QuotePolicy::Public) => true,
+        }
+    }
+
+    /// Rejects a post that is gone, is hidden by operators, or has an audience without the viewer.
+    pub(crate) fn check_known(&self, post: &PostId) -> Result<(), Refusal> {
+        let rows = self.view.rows;
+        let is_known =
+            posts::find(rows, post).is_some() && !Hidden::new(rows).has_post(post) && self.may_know_post(post);
+        if is_known { Ok(()) } else { Err(unknown_post(post)) }
+    }
+
+    /// Rejects a post that the viewer may not read.
+    pub(crate) fn check_readable(&self, post: &PostId) -> Result<(), Refusal> {
+        if self.is_blocked_by(post.author) { Err(unknown_post(post)) } else { self.check_known(post) }
+    }
+
+    /// Whether the text of a post mentions the viewer.
+    pub(crate) fn is_mentioned_in(&self, post: &PostView) -> bool {
+        post.mentions().any(|name| names::resolve_name(self.view.rows, name) == Some(self.user))
+    }
+
+    /// A post and its ancestors, up to the first one outside the viewer's audience.
+    pub(crate) fn with_ancestors(&self, post: &PostId) -> impl Iterator<Item = PostId> {
+        let parent = move |id: &PostId| {
+            let rows = self.view.rows;
+            let Some((_, row)) = posts::find(rows, id) else {
+                // A parent that retention has forgotten may have been restricted.
+                let is_known = |parent: &PostId| posts::request(rows, parent).is_some() && self.may_know_post(parent);
+                return posts::parent_of_deleted(rows, id).filter(is_known);
+            };
+            let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
+            reply_to.filter(|parent| self.may_know_parent(parent, &extension))
+        };
+        std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX / 2)
+    }
+
+    /// Adds the viewer's matching filters to a post, and whether its thread is muted.
+    pub(crate) fn annotated(&self, mut post: PostView) -> PostView {
+        if self.preferences.is_used() {
+            let muted = self.preferences.is_thread_muted(self.with_ancestors(&post.post_id()));
+            let annotations = Annotations { muted, filters: self.preferences.matches(&post) };
+            post.details.annotations = (annotations != Annotations::default()).then(|| Box::new(annotations));
+        }
+        post
+    }
+
+    /// Adds the viewer's likes, boosts, bookmarks, pins and vote to a post.
+    pub(crate) fn with_marks(&self, mut post: PostView) -> PostView {
+        let is_used = |(collection, _): &(Collection, MayHave)| self.view.has_written(self.user, *collection);
+        let used = self.marks.get_or_init(|| MARKS.into_iter().filter(is_used).collect());
+        let possible = used.iter().filter(|(_, may_have)| may_have(&post.details, self.user));
+        let is_on = |collection: &Collection| self.view.is_on(self.user, *collection, &RecordKey::Post(post.post_id()));
+        post.details.marks = possible.map(|(collection, _)| *collection).filter(is_on).collect();
+        let id = post.details.poll.is_some().then(|| post.post_id());
+        if let Some((view, id)) = post.details.poll.as_mut().zip(id) {
+            // Like the counts, this reflects every stored vote.
+            let vote = self.view.unbounded().value(self.user, Collection::Vote, &RecordKey::Post(id)).get::<Vote>();
+            let vote = vote.filter(|vote| vote.poll == view.poll.fingerprint());
+            view.own_choices = vote.map(|vote| vote.choices).unwrap_or_default();
+        }
+        self.annotated(post)
+    }
+}

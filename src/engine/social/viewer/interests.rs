@@ -1,0 +1,129 @@
+//! What a user wants to see, among what the user may see: mutes, and the rules of the home timeline.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::follows::Follows;
+use super::mutes;
+use super::render::Rendered;
+use crate::replica::keys::Timestamp;
+use crate::replica::rows::Walk;
+use crate::social::model::collection::Collection;
+use crate::social::model::post::Visibility;
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::PostDetails;
+use crate::social::moderation;
+use crate::social::tables::view::View;
+use crate::social::tables::{backdated, posts, records};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::micros;
+
+/// The mutes and follows of one user.
+pub(crate) struct Interests<'a> {
+    view: View<'a>,
+    user: UserId,
+    /// The accounts that the user has muted or blocked.
+    hidden: BTreeSet<UserId>,
+    /// Since when each account is followed. Loaded on first use.
+    followees: OnceCell<BTreeMap<UserId, Timestamp>>,
+    /// Whether the home timeline includes what an account posted before it was followed.
+    has_history: bool,
+}
+
+impl<'a> Interests<'a> {
+    pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
+        let hidden = Collection::HIDING.into_iter().flat_map(|collection| view.accounts_on(user, collection));
+        let mut hidden: BTreeSet<UserId> = hidden.map(|(account, _)| account).collect();
+        if !hidden.is_empty() && view.has_written(user, Collection::MuteOptions) {
+            hidden.retain(|account| mutes::hides_posts(view, user, *account));
+        }
+        Self { view, user, hidden, followees: OnceCell::new(), has_history: false }
+    }
+
+    /// The same for a home timeline that includes earlier posts.
+    pub(super) fn with_history(self) -> Self {
+        Self { has_history: true, ..self }
+    }
+
+    /// Whether the user has muted or blocked an account.
+    pub(crate) fn hides(&self, account: UserId) -> bool {
+        self.hidden.contains(&account)
+    }
+
+    /// Whether the user gets no notifications from an account.
+    pub(crate) fn silences(&self, account: UserId) -> bool {
+        self.hides(account) && !mutes::keeps_notifications(self.view, self.user, account)
+    }
+
+    /// Whether [`Self::wants`] holds for every follower who does not hide the author. Streams then skip the call.
+    pub(crate) fn all_followers_want(post: &Rendered) -> bool {
+        post.details().boosted_by.is_none() && post.details().reply_to.is_none()
+    }
+
+    /// Whether a post belongs in the home timeline, given that it came by a followed account (`by`, who wrote or boosted
+    /// it) or a followed hashtag.
+    pub(crate) fn wants(&self, by: UserId, post: &Rendered) -> bool {
+        let details = post.details();
+        self.wants_details(by, details) && (details.boosted_by.is_none() || !self.is_repeat(by, post))
+    }
+
+    /// The cheap part of [`Self::wants`]: no hidden accounts, and no replies to or unlisted posts of unfollowed ones.
+    pub(super) fn wants_details(&self, by: UserId, details: &PostDetails) -> bool {
+        let is_listed = || details.visibility() != Visibility::Unlisted || self.is_own_or_followed(details.user);
+        !self.hides(by)
+            && !self.hides(details.user)
+            && (details.boosted_by.is_some() || (self.wants_reply(details) && is_listed()))
+    }
+
+    fn wants_reply(&self, details: &PostDetails) -> bool {
+        let is_for_user = || details.user == self.user || details.recipients().contains(&self.user);
+        details.reply_to.as_ref().is_none_or(|parent| is_for_user() || self.is_own_or_followed(parent.author))
+    }
+
+    fn is_own_or_followed(&self, account: UserId) -> bool {
+        account == self.user || self.followees().contains_key(&account)
+    }
+
+    fn followees(&self) -> &BTreeMap<UserId, Timestamp> {
+        self.followees.get_or_init(|| Follows::new(self.view).followees(self.user).collect())
+    }
+
+    /// Whether the home timeline has what an account posted or boosted at this timestamp.
+    fn includes(&self, by: UserId, at: Timestamp) -> bool {
+        let is_followed = || self.followees().get(&by).is_some_and(|since| self.has_history || at > *since);
+        by == self.user || (!self.hides(by) && is_followed())
+    }
+
+    /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
+    fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
+        let (rows, boosted) = (self.view.rows, boost.timestamp());
+        let is_near = |at: Timestamp| {
+            at < boosted && boosted.hlc.wall().0.saturating_sub(at.hlc.wall().0) < micros(limits::BOOST_APART)
+        };
+        let id = boost.post_id();
+        let created = posts::find(rows, &id).map(|(at, _)| at);
+        // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
+        let is_imported_with_it = || {
+            self.is_own_or_followed(id.author)
+                && self
+                    .view
+                    .registration(id.author)
+                    .is_some_and(|(at, _)| is_near(at) && !backdated::contains(rows, at))
+                && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
+        };
+        let is_recent = created.is_some_and(|at| is_near(at) && self.includes(id.author, at)) || is_imported_with_it();
+        if is_recent && self.wants_reply(boost.details()) {
+            return true;
+        }
+        let (key, mut found) = (RecordKey::Post(id), false);
+        records::each_owner(rows, Collection::Boost, &key, &mut |other| {
+            let is_shown = |(at, _)| is_near(at) && self.includes(other, at) && !moderation::is_suspended(rows, other);
+            found = other != by
+                && self.is_own_or_followed(other)
+                && self.view.record(other, Collection::Boost, &key).is_some_and(is_shown);
+            if found { Walk::Stop } else { Walk::On }
+        });
+        found
+    }
+}

@@ -1,0 +1,44 @@
+//! Which mutes are in effect.
+//!
+//! Reads have no clock, so a mute expires when the host has an entry from after its end. Every new post is such an entry.
+
+use crate::replica::log;
+use crate::social::model::collection::Collection;
+use crate::social::model::personal::MuteOptions;
+use crate::social::model::record::RecordKey;
+use crate::social::tables::view::View;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
+
+/// The options of an owner's current mute of an account.
+pub(crate) fn options(view: View<'_>, owner: UserId, account: UserId) -> MuteOptions {
+    let key = RecordKey::Account(account);
+    let current = || {
+        let (at, row) = view.record(owner, Collection::MuteOptions, &key)?;
+        let (muted, _) = view.record(owner, Collection::Mute, &key)?;
+        row.record.value.get().filter(|_| at > muted)
+    };
+    current().unwrap_or_default()
+}
+
+/// Whether a time is before the newest entry.
+pub(crate) fn is_past(view: View<'_>, time: Wall) -> bool {
+    view.upto.iter().filter_map(|(origin, _)| log::last_hlc(view.rows, origin)).any(|last| last.wall() >= time)
+}
+
+/// Whether a mute that is on has expired.
+pub(crate) fn has_expired(view: View<'_>, owner: UserId, account: UserId) -> bool {
+    options(view, owner, account).expires.is_some_and(|end| is_past(view, end))
+}
+
+/// Whether an owner hides an account's posts, by a block or a mute.
+pub(crate) fn hides_posts(view: View<'_>, owner: UserId, account: UserId) -> bool {
+    let is_on = |collection| view.is_on(owner, collection, &RecordKey::Account(account));
+    is_on(Collection::Block) || (is_on(Collection::Mute) && !has_expired(view, owner, account))
+}
+
+/// Whether an owner who hides an account's posts still gets its notifications.
+pub(crate) fn keeps_notifications(view: View<'_>, owner: UserId, account: UserId) -> bool {
+    options(view, owner, account).keeps_notifications
+        && !view.is_on(owner, Collection::Block, &RecordKey::Account(account))
+}

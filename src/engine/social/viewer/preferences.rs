@@ -1,0 +1,188 @@
+//! One account's lists, filters and follow options, loaded once for a read. An account without any costs one lookup.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+
+use minicbor::Decode;
+
+use super::follows::Follows;
+use super::mutes;
+use crate::social::model::collection::Collection;
+use crate::social::model::numbered::{ids_in, key, member_key};
+use crate::social::model::personal::{
+    FilterMatch, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, RepliesPolicy,
+};
+use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{PostDetails, PostView};
+use crate::social::model::text::{FilteredText, Keyword};
+use crate::social::tables::view::View;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// A filter with its rules, and their keywords as they are compared.
+type LoadedFilter = (u64, FilterSettings, Vec<(FilterRule, Option<Keyword>)>);
+
+/// The settings of one account.
+pub struct Preferences<'a> {
+    view: View<'a>,
+    user: UserId,
+    /// Whether the account has ever written any of them.
+    is_used: OnceCell<bool>,
+    /// The members of exclusive lists.
+    exclusive: OnceCell<BTreeSet<UserId>>,
+    filters: OnceCell<Vec<LoadedFilter>>,
+    has_muted_threads: OnceCell<bool>,
+    /// Whether each post that was looked at is in a muted thread.
+    muted: RefCell<BTreeMap<PostId, bool>>,
+}
+
+impl<'a> Preferences<'a> {
+    pub(super) fn new(view: View<'a>, user: UserId) -> Self {
+        let (is_used, exclusive, filters, has_muted_threads, muted) = Default::default();
+        Self { view, user, is_used, exclusive, filters, has_muted_threads, muted }
+    }
+
+    /// Whether the account has ever written to a collection that changes its timelines or notifications.
+    pub(crate) fn is_used(&self) -> bool {
+        *self
+            .is_used
+            .get_or_init(|| self.view.has_written_between(self.user, Collection::List, Collection::NotificationPolicy))
+    }
+
+    /// The values in a collection: those under one parent, or all, each with its parent's id.
+    fn values<T: for<'b> Decode<'b, ()>>(&self, collection: Collection, parent: Option<u64>) -> Vec<(u64, T)> {
+        let next = |after: Option<&RecordKey>| self.view.next_key(self.user, collection, after);
+        let keys = successors(next(parent.map(|parent| key(parent, 0)).as_ref()), |last| next(Some(last)));
+        keys.filter_map(|key| Some((ids_in(&key)?.0, key)))
+            .take_while(|(id, _)| parent.is_none_or(|parent| parent == *id))
+            .filter_map(|(id, key)| Some((id, self.view.value(self.user, collection, &key).get()?)))
+            .collect()
+    }
+
+    pub fn lists(&self) -> Vec<(u64, ListSettings)> {
+        self.values(Collection::List, None)
+    }
+
+    pub fn list(&self, id: u64) -> Option<ListSettings> {
+        self.view.value(self.user, Collection::List, &key(id, 0)).get()
+    }
+
+    /// Whether an account was added to a list during the current follow.
+    pub(crate) fn is_member(&self, list: u64, account: UserId) -> bool {
+        let Some((at, row)) = self.view.record(self.user, Collection::ListMember, &member_key(list, account)) else {
+            return false;
+        };
+        let followed = || Follows::new(self.view).requested_at(self.user, account);
+        row.record.value.get::<ListMember>() == Some(ListMember { account })
+            && (account == self.user || followed().is_some_and(|since| since < at))
+    }
+
+    /// The members of a list, including those who have not approved the follow yet.
+    pub(crate) fn members(&self, list: u64) -> Vec<UserId> {
+        let added = self.values::<ListMember>(Collection::ListMember, Some(list)).into_iter();
+        added.map(|(_, member)| member.account).filter(|account| self.is_member(list, *account)).collect()
+    }
+
+    /// Whether the options of the follow of `by` admit a post that this account wrote or boosted.
+    pub(crate) fn follow_admits(&self, by: UserId, details: &PostDetails) -> bool {
+        let options = self.view.value(self.user, Collection::FollowOptions, &RecordKey::Account(by));
+        let Some(FollowOptions { hides_boosts, languages }) = options.get() else { return true };
+        if details.boosted_by.is_some() {
+            return !hides_boosts;
+        }
+        let is_wanted = |language: &str| {
+            let primary = language.split('-').next().unwrap_or(language);
+            languages.iter().any(|wanted| wanted.eq_ignore_ascii_case(language) || wanted.eq_ignore_ascii_case(primary))
+        };
+        let language = details.presentation.as_ref().and_then(|how| how.language.as_ref());
+        languages.is_empty() || language.is_none_or(|language| is_wanted(language.as_str()))
+    }
+
+    /// Whether exclusive lists and follow options leave a post in the home timeline.
+    pub(crate) fn home_admits(&self, by: UserId, details: &PostDetails) -> bool {
+        let exclusive = || {
+            let lists = self.lists().into_iter().filter(|(_, list)| list.exclusive);
+            lists.flat_map(|(id, _)| self.members(id)).collect()
+        };
+        by == self.user
+            || !self.is_used()
+            || (!self.exclusive.get_or_init(exclusive).contains(&by) && self.follow_admits(by, details))
+    }
+
+    /// Whether a list shows a post that its member `by` wrote or boosted.
+    pub(crate) fn list_admits(&self, list: u64, by: UserId, details: &PostDetails) -> bool {
+        let admits_reply_to = |to: UserId| match self.list(list).map(|list| list.replies) {
+            _ if to == by || to == self.user => true,
+            Some(RepliesPolicy::Followed) => Follows::new(self.view).is_following(self.user, to),
+            Some(RepliesPolicy::List) => self.is_member(list, to),
+            Some(RepliesPolicy::None) | None => false,
+        };
+        let fits = match details.boosted_by {
+            Some(_) => !mutes::hides_posts(self.view, self.user, details.user),
+            None => details.reply_to.as_ref().is_none_or(|parent| admits_reply_to(parent.author)),
+        };
+        fits && details.visibility() != Visibility::Direct && self.follow_admits(by, details)
+    }
+
+    /// Whether any post of a chain from a post up to its root is muted.
+    pub(super) fn is_thread_muted(&self, chain: impl Iterator<Item = PostId>) -> bool {
+        if !self.has_muted_threads.get_or_init(|| self.view.has_written(self.user, Collection::MutedThread)) {
+            return false;
+        }
+        let (mut known, mut passed, mut is_muted) = (self.muted.borrow_mut(), Vec::new(), false);
+        for post in chain {
+            let cached = known.get(&post).copied();
+            let is_on = || self.view.is_on(self.user, Collection::MutedThread, &RecordKey::Post(post.clone()));
+            is_muted = cached.unwrap_or_else(is_on);
+            passed.push(post);
+            if is_muted || cached.is_some() {
+                break;
+            }
+        }
+        known.extend(passed.into_iter().map(|post| (post, is_muted)));
+        is_muted
+    }
+
+    fn load_filters(&self) -> Vec<LoadedFilter> {
+        let prepare = |(_, rule): (u64, FilterRule)| {
+            let keyword = if let FilterRule::Keyword(text, _) = &rule { Some(Keyword::new(text)) } else { None };
+            (rule, keyword)
+        };
+        let rules = |id| self.values(Collection::FilterRule, Some(id)).into_iter().map(prepare).collect();
+        let filters = self.values::<FilterSettings>(Collection::Filter, None).into_iter();
+        let filters = filters.filter(|(_, filter)| !filter.expires.is_some_and(|end| mutes::is_past(self.view, end)));
+        filters.map(|(id, filter)| (id, filter, rules(id))).collect()
+    }
+
+    /// The filters that match a post's text, content warning or descriptions.
+    pub(super) fn matches(&self, post: &PostView) -> Vec<FilterMatch> {
+        let filters = self.filters.get_or_init(|| self.load_filters());
+        if filters.is_empty() {
+            return Vec::new();
+        }
+        let descriptions = post.attachments().iter().filter_map(|one| one.description.as_deref());
+        let descriptions =
+            descriptions.chain(post.details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str));
+        let text = FilteredText::new(post.warning().into_iter().chain([post.text.as_str()]).chain(descriptions));
+        let post_id = post.post_id();
+        let matching = |(id, filter, rules): &LoadedFilter| {
+            let keywords = rules.iter().filter_map(|rule| {
+                let (FilterRule::Keyword(typed, is_whole), Some(keyword)) = rule else { return None };
+                let is_found = if *is_whole { text.has_word(keyword) } else { text.contains(keyword) };
+                is_found.then(|| typed.to_lowercase())
+            });
+            let keywords: Vec<String> = keywords.take(limits::FILTER_MATCHES_MAX).collect();
+            let names_post =
+                rules.iter().any(|(rule, _)| matches!(rule, FilterRule::Post(named, _) if *named == post_id));
+            (names_post || !keywords.is_empty()).then(|| FilterMatch {
+                id: *id,
+                filter: filter.clone(),
+                keywords,
+                names_post,
+            })
+        };
+        filters.iter().filter_map(matching).take(limits::FILTER_MATCHES_MAX).collect()
+    }
+}

@@ -1,0 +1,327 @@
+//! Renders stored posts, independently of who reads them, and reveals them to a viewer.
+
+use std::collections::BTreeMap;
+
+use super::access::Viewer;
+use super::{embeds, mutes};
+use crate::replica::keys::Timestamp;
+use crate::replica::memo::{Cached, Memo};
+use crate::replica::meta;
+use crate::replica::payload::{Carriers, Cause};
+use crate::replica::rows::{self, Rows, Table};
+use crate::social::model::collection::Collection;
+use crate::social::model::evidence::Evidence;
+use crate::social::model::payload::Kind;
+use crate::social::model::poll::PollView;
+use crate::social::model::post::{Audience, Post, PostId, Visibility};
+use crate::social::model::preview::first_link;
+use crate::social::model::quote::{QuotePolicy, QuoteState};
+use crate::social::model::record::RecordKey;
+use crate::social::model::response::{PostDetails, PostView, Quote, shown_text};
+use crate::social::moderation::Hidden;
+use crate::social::tables::item::Item;
+use crate::social::tables::names;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use gaggle_base::id::{Seq, UserId, VersionVector};
+use gaggle_base::limits;
+
+/// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
+const QUOTE_DEPTH: u8 = 2;
+
+/// Rendered posts by their timestamp.
+pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
+
+/// A post that no viewer has been checked for. Only [`Viewer::reveal`] gives access to its content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Rendered {
+    post: PostView,
+    /// The audience of the post that it replies to.
+    parent_audience: Option<Audience>,
+    /// The post that it quotes, unless that is gone or revoked.
+    quoted: Option<Box<Self>>,
+}
+
+impl Rendered {
+    /// The metadata, for deciding which lists it belongs in.
+    pub(crate) fn details(&self) -> &PostDetails {
+        &self.post.details
+    }
+
+    pub(crate) fn post_id(&self) -> PostId {
+        self.post.post_id()
+    }
+
+    /// Its position in a timeline: the timestamp of the post or of its boost.
+    pub(crate) fn timestamp(&self) -> Timestamp {
+        self.post.timestamp
+    }
+
+    pub(crate) fn content_bytes(&self) -> usize {
+        self.post.content_bytes() + self.quoted.as_ref().map_or(0, |quoted| quoted.post.embedded_bytes())
+    }
+
+    /// The same post at the position of another of its entries.
+    pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
+        (self.post.timestamp, self.post.seq) = (timestamp, seq);
+        self
+    }
+}
+
+impl Cached for Option<Rendered> {
+    fn text_bytes(&self) -> usize {
+        self.as_ref().map_or(0, Rendered::content_bytes)
+    }
+}
+
+impl Viewer<'_> {
+    /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
+    pub(crate) fn reveal(&self, Rendered { mut post, parent_audience, quoted }: Rendered) -> Option<PostView> {
+        let details = &mut post.details;
+        if details.reply_to.take_if(|parent| !self.may_know(parent.author, parent_audience.as_ref())).is_some() {
+            details.reply_to_created = None;
+        }
+        if !self.may_read(details.user, details.audience.as_ref()) {
+            return None;
+        }
+        details.may_quote =
+            details.quote_policy.map(|policy| self.may_quote(details.user, details.visibility(), policy));
+        if let Some(view) = &mut details.poll {
+            view.is_own = details.user == self.user;
+        }
+        if let Some(quoted) = quoted {
+            details.quote = Some(self.reveal_quote(*quoted));
+        }
+        Some(post)
+    }
+
+    /// The post of an item, if the viewer may read it, without its counts, parent and quote. It is for planning a write.
+    pub fn peek(&self, item: &Item) -> Option<PostView> {
+        let Uncounted(mut post, _) =
+            Renderer::new(self.view).uncounted(item).filter(|_| !self.is_blocked_by(item.user))?;
+        post.details.reply_to = None;
+        self.may_read(post.details.user, post.details.audience.as_ref()).then_some(post)
+    }
+
+    /// A quoted post passes the same check as any other.
+    fn reveal_quote(&self, quoted: Rendered) -> Quote {
+        let Some(mut post) = self.reveal(quoted).map(|post| self.with_marks(post)) else {
+            return Quote { state: QuoteState::Unauthorized, created: None, post: None };
+        };
+        if let Some(inner) = &mut post.details.quote {
+            inner.post = None;
+        }
+        let is_blocked = self.view.is_on(self.user, Collection::Block, &RecordKey::Account(post.details.user));
+        let state = match (is_blocked, mutes::hides_posts(self.view, self.user, post.details.user)) {
+            (true, _) => QuoteState::BlockedAccount,
+            (false, true) => QuoteState::MutedAccount,
+            (false, false) => QuoteState::Accepted,
+        };
+        Quote { state, created: Some(post.details.created), post: Some(Box::new(post)) }
+    }
+}
+
+/// A rendered post without its counts and its parent's state, which each cost lookups; and the post that it quotes.
+pub(super) struct Uncounted(PostView, Option<PostId>);
+
+impl Uncounted {
+    pub(super) fn details(&self) -> &PostDetails {
+        &self.0.details
+    }
+}
+
+/// Renders items. It looks up each name and counts each post once, because a hundred notifications may concern one post.
+pub(crate) struct Renderer<'a> {
+    view: View<'a>,
+    hidden: Hidden<'a>,
+    names: BTreeMap<UserId, String>,
+    counts: BTreeMap<PostId, [u32; 3]>,
+    polls: BTreeMap<PostId, PollView>,
+    /// Whether the cluster version allows quotes.
+    has_quotes: Option<bool>,
+}
+
+impl<'a> Renderer<'a> {
+    pub(crate) fn new(view: View<'a>) -> Self {
+        let (names, counts, polls) = Default::default();
+        Self { view, hidden: Hidden::new(view.rows), names, counts, polls, has_quotes: None }
+    }
+
+    /// The name of an account.
+    pub(crate) fn name(&mut self, user: UserId) -> String {
+        self.names.entry(user).or_insert_with(|| names::shown_or_id(self.view.rows, user)).clone()
+    }
+
+    /// The post that an item created or refers to, unless operators hide it. The caller sets the cursor.
+    pub(crate) fn render(&mut self, item: &Item) -> Option<Rendered> {
+        self.uncounted(item).map(|post| self.counted(post))
+    }
+
+    /// [`Self::render`] through a cache, for the item of a post. That of a boost depends on the view, and is not cached.
+    pub(super) fn cached(&self, cache: &PostCache, item: &Item) -> Option<Rendered> {
+        let render = |rows: &dyn Rows| Renderer::new(View::new(rows, &VersionVector::new())).render(item);
+        cache.get(self.view.rows, item.timestamp, render)
+    }
+
+    /// The first half of [`Self::render`].
+    pub(super) fn uncounted(&mut self, item: &Item) -> Option<Uncounted> {
+        // The cheap check comes first: a suspended account may have thousands of posts.
+        if self.hidden.has_account(item.user) {
+            return None;
+        }
+        self.unmoderated(item).filter(|post| !self.hidden.has_post(&post.0.post_id()))
+    }
+
+    /// [`Self::uncounted`], even if operators hide the post.
+    pub(super) fn unmoderated(&mut self, item: &Item) -> Option<Uncounted> {
+        let rows = self.view.rows;
+        let row = item.row(rows)?;
+        if item.kind == Kind::Post {
+            return Some(self.post(
+                (item.timestamp, item.entries.seq),
+                (item.user, item.timestamp),
+                PostRow::decode(&row)?,
+            ));
+        }
+        let record = rows::decode::<RecordRow>(&row)?.record;
+        let RecordKey::Post(id) = &record.key else { return None };
+        // A later write has undone or replaced the toggle.
+        let (last, _) = self.view.record(item.user, record.collection, &record.key)?;
+        let (at, row) = posts::find(rows, id).filter(|_| last == item.timestamp)?;
+        let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
+        let mut post = self.post((item.timestamp, item.entries.seq), (id.author, at), row);
+        if record.collection == Collection::Boost {
+            let details = &mut post.0.details;
+            details.boosted_by = Some(self.name(item.user));
+            let chosen = self.view.value(item.user, Collection::BoostVisibility, &record.key).into_text();
+            let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
+            details.boost_visibility = chosen.filter(|chosen| !chosen.is_restricted() && details.audience.is_none());
+        }
+        Some(post)
+    }
+
+    /// A post as it was reported.
+    pub(crate) fn evidence(&mut self, id: &PostId, evidence: Evidence) -> Rendered {
+        let Evidence { created, edited, text, reply_to, presentation, extension, .. } = evidence;
+        let entries = Carriers { seq: Seq::ZERO, also: Vec::new() };
+        let cause = Cause { entries, request: id.request.clone(), revised: false };
+        let row = PostRow { cause, text: &text, reply_to, presentation, extension };
+        let mut post = self.post((created, Seq::ZERO), (id.author, created), row);
+        post.0.details.edited = edited;
+        self.counted(post)
+    }
+
+    fn post(
+        &mut self,
+        (timestamp, seq): (Timestamp, Seq),
+        (author, created): (UserId, Timestamp),
+        row: PostRow<'_>,
+    ) -> Uncounted {
+        let PostRow { cause, text, reply_to, presentation, extension } = row;
+        let id = PostId { author, request: cause.request };
+        // An edit takes effect as soon as the host has it, so its timestamp does too.
+        let edited = || posts::request(self.view.rows, &id)?.revisions.iter().map(|known| known.entry.hlc).max();
+        let mut details = PostDetails {
+            user: author,
+            created: created.hlc,
+            edited: cause.revised.then(edited).flatten(),
+            reply_to,
+            presentation,
+            audience: extension.audience,
+            attachments: extension.attachments,
+            syntax: extension.syntax,
+            poll: extension
+                .poll
+                .map(|poll| Box::new(PollView { ends: poll.end(created.hlc), poll: *poll, ..PollView::default() })),
+            quote_policy: extension.quote_policy,
+            ..PostDetails::default()
+        };
+        details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
+        let post = PostView {
+            id: id.request,
+            author: self.name(author),
+            timestamp,
+            seq,
+            text: shown_text(text, details.attachments.as_deref()),
+            cursor: VersionVector::new(),
+            details,
+        };
+        Uncounted(post, extension.quote)
+    }
+
+    /// The second half of [`Self::render`]. No count depends on the viewer, so restricted replies are not counted.
+    pub(super) fn counted(&mut self, post: Uncounted) -> Rendered {
+        self.with_quotes(post, QUOTE_DEPTH)
+    }
+
+    fn with_quotes(&mut self, Uncounted(mut post, quoted): Uncounted, depth: u8) -> Rendered {
+        self.add_embeds(&mut post);
+        let quoted = quoted.filter(|_| depth > 0).and_then(|id| {
+            // As with a parent, any stored row counts: the result is cached for all views.
+            let view = self.view.unbounded();
+            let is_revoked = embeds::is_revoked(view.rows, id.author, post.post_id());
+            let state = if is_revoked { QuoteState::Revoked } else { QuoteState::Deleted };
+            post.details.quote = Some(Quote { state, created: None, post: None });
+            let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
+            Some(Box::new(self.with_quotes(quoted, depth - 1)))
+        });
+        let parent_audience = self.add_counts_and_parent(&mut post);
+        Rendered { post, parent_audience, quoted }
+    }
+
+    /// Adds what cluster version 7 introduced: poll results, the quote policy and count, and the link preview.
+    fn add_embeds(&mut self, post: &mut PostView) {
+        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_7);
+        let id = post.post_id();
+        if let Some(view) = &mut post.details.poll {
+            let counted = self.polls.entry(id.clone()).or_insert_with(|| {
+                embeds::count_votes(rows, hidden, &id, view);
+                PollView::clone(view)
+            });
+            **view = counted.clone();
+        }
+        if !is_upgraded {
+            return;
+        }
+        let link = post.text.contains("://").then(|| first_link(&post.parts())).flatten();
+        post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
+        let details = &mut post.details;
+        details.quotes = Some(embeds::count_quotes(rows, hidden, &id)).filter(|count| *count > 0);
+        details.quote_policy = Some(match details.audience {
+            Some(_) => QuotePolicy::Nobody,
+            None => embeds::quote_policy(rows, &id, details.quote_policy),
+        });
+    }
+
+    /// Adds the counts and the timestamp of the parent. Returns the parent's audience.
+    fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Audience> {
+        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let counts = self.counts.entry(post.post_id()).or_insert_with_key(|id| {
+            let (replies, key) = (Topic::RepliesTo(id.clone()).key(), RecordKey::Post(id.clone()));
+            let is_active = |user| !hidden.has_account(user);
+            let is_counted = |key: &[u8], value: &[u8]| {
+                Item::parse(Table::Topics, key, value)
+                    .is_some_and(|reply| reply.subject.is_empty() && !hidden.has_item(&reply))
+            };
+            [
+                records::count_owners(rows, Collection::Like, &key, is_active),
+                records::count_owners(rows, Collection::Boost, &key, is_active),
+                records::count(rows, Table::Topics, &replies, is_counted),
+            ]
+        });
+        [post.details.likes, post.details.boosts, post.details.replies] = *counts;
+        let parent = post.details.reply_to.as_ref()?;
+        if let Some(request) = posts::request(rows, parent) {
+            let item = Item::of_request(parent.author, &parent.request, &request);
+            let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
+            post.details.reply_to_created = item.map(|item| item.timestamp.hlc);
+            Post::audience_in(&request.subject)
+        } else {
+            let reply = posts::find(rows, &post.post_id());
+            reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))
+        }
+    }
+}

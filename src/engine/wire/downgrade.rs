@@ -1,0 +1,81 @@
+//! Fits responses to clients of the wire versions 4 to 6. They skip unknown fields of a response, but cannot decode an unknown
+//! kind of notification, collection or field of an entry, and would reconnect without end.
+
+use super::client::{FeedFrame, Response, ServerFrame};
+use crate::social::model::export::ExportItem;
+use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, Post, Revision};
+use crate::social::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
+use gaggle_base::limits::{VERSION_6, VERSION_7};
+
+impl ServerFrame {
+    /// The frame without what a client of this wire version cannot decode.
+    #[doc(hidden)]
+    pub fn for_version(mut self, version: u16) -> Self {
+        if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
+            if let QueryResponse::Notifications { found, .. } = response
+                && version < VERSION_7
+            {
+                found.retain_mut(fit_notification);
+            } else if let QueryResponse::Exported { items, .. } = response {
+                let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
+                *items = std::mem::take(items).into_iter().filter_map(fit).collect();
+            }
+        }
+        self
+    }
+}
+
+impl FeedFrame {
+    /// The frame without what a client of this wire version cannot decode.
+    #[doc(hidden)]
+    pub fn for_version(mut self, version: u16) -> Self {
+        if version < VERSION_7
+            && let Self::Events { events, .. } = &mut self
+        {
+            events.retain_mut(|event| {
+                if let StreamEvent::Notification { notification, .. } = event {
+                    fit_notification(notification)
+                } else {
+                    true
+                }
+            });
+        }
+        self
+    }
+}
+
+/// Turns a quote into a mention, as version 1 does. Returns whether the kind is older than version 7.
+fn fit_notification(notification: &mut Notification) -> bool {
+    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status};
+    if notification.kind == Quote {
+        notification.kind = Mention;
+    }
+    match notification.kind {
+        Mention | Reply | Follow | Like | Boost | FollowRequest => true,
+        Quote | Poll | Status => false,
+    }
+}
+
+/// The payload without the fields that came after this version, or `None` if all of it did.
+fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
+    let has_media = version >= VERSION_6;
+    match &mut payload {
+        Payload::Post(_) | Payload::Revision(_) if version >= VERSION_7 => {}
+        Payload::Post(Post { extension: fields, .. }) => {
+            (fields.created, fields.poll, fields.quote, fields.quote_policy) = (None, None, None, None);
+            if !has_media {
+                (fields.attachments, fields.replaced, fields.syntax) = (None, None, None);
+            }
+        }
+        Payload::Revision(Revision { change, .. }) => {
+            change.poll = None;
+            if !has_media {
+                *change = Change { attachments: None, ..change.requested() };
+            }
+        }
+        Payload::Record(record) if record.since() > version => return None,
+        Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {}
+    }
+    if has_media { Some(payload) } else { payload.within_v1_limits() }
+}

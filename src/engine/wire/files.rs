@@ -1,0 +1,112 @@
+//! The file protocol between hosts. It has connections of its own, so its transfers share no queue with the log.
+//!
+//! Each bidirectional stream carries one [`FileRequest`] and one [`FileResponse`]. A message is a four-byte big-endian
+//! length and tagged fields. A file's bytes follow [`FileRequest::Put`] and [`FileResponse::Found`] unframed.
+
+use minicbor::{Decode, Encode};
+
+use crate::social::model::files::{FileHash, FileRef};
+use gaggle_base::id::VersionVector;
+
+/// The ALPN of connections that carry files.
+pub const ALPN_FILES: &[u8] = b"gaggle-files/1";
+
+/// Identifies a file's content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Content {
+    #[n(0)]
+    pub hash: FileHash,
+    #[n(1)]
+    pub bytes: u64,
+}
+
+/// What other hosts did with a pushed file.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Copies {
+    /// The hosts that have stored it durably.
+    #[n(0)]
+    pub synced: u32,
+    /// The hosts that are reachable and did not store it.
+    #[n(1)]
+    pub rejected: u32,
+}
+
+/// A host's proposal to delete its copies of some files.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Proposal {
+    /// The names of all hosts in the proposer's topology, sorted.
+    #[n(0)]
+    pub hosts: Vec<String>,
+    /// The entries that the proposer holds. They include those that released the files.
+    #[n(1)]
+    pub held: VersionVector,
+    /// Each file, with the fingerprint of its released references.
+    #[n(2)]
+    pub files: Vec<(FileHash, u64)>,
+}
+
+/// A host's response to a [`Proposal`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Consent {
+    /// The proposed files that the host has released too.
+    #[n(0)]
+    pub files: Vec<FileHash>,
+    /// The entries that it holds. They include those that released the files there.
+    #[n(1)]
+    pub held: VersionVector,
+}
+
+/// What one process asks of another.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum FileRequest {
+    /// Store the file that follows.
+    #[n(0)]
+    Put(#[n(0)] Content),
+    /// Send this file.
+    #[n(1)]
+    Get(#[n(0)] Content),
+    /// Say which of these files may be deleted.
+    #[n(2)]
+    Collect(#[n(0)] Proposal),
+    /// From a process of the same host: copy this stored file to other hosts.
+    #[n(3)]
+    Push(#[n(0)] Content),
+    /// From a process of the same host: fetch this file from another host, and store it.
+    #[n(4)]
+    Pull(#[n(0)] Content),
+}
+
+/// The response to a [`FileRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum FileResponse {
+    /// The file is verified and synced.
+    #[n(0)]
+    Stored,
+    /// The file follows.
+    #[n(1)]
+    Found,
+    /// The response to a proposal.
+    #[n(2)]
+    Consent(#[n(0)] Consent),
+    /// Why the request failed.
+    #[n(3)]
+    Failed(#[n(0)] String),
+    /// The result of a push.
+    #[n(4)]
+    Pushed(#[n(0)] Copies),
+    /// No reachable host has the file to pull.
+    #[n(5)]
+    Unavailable,
+}
+
+impl From<&FileRef> for Content {
+    fn from(file: &FileRef) -> Self {
+        Self { hash: file.hash, bytes: file.bytes }
+    }
+}

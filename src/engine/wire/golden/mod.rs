@@ -1,0 +1,458 @@
+//! Golden bytes: one message of every form that crosses.
+//!
+//! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
+//! released and never changes: a new message gets a new version and a file of its own.
+
+mod tagged;
+mod v5;
+mod v6;
+mod v7;
+mod v8;
+mod v9;
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::path::Path;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::client::{
+    AssignedHost, AssignedProcess, Assignment, ClientFrame, ClusterStatus, FeedFrame, HostStatus, ProcessStatus,
+    Request, RequestBody, Response, ServerFrame, Written,
+};
+use super::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord};
+use super::peer::{PeerHello, PeerMessage, ReceiverMessage, SenderMessage};
+use super::report::{Difference, DiskSpace, HeardHost, HostHealth, HostReport};
+use super::v1::read::{
+    Answer, FeedItem, LiveList, Notification, NotificationKind, PostDetails, PostList, Profile, Question, Related,
+    Relation, ShownPost,
+};
+use super::v1::setting::Setting;
+use super::v1::write::{Exported, Payload, Post, WriteOp};
+use super::{VERSION, Versions, frame};
+use crate::replica::keys::Timestamp;
+use crate::replica::log::EntryBatch;
+use crate::replica::log_digest::LogDigest;
+use crate::replica::snapshot::Part;
+use crate::social::admission::Accepted;
+use crate::social::model::account::Device;
+use crate::social::model::export::ExportCursor;
+use crate::social::model::query::{ListPart, ReadOnes};
+use gaggle_base::convert;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, SessionToken, UserId, VersionVector};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::topology::{AckLevel, Role};
+
+/// Whether these bytes mean the message.
+type Reads = Box<dyn Fn(&[u8]) -> bool>;
+
+/// A message as it is kept: its line, and whether the bytes of a line mean it.
+struct Sample {
+    line: String,
+    reads: Reads,
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold(String::new(), |mut text, byte| {
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
+}
+
+fn unhex(text: &str) -> Vec<u8> {
+    (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
+}
+
+fn sample<T: Serialize + DeserializeOwned + PartialEq + 'static>(name: &str, message: T) -> Sample {
+    let line = format!("{name} {}", hex(&convert::encode(&message)));
+    let reads = move |bytes: &[u8]| frame::decode_body::<T>(bytes).as_ref() == Ok(&message);
+    Sample { line, reads: Box::new(reads) }
+}
+
+fn host() -> HostId {
+    "h1".parse().unwrap()
+}
+
+fn process() -> ProcessId {
+    "W1".parse().unwrap()
+}
+
+fn origin() -> Origin {
+    Origin { host: host(), incarnation: 7 }
+}
+
+fn entry(seq: u64) -> EntryId {
+    EntryId { origin: origin(), seq: Seq(seq) }
+}
+
+fn vector() -> VersionVector {
+    [(origin(), Seq(300))].into_iter().collect()
+}
+
+fn token() -> SessionToken {
+    SessionToken { vector: vector(), hlc: Hlc(400) }
+}
+
+fn view() -> HostView {
+    let record = HostRecord {
+        host: host(),
+        version: Hlc(500),
+        wall: Wall(600),
+        serving: Some(process()),
+        relaying: None,
+        directing: None,
+        epoch: Epoch(2),
+        fitness: Fitness::CatchingUp,
+        sessions: 3,
+        vector: vector(),
+        digest: Digest(1 << 100),
+        entries: 300,
+        disk_bytes: 700,
+        topology: 800,
+        processes: vec![ProcessRecord { id: process(), life: Life::Up, pid: 900 }],
+    };
+    HostView { record, up: true }
+}
+
+fn peers() -> Vec<Sample> {
+    let (stream, epoch, duty) = (300, Epoch(2), Duty::Relay);
+    let part = Part { at: vec![1, 2], bytes: vec![3], next: Some(vec![4, 5]), vector: vector() };
+    let batch = EntryBatch { origin: origin(), from: Seq(300), entries: vec![vec![6, 7]] };
+    let difference = Difference { upto: entry(2_048), with: "h2".parse().unwrap() };
+    let digest = LogDigest { upto: entry(2_048), digest: Digest(1 << 100) };
+    let messages = [
+        ("Election", PeerMessage::Election { duty: Duty::Direct }),
+        ("Alive", PeerMessage::Alive { duty: Duty::Serve }),
+        ("Coordinator", PeerMessage::Coordinator { duty, epoch }),
+        ("Goodbye", PeerMessage::Goodbye),
+        ("Drained", PeerMessage::Drained),
+        ("Drain", PeerMessage::Drain),
+        ("HostChanged", PeerMessage::HostChanged(view())),
+        ("Committed", PeerMessage::Committed { vector: vector(), made: Some(batch.clone()) }),
+        ("ReplicaProgress", PeerMessage::ReplicaProgress { host: host(), vector: vector() }),
+        ("VectorRequest", PeerMessage::VectorRequest),
+        ("VectorResponse", PeerMessage::VectorResponse { vector: vector() }),
+        ("Report", PeerMessage::Report(report(vec![difference]))),
+        ("Heard", PeerMessage::Heard(vec![heard()])),
+    ];
+    let sent = [
+        ("Open", SenderMessage::Open),
+        ("Batch", SenderMessage::Batch { hlc: Hlc(500), batches: vec![batch] }),
+        ("SnapshotOffer", SenderMessage::SnapshotOffer { cut: vector() }),
+        ("SnapshotPart", SenderMessage::SnapshotPart(part)),
+        ("Digests", SenderMessage::Digests(vec![digest])),
+    ];
+    let received = [
+        ("Held", ReceiverMessage::Held(vector())),
+        ("Closed", ReceiverMessage::Closed),
+        ("SnapshotRequest", ReceiverMessage::SnapshotRequest(vec![1, 2])),
+        ("SnapshotPartHeld", ReceiverMessage::SnapshotPartHeld),
+    ];
+    let sent = sent.into_iter().map(|(name, message)| (name, PeerMessage::FromSender { stream, message }));
+    let received = received.into_iter().map(|(name, message)| (name, PeerMessage::FromReceiver { stream, message }));
+    let all = messages.into_iter().chain(sent).chain(received);
+    all.map(|(name, message)| sample(&format!("peer {name}"), message)).collect()
+}
+
+fn report(differing: Vec<Difference>) -> HostReport {
+    let health = HostHealth {
+        disk_free: 300,
+        disk: DiskSpace::Low,
+        commit_us: 400,
+        is_slow: true,
+        missing: 5,
+        drained: vec![process()],
+        heard: vec![heard()],
+    };
+    HostReport { host: host(), at: Hlc(500), wire: 1, trimmed_before: Hlc(600), differing, health }
+}
+
+fn heard() -> HeardHost {
+    HeardHost { host: host(), clock_us: -300, lost_percent: 30 }
+}
+
+fn heartbeats() -> Vec<Sample> {
+    let primary = PrimaryStatus {
+        epoch: Epoch(2),
+        fitness: Fitness::DiskFull,
+        sessions: 3,
+        vector: vector(),
+        digest: Digest(1 << 100),
+        entries: 300,
+        disk_bytes: 700,
+    };
+    let duties = vec![Duty::Direct, Duty::Serve, Duty::Relay];
+    let heartbeat = Heartbeat {
+        boot_id: 300,
+        hlc: Hlc(400),
+        duties,
+        epoch: Epoch(2),
+        incarnation_settled: true,
+        primary: Some(primary),
+        number: 600,
+        view: Some(view()),
+    };
+    let versions = Versions { oldest: 1, newest: 1 };
+    let hello = PeerHello { versions, cluster: "c".into(), boot_id: 300 };
+    vec![sample("heartbeat", heartbeat), sample("hello", hello)]
+}
+
+/// What can be asked. A new question gets its name below, and a line here.
+fn questions() -> Vec<Sample> {
+    let (post, names) = (post().post_id(), vec!["ann".to_owned()]);
+    let timeline = |of| Question::Timeline { of, limit: 20, since: None, before: None, after: Some(Hlc(500)) };
+    let lists = vec![
+        PostList::Home,
+        PostList::By("ann".into()),
+        PostList::Everybody,
+        PostList::Hashtag("tag".into()),
+        PostList::Marked(Setting::Like),
+        PostList::Thread(post.clone()),
+        PostList::Search("hé".into()),
+        PostList::At(Hlc(500)),
+        PostList::Profile("ann".into()),
+        PostList::PinnedBy("ann".into()),
+        PostList::Versions(post),
+    ];
+    let others = [
+        Question::WhoAmI,
+        Question::List { part: ListPart::Users, after: String::new() },
+        Question::Profile(None),
+        Question::Devices,
+        Question::People { text: "an".into(), after: String::new() },
+        Question::Notifications { read: ReadOnes::LeftOut, before: None, limit: 20 },
+        Question::Profiles(names.clone()),
+        Question::Related { people: Related::Of(None, Setting::Join), before: Some(user()), limit: 20 },
+        Question::Relations(names),
+        Question::Own(Setting::Preferences),
+        Question::App(user()),
+        Question::Hashtags("ta".into()),
+        Question::FollowedTags,
+        Question::Totals,
+        Question::Export(ExportCursor { held: vector(), tables: None }),
+    ];
+    let name = |question: &Question| match question {
+        Question::WhoAmI => "WhoAmI",
+        Question::List { .. } => "List",
+        Question::Timeline { .. } => "Timeline",
+        Question::Profile(_) => "Profile",
+        Question::Devices => "Devices",
+        Question::People { .. } => "People",
+        Question::Notifications { .. } => "Notifications",
+        Question::Profiles(_) => "Profiles",
+        Question::Related { .. } => "Related",
+        Question::Relations(_) => "Relations",
+        Question::Own(_) => "Own",
+        Question::App(_) => "App",
+        Question::Hashtags(_) => "Hashtags",
+        Question::FollowedTags => "FollowedTags",
+        Question::Totals => "Totals",
+        Question::Export(_) => "Export",
+    };
+    let all = others.into_iter().chain(lists.into_iter().map(timeline));
+    all.map(|question| sample(&format!("question {}", name(&question)), question)).collect()
+}
+
+fn clients() -> Vec<Sample> {
+    let id = || "r1".parse().unwrap();
+    let write = |op, ack| RequestBody::Write { id: id(), op, ack };
+    let timestamp = Timestamp { hlc: Hlc(500), origin: origin() };
+    let bodies = [
+        ("Assign", RequestBody::Assign),
+        ("Status", RequestBody::Status),
+        ("Drain", RequestBody::Drain { process: process() }),
+        ("Write.Register", write(WriteOp::register("Ann".parse().unwrap()), None)),
+        ("Write.Join", write(WriteOp::join("bob"), Some(AckLevel::Host))),
+        ("Write.Leave", write(WriteOp::leave("bob"), Some(AckLevel::Peer))),
+        ("Write.Post", write(WriteOp::post("hé".parse().unwrap()), Some(AckLevel::All))),
+        ("Write.Revision", write(WriteOp::delete(post().post_id()), None)),
+        ("Import", RequestBody::Import { id: id(), op: WriteOp::join("bob") }),
+        ("WhoAmI", RequestBody::PROBE),
+        ("List", RequestBody::Ask(Question::List { part: ListPart::JoinedBy, after: "ann".into() })),
+        (
+            "Timeline",
+            RequestBody::Ask(Question::Timeline {
+                of: PostList::By("ann".into()),
+                limit: 20,
+                since: Some(vector()),
+                before: Some(timestamp),
+                after: None,
+            }),
+        ),
+    ];
+    let of = |(name, body)| {
+        let frame = ClientFrame::Request(Request { number: 300, token: token(), key: None, body });
+        sample(&format!("client Request.{name}"), frame)
+    };
+    let mut samples: Vec<Sample> = bodies.into_iter().map(of).collect();
+    samples.push(sample("client Hello", ClientFrame::Hello { versions: Versions { oldest: 1, newest: 1 } }));
+    let follow = ClientFrame::Follow { list: LiveList::Hashtag("tag".into()).into(), token: token(), since: vector() };
+    samples.push(sample("client Follow", follow));
+    samples
+}
+
+fn status() -> ClusterStatus {
+    let process = ProcessStatus {
+        id: process(),
+        role: Role::Connector,
+        addr: Some("127.0.0.1:6001".parse().unwrap()),
+        life: Life::Left,
+        pid: 900,
+        duties: vec![Duty::Serve],
+    };
+    let host = HostStatus {
+        name: host(),
+        up: true,
+        serving: Some(process.id),
+        relaying: None,
+        directing: None,
+        epoch: Epoch(2),
+        sessions: 3,
+        vector: vector(),
+        digest: Digest(1 << 100),
+        entries: 300,
+        lag: 4,
+        disk_bytes: 700,
+        report: Some(report(Vec::new())),
+        processes: vec![process],
+    };
+    ClusterStatus { cluster: "c".into(), alarms: vec!["a".into()], hosts: vec![host] }
+}
+
+fn assignment() -> Assignment {
+    let processes = vec![AssignedProcess { id: process(), addr: "[::1]:6001".parse().unwrap() }];
+    let host = AssignedHost { host: host(), serving: None, epoch: Epoch(2), ready: true, processes };
+    Assignment { director: Some(process()), hosts: vec![host] }
+}
+
+fn post() -> ShownPost {
+    let timestamp = Timestamp { hlc: Hlc(500), origin: origin() };
+    let (id, author, text) = ("r1".parse().unwrap(), "ann".into(), "hé".into());
+    ShownPost { id, author, timestamp, seq: Seq(300), text, cursor: vector(), details: PostDetails::default() }
+}
+
+fn user() -> UserId {
+    UserId([9; 16])
+}
+
+fn profile() -> Profile {
+    Profile {
+        user: user(),
+        name: "ann".into(),
+        display_name: "Ann".into(),
+        about: "hé".into(),
+        preferences: "{}".into(),
+        last_post: Some(Hlc(700)),
+        posts: 300,
+        joined: 4,
+        joined_by: 5,
+        since: Hlc(500),
+    }
+}
+
+fn like() -> Notification {
+    Notification { kind: NotificationKind::Like, by: "ann".into(), timestamp: post().timestamp, post: None }
+}
+
+fn answers() -> Vec<(&'static str, Result<Response, Refusal>)> {
+    let name = "ann".to_owned();
+    let accepted = Accepted { entry: entry(300), hlc: Hlc(500), user: user(), name: name.clone() };
+    let written = Written { accepted, copies: 2, ack: AckLevel::Peer, host: host() };
+    let key = gaggle_base::id::PublicKey([8; 32]);
+    let who = Answer::WhoAmI { name: name.clone(), registered: "Ann".parse().unwrap(), key };
+    let names = Answer::Names { names: vec![name], next: Some("b".into()) };
+    let posts = Answer::Posts { posts: vec![post()], more: true, cursor: vector() };
+    let device = Device { key: user(), added: Hlc(500), name: "phone".into() };
+    let line = Exported {
+        at: Hlc(500),
+        user: user(),
+        name: "ann".into(),
+        key: Some(key),
+        request: "r1".parse().unwrap(),
+        payload: Payload::Post(Post::new("hé".parse().unwrap())),
+        about: String::new(),
+        cursor: ExportCursor { held: vector(), tables: None },
+    };
+    let exported = Answer::Exported { cursor: line.cursor.clone(), lines: vec![line], more: true };
+    let relation = Relation { user: user(), joined: true, joined_by: false, muted: true, blocked: false };
+    vec![
+        ("Assigned", Ok(Response::Assigned(assignment()))),
+        ("Status", Ok(Response::Status(Box::new(status())))),
+        ("Draining", Ok(Response::Draining)),
+        ("Written", Ok(Response::Written(written))),
+        ("Answer.WhoAmI", Ok(Response::Answer(who))),
+        ("Answer.Names", Ok(Response::Answer(names))),
+        ("Answer.Posts", Ok(Response::Answer(posts))),
+        ("Answer.People", Ok(Response::Answer(Answer::People { people: vec![profile()], next: None }))),
+        ("Answer.Notifications", Ok(Response::Answer(Answer::Notifications { found: vec![like()], cursor: vector() }))),
+        (
+            "Answer.FirstNotifications",
+            Ok(Response::Answer(Answer::FirstNotifications { found: vec![like()], cursor: vector(), upto: Hlc(500) })),
+        ),
+        ("Answer.Devices", Ok(Response::Answer(Answer::Devices(vec![device])))),
+        ("Answer.Relations", Ok(Response::Answer(Answer::Relations(vec![relation])))),
+        ("Answer.Text", Ok(Response::Answer(Answer::Text("hé".into())))),
+        ("Answer.Totals", Ok(Response::Answer(Answer::Totals { people: 300, posts: 500 }))),
+        ("Answer.Exported", Ok(Response::Answer(exported))),
+        ("Missing", Ok(Response::Missing { gaps: vec![(entry(1), entry(300))] })),
+        ("Refused", Err(Refusal::new(ErrorCode::Busy, "soon"))),
+    ]
+}
+
+fn servers() -> Vec<Sample> {
+    let of = |(name, result)| {
+        let frame = ServerFrame::Response { number: 300, token: token(), result };
+        sample(&format!("server Response.{name}"), frame)
+    };
+    let mut samples: Vec<Sample> = answers().into_iter().map(of).collect();
+    let versions = Versions { oldest: 1, newest: 1 };
+    let hello = ServerFrame::Hello { versions, process: process(), host: host() };
+    samples.push(sample("server Hello", hello));
+    samples.push(sample("server Assigned", ServerFrame::Assigned(assignment())));
+    samples.push(sample("server Serving", ServerFrame::Serving { serving: true, epoch: Epoch(2) }));
+    let items = vec![
+        FeedItem::Post(post()),
+        FeedItem::Edited(post()),
+        FeedItem::Deleted { post: post().post_id(), made: Hlc(7), cursor: vector() },
+        FeedItem::Gone { made: Hlc(7), cursor: vector() },
+        FeedItem::Notification { notification: like(), cursor: vector() },
+    ];
+    let items = FeedFrame::Items { items, cursor: vector(), token: token() };
+    samples.push(sample("feed Items", items));
+    samples.push(sample("feed Ended", FeedFrame::Ended(Refusal::new(ErrorCode::Behind, "ask"))));
+    samples
+}
+
+/// Compares samples with a file of `tests/formats`, and reads each back.
+fn check(file: &str, samples: Vec<Sample>) {
+    let kept =
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats").join(file)).unwrap();
+    let before: BTreeSet<&str> = kept.lines().collect();
+    let now: BTreeSet<&str> = samples.iter().map(|sample| sample.line.as_str()).collect();
+    let changed: Vec<&str> = before.symmetric_difference(&now).copied().collect();
+    assert!(
+        changed.is_empty(),
+        "released messages never change, so record new ones in a new file; these lines differ from {file}:\n{}",
+        changed.join("\n")
+    );
+    for sample in samples {
+        let bytes = unhex(sample.line.rsplit(' ').next().unwrap());
+        assert!((sample.reads)(&bytes), "{}", sample.line);
+    }
+}
+
+#[test]
+fn every_form_has_its_golden_bytes_and_is_read_from_them() {
+    check("wire-1.txt", [peers(), heartbeats(), questions(), clients(), servers()].into_iter().flatten().collect());
+}
+
+#[test]
+fn a_build_that_is_told_so_understands_what_an_older_one_did() {
+    let old = Versions::upto(0);
+    assert_eq!((old.common(Versions::OURS), Versions::OURS.common(old)), (Some(0), Some(0)));
+    assert!(old.knows(0) && !old.knows(1) && Versions::OURS.knows(VERSION));
+    assert_eq!(Versions::upto(u16::MAX), Versions::OURS);
+    assert_eq!(Versions { oldest: VERSION + 1, newest: VERSION + 2 }.common(Versions::OURS), None);
+}

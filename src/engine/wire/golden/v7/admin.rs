@@ -1,0 +1,42 @@
+//! The messages and records of administration, which wire version 7 adds.
+
+use crate::social::model::admin::{
+    AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
+};
+use crate::social::model::collection::Collection;
+use crate::social::model::post::PostId;
+use crate::social::model::query::{AdminQuery, Query, TimeRange};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::wire::client::RequestBody;
+use crate::wire::golden::{Sample, sample, user};
+use gaggle_base::time::Hlc;
+
+pub(super) fn samples() -> Vec<Sample> {
+    let query = |name, query| sample(name, RequestBody::Query(Query::Admin(query)));
+    let record = |name, collection, key: RecordKey, value| sample(name, Record { collection, key, value });
+    let range = TimeRange { before: Some(Hlc(400)), after: None, from_oldest: false, limit: 20 };
+    let accounts = AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() };
+    let reports = ReportFilter { is_resolved: Some(false), by: Some("ann".into()), about: None };
+    let report = Report {
+        account: user(),
+        posts: vec![PostId { author: user(), request: "a".parse().unwrap() }],
+        comment: "hé".into(),
+        classification: Classification { category: Category::Violation, rules: vec![7] },
+    };
+    let triage = Triage { resolved: Some((user(), Hlc(400))), assigned: Some(user()), classification: None };
+    let (id, event) = (|| RecordKey::Id(user()), Event::new("suspend_account").account(user()).detail("hé"));
+    vec![
+        query("Query.Admin.Site", AdminQuery::Site),
+        query("Query.Admin.Account", AdminQuery::Account("ann".into())),
+        query("Query.Admin.Accounts", AdminQuery::Accounts(accounts, range)),
+        query("Query.Admin.Reports", AdminQuery::Reports(reports, range)),
+        query("Query.Admin.Log", AdminQuery::Log(range)),
+        query("Query.Admin.Removed", AdminQuery::Removed(user(), range)),
+        query("Query.Admin.Post", AdminQuery::Post(user(), Hlc(400))),
+        record("Record.Role", Collection::Role, RecordKey::Account(user()), Value::of(&Role::Moderator)),
+        record("Record.AuditLog", Collection::AuditLog, id(), Value::of(&event)),
+        record("Record.Report", Collection::Report, id(), Value::of(&report)),
+        record("Record.ReportTriage", Collection::ReportTriage, id(), Value::of(&triage)),
+        record("Record.Announcement", Collection::Announcement, id(), Value::of(&Text { text: "hé".into() })),
+    ]
+}

@@ -1,0 +1,16 @@
+//! The samples of version 7 for posts that keep their original time.
+
+use crate::social::model::operation::Operation;
+use crate::social::model::payload::Payload;
+use crate::social::model::post::{NewPost, Post, PostExtension};
+use crate::wire::client::RequestBody;
+use crate::wire::golden::{Sample, sample};
+use gaggle_base::time::Hlc;
+
+pub(super) fn samples() -> Vec<Sample> {
+    let new = NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) };
+    let extension = PostExtension { created: new.created, ..PostExtension::default() };
+    let post = Post { text: new.text.clone(), reply_to: None, presentation: None, extension };
+    let execute = RequestBody::Execute { id: "a".parse().unwrap(), op: Operation::Post(new), ack: None };
+    vec![sample("Post.created", Payload::Post(post)), sample("Execute.created", execute)]
+}

@@ -1,0 +1,85 @@
+//! Polls, quotes, link previews and trends in wire version 7.
+
+use crate::social::model::account::Profile;
+use crate::social::model::collection::Collection;
+use crate::social::model::job::{Job, Task};
+use crate::social::model::operation::Operation;
+use crate::social::model::payload::Payload;
+use crate::social::model::poll::{Poll, PollView, Vote};
+use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
+use crate::social::model::preview::LinkPreview;
+use crate::social::model::query::{PostsQuery, Query, Timeline};
+use crate::social::model::quote::{QuotePolicy, QuoteState};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::response::{QueryResponse, Quote};
+use crate::social::model::trend::{Activity, Trend, TrendKind};
+use crate::wire::client::{RequestBody, Response};
+use crate::wire::golden::tagged::{post_id, post_view, text};
+use crate::wire::golden::{Sample, sample};
+use gaggle_base::time::{Hlc, Wall};
+
+fn poll() -> Box<Poll> {
+    Box::new(Poll { multiple: true, ..Poll::new(&["a".into(), "b".into()], 300) })
+}
+
+fn preview() -> LinkPreview {
+    LinkPreview { url: "https://a.example".into(), title: "t".into(), description: "d".into(), site: "s".into() }
+}
+
+fn writes() -> Vec<Sample> {
+    let (quote, quote_policy) = (Some(post_id()), Some(QuotePolicy::Followers));
+    let op =
+        Operation::Post(NewPost { poll: Some(poll()), quote: quote.clone(), quote_policy, ..NewPost::new(text()) });
+    let extension = PostExtension { poll: Some(poll()), quote, quote_policy, ..PostExtension::default() };
+    let change = Change { text: Some(text()), poll: Some(poll()), ..Change::default() };
+    let record = |collection: Collection, value| {
+        let record = Record { collection, key: RecordKey::Post(post_id()), value };
+        sample(&format!("Payload.{collection:?}"), Payload::Record(record))
+    };
+    let job = |name, task| {
+        let (key, value) = (RecordKey::Id(post_id().author), Value::of(&Job::new(task, Wall(9))));
+        sample(name, Payload::Record(Record { collection: Collection::Job, key, value }))
+    };
+    vec![
+        sample("Execute.Poll", RequestBody::Execute { id: post_id().request, op, ack: None }),
+        sample("Payload.Poll", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample("Payload.PollEdit", Payload::Revision(Revision { post: post_id(), change })),
+        record(Collection::Vote, Value::of(&Vote { poll: poll().fingerprint(), choices: vec![0, 1] })),
+        job("Job.EndPoll", Task::EndPoll(post_id(), post_id().author, Wall(9), Hlc(400))),
+        job("Job.Preview", Task::Preview(post_id(), preview().url, Hlc(400))),
+        record(Collection::PollEnd, Value::On),
+        record(Collection::QuotePolicy, Value::of(&QuotePolicy::Nobody)),
+        record(Collection::QuoteRevocation, Value::On),
+        record(Collection::LinkPreview, Value::of(&preview())),
+    ]
+}
+
+fn reads() -> Vec<Sample> {
+    let mut post = post_view();
+    let view = PollView { poll: *poll(), ends: Wall(9), voters: 1, counts: Some(vec![1, 0]), ..PollView::default() };
+    let quote = Quote { state: QuoteState::Accepted, created: Some(Hlc(400)), post: Some(Box::new(post_view())) };
+    let details = &mut post.details;
+    (details.poll, details.quote, details.preview) = (Some(Box::new(view)), Some(quote), Some(Box::new(preview())));
+    (details.quote_policy, details.may_quote, details.quotes) = (Some(QuotePolicy::Public), Some(true), Some(2));
+    let days = vec![Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4 }];
+    let trend = Trend { name: "tea".into(), days: days.clone(), preview: Some(preview()) };
+    let query = |name, query| sample(name, RequestBody::Query(query));
+    let response = |name, response| sample(name, Response::Queried(response));
+    vec![
+        query("Query.Quotes", Query::Posts(PostsQuery::newest(Timeline::Quotes(post_id()), 20))),
+        query("Query.Trends", Query::Trends { kind: TrendKind::Links, now: Wall(9), offset: 1, limit: 2 }),
+        query("Query.Suggestions", Query::Suggestions(5)),
+        query("Query.Activity", Query::Activity(Wall(9))),
+        response(
+            "Queried.Embeds",
+            QueryResponse::Posts { cursor: post.cursor.clone(), posts: vec![post], more: false },
+        ),
+        response("Queried.Trends", QueryResponse::Trends(vec![trend])),
+        response("Queried.Suggestions", QueryResponse::Suggestions(vec![(1, Profile::default())])),
+        response("Queried.Activity", QueryResponse::Activity(days)),
+    ]
+}
+
+pub(super) fn samples() -> Vec<Sample> {
+    writes().into_iter().chain(reads()).collect()
+}

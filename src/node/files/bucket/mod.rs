@@ -1,0 +1,256 @@
+//! Files in an S3-compatible bucket. Use it only on the thread for transfers, where its connections run.
+//!
+//! Each put creates a new object, `PREFIX/CLUSTER/HASH/TIME`. S3 has no portable conditional delete, so with one key per
+//! hash, deleting an unused file could destroy a concurrent upload of the same content. The price is one listing per
+//! download.
+
+mod access;
+mod http;
+
+use std::error::Error;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt};
+use object_store::aws::AmazonS3;
+use object_store::path::Path as Key;
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
+use tempfile::NamedTempFile;
+use tokio::time::{Instant, timeout};
+
+use super::disk::{self, Draft};
+use super::error::FileError;
+use super::plan::Object;
+use super::transfer::{Chunks, blocking};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_base::topology::BucketConfig;
+use gaggle_engine::social::model::files::FileHash;
+use gaggle_engine::wire::files::Content;
+
+/// Larger files are uploaded in parts, of which one is in memory at a time. S3 allows none smaller, and no more.
+const PART_BYTES: u64 = 5 << 20;
+const PARTS_MAX: u64 = 10_000;
+/// After a listing has failed, requests fail at once for this long, so that they do not queue behind a dead store.
+const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
+/// The characters of a failure's reason that are reported.
+const REASON_CHARS_MAX: usize = 200;
+
+/// A cluster's part of a bucket.
+pub(super) struct Bucket {
+    pub(super) config: BucketConfig,
+    /// The folder of the topology file.
+    base: PathBuf,
+    root: Key,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// It is dropped after a failure, so that a replaced credentials file takes effect.
+    client: Option<AmazonS3>,
+    /// When a listing last failed, and why.
+    outage: Option<(Instant, String)>,
+}
+
+/// The innermost cause. Unlike the whole error, it is the same for each request of an outage.
+fn reason(mut error: &dyn Error) -> String {
+    while let Some(source) = error.source() {
+        error = source;
+    }
+    let text = error.to_string();
+    let (start, xml) = text.split_once('<').unwrap_or((&text, ""));
+    let code = xml.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
+    start.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect()
+}
+
+impl Bucket {
+    /// Opens nothing yet.
+    pub(super) fn new(config: &BucketConfig, base: &Path, cluster: &str) -> Self {
+        let root = Key::from(config.prefix.as_str()).join(cluster);
+        Self { config: config.clone(), base: base.to_owned(), root, state: Mutex::default() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn client(&self) -> Result<AmazonS3, FileError> {
+        let mut state = self.state();
+        if let Some((_, reason)) = state.outage.as_ref().filter(|(at, _)| at.elapsed() < OUTAGE_PAUSE) {
+            return Err(FileError::Bucket(reason.clone()));
+        }
+        let client = state.client.take().map_or_else(|| access::client(&self.config, &self.base), Ok);
+        Ok(state.client.insert(client.map_err(FileError::Bucket)?).clone())
+    }
+
+    /// Awaits a request that sends so many bytes, or the next part of a response.
+    async fn step<T>(&self, bytes: u64, work: impl Future<Output = object_store::Result<T>>) -> Result<T, FileError> {
+        let reason = match timeout(limits::BUCKET_WAIT + limits::bucket_transfer_time(bytes), work).await {
+            Ok(Ok(result)) => return Ok(result),
+            Ok(Err(error)) => reason(&error),
+            Err(_) => "it does not respond".to_owned(),
+        };
+        self.state().client = None;
+        Err(FileError::Bucket(reason))
+    }
+
+    fn key(&self, object: Object) -> Key {
+        self.root.clone().join(object.hash.to_string()).join(object.stored.0.to_string())
+    }
+
+    /// `None` for a key that Gaggle would not write. Such an object is never touched.
+    fn object(&self, meta: &ObjectMeta) -> Option<Object> {
+        let (hash, stored) =
+            (meta.location.parent()?.filename()?.parse().ok()?, meta.location.filename()?.parse().ok()?);
+        Some(Object { hash, stored: Wall(stored), bytes: meta.size }).filter(|found| self.key(*found) == meta.location)
+    }
+
+    /// Begins to list all objects.
+    pub(super) fn list(&self) -> Result<Listing<'_>, FileError> {
+        self.list_below(&self.root)
+    }
+
+    fn list_below(&self, start: &Key) -> Result<Listing<'_>, FileError> {
+        Ok(Listing { bucket: self, objects: self.client()?.list(Some(start)).fuse().boxed(), ahead: None })
+    }
+
+    /// The objects of a file that have the right size, newest first.
+    pub(super) async fn find(&self, content: Content) -> Result<Vec<Object>, FileError> {
+        let mut listing = self.list_below(&self.root.clone().join(content.hash.to_string()))?;
+        let mut objects = listing.shard(content.hash.0[0]).await?;
+        objects.retain(|object| object.bytes == content.bytes);
+        objects.sort_unstable_by_key(|object| std::cmp::Reverse(object.stored));
+        Ok(objects)
+    }
+
+    /// Creates an object. Fails with `InvalidData`, and creates none, if the file does not match the hash.
+    pub(super) async fn put(&self, file: &Arc<File>, content: Content) -> Result<Object, FileError> {
+        let (client, object) =
+            (self.client()?, Object { hash: content.hash, stored: disk::now(), bytes: content.bytes });
+        let key = self.key(object);
+        let mut parts = Chunks::new(file, content, PART_BYTES.max(content.bytes.div_ceil(PARTS_MAX)));
+        if content.bytes <= PART_BYTES {
+            let whole = parts.next().await?.unwrap_or_default();
+            return self.step(content.bytes, client.put(&key, whole.into())).await.map(|_| object);
+        }
+        let mut upload = self.step(0, client.put_multipart(&key)).await?;
+        let result = async {
+            while let Some(part) = parts.next().await? {
+                self.step(part.len() as u64, upload.put_part(part.into())).await?;
+            }
+            self.step(content.bytes, upload.complete()).await
+        }
+        .await;
+        if result.is_err() {
+            // If this fails too, the parts stay until the bucket's lifecycle rule removes them.
+            let _ = self.step(0, upload.abort()).await;
+        }
+        result.map(|_| object)
+    }
+
+    /// Downloads an object into a temporary file in a folder. `None` if it does not match its hash.
+    pub(super) async fn get(&self, object: Object, folder: &Path) -> Result<Option<NamedTempFile>, FileError> {
+        let (client, key, folder) = (self.client()?, self.key(object), folder.to_owned());
+        let mut body = self.step(0, client.get(&key)).await?.into_stream();
+        let (mut draft, mut bytes) = (blocking(move || Draft::new(&folder).map(Box::new)).await?, 0);
+        while bytes <= object.bytes
+            && let Some(chunk) = self.step(0, body.try_next()).await?
+        {
+            bytes += chunk.len() as u64;
+            draft = blocking(move || draft.append(&chunk).map(|()| draft)).await?;
+        }
+        match draft.finish(object.hash) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                tracing::warn!(%key, "an object in the media bucket is damaged");
+                Ok(None)
+            }
+            result => Ok(Some(result?)),
+        }
+    }
+
+    /// Downloads and verifies a file. `Unavailable` if no object has its content.
+    pub(super) async fn fetch(&self, content: Content, folder: &Path) -> Result<NamedTempFile, FileError> {
+        let mut result = Err(FileError::Unavailable);
+        // A superseded object may be deleted during its download, and the next listing then has its successor.
+        for _ in 0..2 {
+            result = self.fetch_listed(content, folder).await;
+            if !matches!(result, Err(FileError::Bucket(_))) {
+                break;
+            }
+        }
+        result
+    }
+
+    async fn fetch_listed(&self, content: Content, folder: &Path) -> Result<NamedTempFile, FileError> {
+        for object in self.find(content).await? {
+            if let Some(file) = self.get(object, folder).await? {
+                return Ok(file);
+            }
+        }
+        Err(FileError::Unavailable)
+    }
+
+    pub(super) async fn delete(&self, object: Object) -> Result<(), FileError> {
+        let (client, key) = (self.client()?, self.key(object));
+        let delete = async {
+            // Another host may have been faster, which some stores report.
+            let is_gone = |error: &_| matches!(error, object_store::Error::NotFound { .. });
+            client.delete(&key).await.or_else(|error| if is_gone(&error) { Ok(()) } else { Err(error) })
+        };
+        self.step(0, delete).await
+    }
+
+    /// Checks that the bucket can be read.
+    pub(super) async fn probe_read(&self) -> Result<(), FileError> {
+        self.find(Content { hash: FileHash([0; 32]), bytes: 0 }).await.map(drop)
+    }
+
+    /// Checks that the bucket can be written.
+    pub(super) async fn probe_write(&self) -> Result<(), FileError> {
+        let (client, key) = (self.client()?, self.root.clone().join("probe"));
+        self.step(0, client.put(&key, "gaggle".into())).await.map(drop)
+    }
+}
+
+/// One pass over objects, in the order of their hashes. It needs a request for each thousand.
+pub(super) struct Listing<'a> {
+    bucket: &'a Bucket,
+    objects: BoxStream<'static, object_store::Result<ObjectMeta>>,
+    /// The first object of a later shard.
+    ahead: Option<Object>,
+}
+
+impl Listing<'_> {
+    async fn next(&mut self) -> Result<Option<Object>, FileError> {
+        while self.ahead.is_none() {
+            let next = self.bucket.step(0, self.objects.try_next()).await;
+            if let Err(FileError::Bucket(reason)) = &next {
+                self.bucket.state().outage = Some((Instant::now(), reason.clone()));
+            }
+            let Some(meta) = next? else { break };
+            self.ahead = self.bucket.object(&meta);
+        }
+        Ok(self.ahead.take())
+    }
+
+    /// The objects of a shard. Ask for the shards in ascending order.
+    pub(super) async fn shard(&mut self, shard: u8) -> Result<Vec<Object>, FileError> {
+        let mut objects = Vec::new();
+        while let Some(object) = self.next().await? {
+            if object.hash.0[0] < shard {
+                return Err(FileError::Bucket("it does not list keys in order".to_owned()));
+            }
+            if object.hash.0[0] > shard {
+                self.ahead = Some(object);
+                break;
+            }
+            objects.push(object);
+        }
+        Ok(objects)
+    }
+}

@@ -1,0 +1,90 @@
+//! Builds every HTTP client: the bucket's, the gateway's and the command line's.
+//!
+//! A client uses no proxy and follows no redirect, so it reaches only the server that a request names.
+
+use std::error::Error;
+use std::io;
+use std::iter::successors;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http_body_util::BodyExt;
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::dns::GaiResolver;
+use hyper_util::client::legacy::connect::{Connect, HttpConnector};
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use rustls::{ClientConfig, RootCertStore};
+
+/// How long an idle connection is kept. Amazon closes one after about 20 seconds.
+const IDLE_MAX: Duration = Duration::from_secs(15);
+/// A silent connection is probed after the first, and fails if the peer acknowledges nothing for the second.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
+
+/// A pool of connections for requests with bodies of type `B`. They run on the runtime that opens them.
+pub type HttpClient<B, R = GaiResolver> = Client<HttpsConnector<HttpConnector<R>>, B>;
+
+/// The settings in which clients differ.
+#[derive(Debug)]
+pub struct HttpClientBuilder {
+    roots: Arc<RootCertStore>,
+    connect_max: Duration,
+}
+
+impl HttpClientBuilder {
+    /// A client that trusts these roots. The addresses of a host share `connect_max`.
+    pub fn new(roots: Arc<RootCertStore>, connect_max: Duration) -> Self {
+        Self { roots, connect_max }
+    }
+
+    /// A client for these URLs. It needs the machine's roots only if one of them uses HTTPS.
+    pub fn for_urls(urls: &[impl AsRef<str>], connect_max: Duration) -> io::Result<Self> {
+        let roots = urls.iter().any(|url| url.as_ref().starts_with("https:")).then(machine_roots);
+        if roots.as_ref().is_some_and(RootCertStore::is_empty) {
+            return Err(io::Error::other("this machine has no root certificates: install ca-certificates"));
+        }
+        Ok(Self::new(Arc::new(roots.unwrap_or_else(RootCertStore::empty)), connect_max))
+    }
+
+    /// Builds it with the system's resolver.
+    pub fn build<B: BodyExt<Data: Send> + Send>(self) -> io::Result<HttpClient<B>> {
+        self.build_with_resolver(GaiResolver::new())
+    }
+
+    /// Builds it with a resolver that decides which addresses a name has.
+    pub fn build_with_resolver<B: BodyExt<Data: Send> + Send, R>(self, resolver: R) -> io::Result<HttpClient<B, R>>
+    where
+        HttpsConnector<HttpConnector<R>>: Connect + Clone,
+    {
+        let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
+            .with_safe_default_protocol_versions()
+            .map_err(io::Error::other)?
+            .with_root_certificates(self.roots)
+            .with_no_client_auth();
+        let mut tcp = HttpConnector::new_with_resolver(resolver);
+        tcp.enforce_http(false);
+        tcp.set_nodelay(true);
+        tcp.set_connect_timeout(Some(self.connect_max));
+        tcp.set_keepalive(Some(KEEPALIVE));
+        tcp.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
+        let connector =
+            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(tcp);
+        Ok(Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_idle_timeout(IDLE_MAX)
+            .build(connector))
+    }
+}
+
+/// Reads the root certificates that this machine trusts.
+pub fn machine_roots() -> RootCertStore {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    roots
+}
+
+/// An error with its causes, which hyper does not print.
+pub fn with_causes(error: &(dyn Error + 'static)) -> String {
+    successors(Some(error), |error| (*error).source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

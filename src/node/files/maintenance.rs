@@ -1,0 +1,364 @@
+//! Background work on a host's files: repair, collection, eviction and the scrub. One process of the host does it, under a
+//! file lock.
+//!
+//! It keeps no state. Each pass compares the disk or the bucket with the tables ([`plan::Survey`]), so a crash at any point
+//! loses nothing. Every host maintains the bucket, and hosts that do the same work twice do no harm.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use tokio::time::sleep;
+
+use super::bucket::Bucket;
+use super::error::FileError;
+use super::handle::Inner;
+use super::peers::Peer;
+use super::plan::{self, Survey};
+use super::server::{FileServer, read};
+use super::storage::Storage;
+use super::transfer::{blocking, on_transfer_thread};
+use super::{disk, report};
+use gaggle_base::limits;
+use gaggle_base::time::micros;
+use gaggle_base::topology::Role;
+use gaggle_engine::social::model::files::FileHash;
+use gaggle_engine::social::tables::files as references;
+use gaggle_engine::social::uploads::{self, Needed};
+use gaggle_engine::wire::files::{Content, Proposal};
+
+/// The pause between passes, and what each stored file adds to it, so that large sites spend little time on them.
+const PAUSE: Duration = Duration::from_secs(2);
+const PAUSE_MICROS_PER_FILE: u64 = 1_000;
+const PAUSE_MAX: Duration = Duration::from_secs(300);
+/// What each cached file adds to the pause between evictions.
+const PAUSE_MICROS_PER_CACHED_FILE: u64 = 100;
+/// What each object adds to the pause between listings of the bucket. Providers charge for them.
+const PAUSE_MICROS_PER_OBJECT: u64 = 10_000;
+/// The longest pause between two checks of a bucket that fails or lacks files.
+const RECHECK_PAUSE_MAX: Duration = Duration::from_secs(20);
+/// The time for a proposal's entries to reach all hosts. Without it, a busy cluster would hardly ever consent.
+const REPLICATION_PAUSE: Duration = Duration::from_millis(500);
+/// A file that has been needed for this long is reported as missing even before its repair was tried.
+const OVERDUE: Duration = Duration::from_secs(600);
+/// The scrub reads this many bytes per microsecond, which is megabytes per second.
+const SCRUB_RATE: u64 = 30;
+
+/// A pause that grows with a number of files.
+fn pause(least: Duration, files: u64, micros_per_file: u64) -> Duration {
+    least + Duration::from_micros(files.saturating_mul(micros_per_file))
+}
+
+/// The pause after a check of the bucket. Providers charge for each, so it is short only while an alarm waits to end.
+fn bucket_pause(tick: Duration, problems: usize) -> Duration {
+    if problems == 0 { tick } else { tick.min(RECHECK_PAUSE_MAX) }
+}
+
+/// The pause of the checks that `scrub_seconds` speeds up.
+fn tick(scrub: Duration) -> Duration {
+    (scrub / 1_024).clamp(PAUSE, PAUSE_MAX)
+}
+
+impl FileServer {
+    /// Maintains the host's files whenever no other process does. Never returns.
+    pub(crate) async fn maintain(self) {
+        loop {
+            // Connectors try more often, so that repair's transfers are usually theirs.
+            sleep(if self.files.0.role == Role::Connector { PAUSE / 4 } else { PAUSE }).await;
+            let server = self.clone();
+            match blocking(move || server.try_become_maintainer()).await {
+                Ok(Some(_lock)) => {
+                    let server = self.clone();
+                    let work = async move {
+                        tokio::join!(server.maintain_disk(), server.scrub(), server.evict(), server.maintain_bucket());
+                    };
+                    if let Err(error) = on_transfer_thread(work).await {
+                        report::failure(self.files.0.host, Some(&error));
+                    }
+                }
+                Ok(None) => {}
+                Err(error) => tracing::debug!(%error, "cannot maintain the media files"),
+            }
+        }
+    }
+
+    fn storage(&self) -> &Storage {
+        &self.files.0.storage
+    }
+
+    /// A site without media or a bucket needs no maintainer, and gets no folder.
+    fn try_become_maintainer(&self) -> io::Result<Option<File>> {
+        let Storage { disk, bucket, .. } = self.storage();
+        let is_needed = bucket.is_some() || disk.exists() || read(&*self.store, references::is_in_use)?;
+        if is_needed { disk.try_maintain() } else { Ok(None) }
+    }
+
+    fn tick(&self) -> Duration {
+        tick(self.files.0.config.scrub)
+    }
+
+    /// The needed files of a shard, in one short transaction. Blocks.
+    fn needed(&self, shard: u8) -> io::Result<BTreeMap<FileHash, Needed>> {
+        read(&*self.store, |rows| uploads::needed(rows, &[shard], disk::now()))
+    }
+
+    async fn maintain_disk(&self) {
+        loop {
+            let files = self.disk_pass().await.unwrap_or_else(|error| {
+                report::failure(self.files.0.host, Some(&error));
+                0
+            });
+            sleep(pause(PAUSE, files, PAUSE_MICROS_PER_FILE).min(PAUSE_MAX)).await;
+        }
+    }
+
+    /// Returns the number of files on the disk and in the cache.
+    async fn disk_pass(&self) -> io::Result<u64> {
+        let server = self.clone();
+        let (survey, cached) = blocking(move || server.survey_disk()).await?;
+        report::failure(self.files.0.host, None);
+        report::usage(&survey);
+        if self.storage().bucket.is_none() {
+            self.repair(&self.files.0.host.to_string(), &survey).await;
+        }
+        for unused in survey.unused.chunks(limits::FILES_PROPOSED_MAX) {
+            let Some(agreed) = self.agreed(unused).await else { break };
+            let disk = self.storage().disk.clone();
+            blocking(move || agreed.into_iter().try_for_each(|hash| disk.remove(hash).map(drop))).await?;
+        }
+        tracing::debug!(files = survey.files, unused = survey.unused.len(), "checked the media files");
+        Ok(survey.files + cached)
+    }
+
+    /// Compares the disk with the tables. Also removes unused files from the cache, and counts its files. Blocks.
+    fn survey_disk(&self) -> io::Result<(Survey, u64)> {
+        let (Storage { disk, cache, .. }, mut survey, mut cached) = (self.storage(), Survey::default(), 0);
+        disk.remove_leftovers()?;
+        for shard in 0..=u8::MAX {
+            let (now, needed) = (disk::now(), self.needed(shard)?);
+            survey.add(&needed, &disk.list(shard)?, limits::FILE_GRACE, now);
+            for hash in cache.list(shard)?.into_keys() {
+                cached += u64::from(needed.contains_key(&hash) || !cache.remove(hash)?);
+            }
+        }
+        Ok((survey, cached))
+    }
+
+    async fn evict(&self) {
+        loop {
+            let storage = self.storage().clone();
+            let files = blocking(move || trim_cache(&storage)).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "cannot trim the media cache");
+                0
+            });
+            // Nothing fills the cache of a host that no longer has a bucket.
+            if self.storage().bucket.is_none() {
+                return;
+            }
+            sleep(pause(PAUSE, files, PAUSE_MICROS_PER_CACHED_FILE)).await;
+        }
+    }
+
+    async fn maintain_bucket(&self) {
+        let Some(bucket) = &self.storage().bucket else { return };
+        let probes = async {
+            let mut has_worked = false;
+            loop {
+                // Writes are rare, because a bucket may keep every version.
+                let probe = if has_worked { bucket.probe_read().await } else { bucket.probe_write().await };
+                has_worked = probe.is_ok();
+                report::bucket(self.files.0.host, probe.err());
+                sleep(bucket_pause(self.tick(), usize::from(!has_worked))).await;
+            }
+        };
+        let passes = async {
+            loop {
+                let next = self.bucket_pass(bucket).await.unwrap_or_else(|error| {
+                    tracing::warn!(error = %io::Error::from(error), "cannot check the media bucket");
+                    self.tick()
+                });
+                sleep(next).await;
+            }
+        };
+        tokio::join!(probes, passes);
+    }
+
+    /// Returns the pause before the next pass.
+    async fn bucket_pass(&self, bucket: &Bucket) -> Result<Duration, FileError> {
+        let (mut listing, mut survey) = (bucket.list()?, Survey::default());
+        for shard in 0..=u8::MAX {
+            let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
+            survey.add_objects(&blocking(move || server.needed(shard)).await?, objects, limits::FILE_GRACE, now);
+        }
+        report::bucket_usage(&survey);
+        let missing = self.repair("the bucket", &survey).await;
+        for object in &survey.superseded {
+            bucket.delete(*object).await?;
+        }
+        for unused in survey.unused.chunks(limits::FILES_PROPOSED_MAX) {
+            let Some(agreed) = self.agreed(unused).await else { break };
+            for hash in agreed {
+                if let Some(object) = survey.unused_objects.get(&hash) {
+                    bucket.delete(*object).await?;
+                }
+            }
+        }
+        // An alarm ends only with a pass, and the host that has the files may be starting.
+        Ok(pause(bucket_pause(self.tick(), missing), survey.files, PAUSE_MICROS_PER_OBJECT))
+    }
+
+    /// Copies the missing files to their holder, which is this host or the bucket. Reports and counts those that remain.
+    async fn repair(&self, holder: &str, survey: &Survey) -> usize {
+        let (inner, overdue_at) = (&self.files.0, disk::now().0.saturating_sub(micros(OVERDUE)));
+        if survey.missing.iter().any(|(_, file)| file.since.0 < overdue_at) {
+            report::missing(holder, survey.missing.len(), None);
+        }
+        let mut missing: Vec<Content> =
+            survey.missing.iter().map(|(hash, file)| Content { hash: *hash, bytes: file.bytes }).collect();
+        // Hosts that fill one bucket start at different files.
+        missing.rotate_left(survey.missing.len() * inner.hosts.range(..inner.host).count() / inner.hosts.len());
+        let (missing, cause) = repair(inner, missing).await;
+        report::missing(holder, missing.len(), Some(&cause));
+        missing.len()
+    }
+
+    /// The unused files to whose deletion all hosts consent; `None` if one cannot be asked.
+    async fn agreed(&self, unused: &[FileHash]) -> Option<Vec<FileHash>> {
+        let round = self.ask_all(unused.to_vec()).await;
+        round.inspect_err(|error| tracing::debug!(%error, "unused files are kept for now")).ok()
+    }
+
+    async fn ask_all(&self, unused: Vec<FileHash>) -> io::Result<Vec<FileHash>> {
+        let inner = &self.files.0;
+        // All connections come first. A host that loses its disk during the round then fails it, instead of consenting
+        // for entries that it has forgotten and another host receives only after its own consent.
+        let (mut tried, mut peers) = (BTreeSet::from([inner.host]), Vec::new());
+        while tried != inner.hosts {
+            peers.push(inner.peers.next(&mut tried).await.ok_or_else(|| io::Error::other("a host is unreachable"))?);
+        }
+        let (store, hosts) = (Arc::clone(&self.store), inner.hosts.clone());
+        let proposal =
+            blocking(move || read(&*store, |rows| plan::propose(rows, &hosts, &unused, disk::now()))).await?;
+        let confirmed = self.round(&peers, self.round(&peers, proposal).await?).await?;
+        Ok(confirmed.files.into_iter().map(|(hash, _)| hash).collect())
+    }
+
+    /// Asks all hosts once, and returns what they agree to.
+    async fn round(&self, peers: &[Peer], proposal: Proposal) -> io::Result<Proposal> {
+        if proposal.files.is_empty() {
+            return Ok(proposal);
+        }
+        sleep(REPLICATION_PAUSE).await;
+        let mut requests = Vec::new();
+        for peer in peers {
+            requests.push(peer.consent(&proposal));
+        }
+        let others = try_join_all(requests).await?;
+        let mut consents: BTreeMap<_, _> = peers.iter().map(|peer| peer.host).zip(others).collect();
+        let (server, own) = (self.clone(), proposal.clone());
+        consents.insert(self.files.0.host, blocking(move || server.consent(&own)).await?);
+        Ok(plan::agreed(&self.files.0.hosts, proposal, &consents))
+    }
+
+    async fn scrub(&self) {
+        let (period, mut last) = (self.files.0.config.scrub, disk::now());
+        loop {
+            sleep(self.tick()).await;
+            let now = disk::now();
+            for shard in plan::shards_to_scrub(period, std::mem::replace(&mut last, now), now) {
+                if let Err(error) = self.scrub_shard(shard).await {
+                    tracing::warn!(%error, "cannot scrub the media files");
+                }
+            }
+        }
+    }
+
+    async fn scrub_shard(&self, shard: u8) -> io::Result<()> {
+        let Storage { disk, cache, .. } = self.storage().clone();
+        let files = blocking(move || Ok(disk.list(shard)?.into_iter().chain(cache.list(shard)?))).await?;
+        for (hash, file) in files {
+            if let Err(error) = self.storage().scrub(hash).await {
+                tracing::warn!(file = %hash, %error, "cannot scrub a media file");
+            }
+            sleep(Duration::from_micros(file.bytes / SCRUB_RATE)).await;
+        }
+        Ok(())
+    }
+}
+
+/// Evicts files until the cache is within its limit, and returns how many it had. Blocks.
+fn trim_cache(storage: &Storage) -> io::Result<u64> {
+    let mut cached = Vec::new();
+    for shard in 0..=u8::MAX {
+        cached.extend(storage.cache.list(shard)?);
+    }
+    let (files, mut bytes) = (cached.len() as u64, cached.iter().map(|(_, file)| file.bytes).sum::<u64>());
+    // On a small disk, a full cache must leave space for the next upload or download.
+    let space = (bytes + storage.disk.free_bytes()?).saturating_sub(2 * limits::FILES_DISK_RESERVE);
+    let limit = storage.bucket.as_ref().map_or(0, |bucket| bucket.config.cache_bytes.min(space));
+    for (hash, file) in plan::evictions(cached, limit) {
+        storage.cache.discard(hash, file.stored)?;
+        bytes -= file.bytes;
+    }
+    if storage.bucket.is_some() {
+        report::cache_usage(bytes);
+    }
+    Ok(files)
+}
+
+/// Repairs a file without other hosts. `Unavailable` if that is not possible.
+async fn repair_here(storage: &Storage, content: Content) -> Result<(), FileError> {
+    // A gateway or another host may have stored it since the survey.
+    if let Some(bucket) = &storage.bucket
+        && !bucket.find(content).await?.is_empty()
+    {
+        return Ok(());
+    }
+    storage.upload(storage.open_here(content).await?.ok_or(FileError::Unavailable)?, content).await
+}
+
+/// Takes files from this machine, and then from one host after another. Returns those that are still missing, and why.
+async fn repair(inner: &Inner, mut missing: Vec<Content>) -> (Vec<Content>, FileError) {
+    let (storage, mut tried, mut peer, mut cause) =
+        (&inner.storage, BTreeSet::new(), None::<Peer>, FileError::Unavailable);
+    loop {
+        for content in std::mem::take(&mut missing) {
+            let result = match (repair_here(storage, content).await, &peer) {
+                (Err(FileError::Unavailable | FileError::Io(_)), Some(peer)) => {
+                    repair_from(storage, peer, content).await
+                }
+                (result, _) => result,
+            };
+            if let Err(error) = result {
+                missing.push(content);
+                if !matches!(error, FileError::Unavailable) {
+                    cause = error;
+                }
+            }
+        }
+        peer = if missing.is_empty() { None } else { inner.peers.next(&mut tried).await };
+        if peer.is_none() {
+            return (missing, cause);
+        }
+    }
+}
+
+async fn repair_from(storage: &Storage, peer: &Peer, content: Content) -> Result<(), FileError> {
+    let received = peer.get(content, &storage.temporary(content).await?).await?;
+    storage.keep(received.path(), content).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_base::topology::MediaConfig;
+
+    #[test]
+    fn a_bucket_is_probed_every_five_minutes_unless_it_fails() {
+        let tick = tick(MediaConfig::default().scrub);
+        assert_eq!([0, 1].map(|problems| bucket_pause(tick, problems).as_secs()), [300, 20]);
+    }
+}

@@ -1,0 +1,37 @@
+//! Media files: immutable, named by their BLAKE3 hash, and kept outside the log, on every host or in a bucket.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`plan`] | decides what to fetch, delete and scrub; pure |
+//! | [`disk`], [`bucket`] | the folder of one host, and an S3-compatible store |
+//! | [`http_client`] | builds the HTTP client of the bucket, and those of the gateway and the CLI |
+//! | [`storage`] | keeps and opens a host's files in either |
+//! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
+//! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
+//! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
+//!
+//! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
+
+mod bucket;
+pub mod disk;
+mod error;
+mod handle;
+pub mod http_client;
+mod maintenance;
+mod peers;
+pub(crate) mod plan;
+mod report;
+mod server;
+mod storage;
+#[cfg(test)]
+mod tests;
+mod transfer;
+
+pub use error::FileError;
+pub use handle::Files;
+pub use peers::Peers;
+pub(crate) use server::FileServer;
+pub use storage::Storage;
+pub(crate) use transfer::block_on_transfer_thread;
+
+pub use gaggle_engine::wire::files::Content;

@@ -1,0 +1,97 @@
+//! The server of the file protocol. Every process runs one, on its host's storage.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+
+use super::error::FileError;
+use super::handle::Files;
+use super::transfer::{self, blocking};
+use super::{disk, plan};
+use crate::store::Store;
+use gaggle_base::limits;
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal};
+use gaggle_net::{Link, RecvStream, SendStream};
+
+/// A host's files together with its tables.
+#[derive(Clone)]
+pub(crate) struct FileServer {
+    pub(super) files: Files,
+    pub(super) store: Arc<dyn Store>,
+}
+
+/// Runs one read transaction. Blocks.
+pub(super) fn read<T>(store: &dyn Store, mut reader: impl FnMut(&dyn Rows) -> T) -> io::Result<T> {
+    let mut result = None;
+    store.read(&mut |rows| result = Some(reader(rows))).map_err(io::Error::other)?;
+    result.ok_or_else(|| io::Error::other("the store did not run the read"))
+}
+
+impl FileServer {
+    pub(crate) fn new(files: Files, store: &Arc<dyn Store>) -> Self {
+        Self { files, store: Arc::clone(store) }
+    }
+
+    /// Serves a connection until it ends. The caller has checked that the other side has the key of a process.
+    pub(crate) async fn serve(&self, link: &Link) {
+        link.widen();
+        link.limit_sent(limits::FILE_WINDOW_BYTES);
+        let mut requests = JoinSet::new();
+        while let Ok((mut out, mut input)) = link.accept_bi().await {
+            while requests.try_join_next().is_some() {}
+            let server = self.clone();
+            requests.spawn(async move {
+                if let Err(error) = server.respond(&mut out, &mut input).await {
+                    tracing::debug!(%error, "a file request failed");
+                    // The other side may be gone.
+                    let _ = transfer::send(&mut out, &FileResponse::Failed(error.to_string())).await;
+                }
+            });
+        }
+    }
+
+    async fn respond(&self, out: &mut SendStream, input: &mut RecvStream) -> io::Result<()> {
+        let storage = &self.files.0.storage;
+        let response = match transfer::receive(input).await? {
+            FileRequest::Get(content) => return self.send_file(out, content).await,
+            FileRequest::Put(content) => {
+                let received = transfer::receive_file(input, storage.temporary(content).await?, content).await?;
+                storage.keep(received.path(), content).await?;
+                FileResponse::Stored
+            }
+            FileRequest::Collect(proposal) => {
+                let server = self.clone();
+                FileResponse::Consent(blocking(move || server.consent(&proposal)).await?)
+            }
+            FileRequest::Push(content) => FileResponse::Pushed(self.files.push(content).await?),
+            FileRequest::Pull(content) => match self.files.pull(content).await {
+                Err(FileError::Unavailable) => FileResponse::Unavailable,
+                result => result.map(|_| FileResponse::Stored)?,
+            },
+        };
+        transfer::send(out, &response).await
+    }
+
+    /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one. Blocks.
+    pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
+        let inner = &self.files.0;
+        let agreed = read(&*self.store, |rows| plan::consent(rows, &inner.hosts, proposal, disk::now()))?;
+        // A backup that starts later reads rows that have released the files.
+        Ok(if inner.storage.disk.is_removal_prevented()? { Consent { files: Vec::new(), ..agreed } } else { agreed })
+    }
+
+    async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {
+        let storage = &self.files.0.storage;
+        let file = storage.open(content).await?;
+        transfer::send(out, &FileResponse::Found).await?;
+        let Err(error) = transfer::send_file(out, &Arc::new(file), content).await else { return Ok(()) };
+        // No message may follow a part of a file. A stream that is closed already needs no reset.
+        let _ = out.reset(0_u32.into());
+        if error.kind() == ErrorKind::InvalidData {
+            storage.scrub(content.hash).await?;
+        }
+        Err(error)
+    }
+}

@@ -1,0 +1,150 @@
+//! [`Storage`]: where one host keeps files. That is its disk, or a bucket with a cache on its disk.
+//!
+//! The cache is a folder of its own, so evicting from it never needs a check. Files that a host stored before it had a
+//! bucket stay on its disk, and are served and collected as before, until they are [moved](Storage::move_to_bucket).
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tempfile::NamedTempFile;
+
+use super::bucket::Bucket;
+use super::disk::{self, Disk};
+use super::error::FileError;
+use super::plan::Listed;
+use super::transfer::{Fetches, blocking, on_transfer_thread};
+use gaggle_base::id::HostId;
+use gaggle_base::topology::{BucketConfig, Topology};
+use gaggle_engine::social::model::files::FileHash;
+use gaggle_engine::wire::files::Content;
+
+/// The storage of one host. Clones share it.
+#[derive(Clone)]
+pub struct Storage {
+    pub disk: Disk,
+    pub(super) cache: Disk,
+    pub(super) bucket: Option<Arc<Bucket>>,
+    downloads: Arc<Fetches>,
+}
+
+impl Storage {
+    /// `base` is the folder of the topology file. Opens nothing yet.
+    pub fn new(topology: &Topology, base: &Path, host: HostId, bucket: Option<&BucketConfig>) -> Self {
+        let disk = Disk::new(&base.join(&topology.data).join(host.to_string()));
+        let bucket = bucket.map(|config| Arc::new(Bucket::new(config, base, &topology.cluster)));
+        Self { cache: disk.cache(), disk, bucket, downloads: Arc::default() }
+    }
+
+    /// The folder in which to receive a file, if the disk has space for it.
+    pub(super) async fn temporary(&self, content: Content) -> io::Result<PathBuf> {
+        let disk = self.disk.clone();
+        blocking(move || disk.temporary(content.bytes)).await
+    }
+
+    /// Stores a temporary file durably, and returns it open. It is moved away from `path`.
+    pub(super) async fn keep(&self, path: &Path, content: Content) -> Result<File, FileError> {
+        if self.bucket.is_some() {
+            let path = path.to_owned();
+            self.upload(blocking(move || File::open(path)).await?, content).await?;
+        }
+        Ok(self.install(path, content).await?)
+    }
+
+    /// Like [`Self::keep`] for a file that another host has sent for a reader, who gets it even if the bucket is down.
+    pub(super) async fn keep_fetched(&self, fetched: NamedTempFile, content: Content) -> Result<File, FileError> {
+        match self.keep(fetched.path(), content).await {
+            Err(FileError::Bucket(_)) => Ok(self.install(fetched.path(), content).await?),
+            result => result,
+        }
+    }
+
+    /// Copies a file into the bucket, if there is one.
+    pub(super) async fn upload(&self, file: File, content: Content) -> Result<(), FileError> {
+        let Some(bucket) = self.bucket.clone() else { return Ok(()) };
+        on_transfer_thread(async move { bucket.put(&Arc::new(file), content).await.map(drop) }).await?
+    }
+
+    /// Moves a temporary file into the cache or, without a bucket, onto the disk.
+    async fn install(&self, path: &Path, content: Content) -> io::Result<File> {
+        let (folder, path) = (if self.bucket.is_some() { &self.cache } else { &self.disk }.clone(), path.to_owned());
+        blocking(move || folder.install(&path, content.hash)).await
+    }
+
+    /// Like [`Self::keep`], but caches nothing: no maintainer evicts while a backup is restored.
+    pub(crate) async fn restore(&self, file: NamedTempFile, content: Content) -> Result<(), FileError> {
+        match self.bucket {
+            Some(_) => self.upload(file.into_file(), content).await,
+            None => self.keep(file.path(), content).await.map(drop),
+        }
+    }
+
+    /// Opens a file if this machine has it, without counting that as a use. Blocks.
+    pub(crate) fn peek(&self, content: Content) -> io::Result<Option<File>> {
+        self.disk.open(content)?.map_or_else(|| self.cache.open(content), |file| Ok(Some(file)))
+    }
+
+    /// Opens a file if this machine has it. Blocks.
+    fn find(&self, content: Content) -> io::Result<Option<File>> {
+        match self.disk.open(content)? {
+            None if self.bucket.is_some() => Ok(self.cache.open(content)?.inspect(disk::mark_used)),
+            found => Ok(found),
+        }
+    }
+
+    /// Opens a file if this machine has it.
+    pub(super) async fn open_here(&self, content: Content) -> io::Result<Option<File>> {
+        let storage = self.clone();
+        blocking(move || storage.find(content)).await
+    }
+
+    /// Opens a file, after downloading it into the cache if only the bucket has it. Asks no other host.
+    pub(super) async fn open(&self, content: Content) -> Result<File, FileError> {
+        let here = self.open_here(content).await?;
+        if here.is_some() || self.bucket.is_none() {
+            return here.ok_or(FileError::Unavailable);
+        }
+        let _turn = self.downloads.turn(content.hash).await;
+        if let Some(file) = self.open_here(content).await? {
+            return Ok(file);
+        }
+        let downloaded = self.download(content, self.temporary(content).await?).await?;
+        Ok(self.install(downloaded.path(), content).await?)
+    }
+
+    /// Downloads and verifies a file, into a temporary file in a folder. `Unavailable` without a bucket.
+    pub async fn download(&self, content: Content, folder: PathBuf) -> Result<NamedTempFile, FileError> {
+        let bucket = self.bucket.clone().ok_or(FileError::Unavailable)?;
+        on_transfer_thread(async move { bucket.fetch(content, &folder).await }).await?
+    }
+
+    /// Sets this machine's copies of a file aside if they are damaged.
+    pub(super) async fn scrub(&self, hash: FileHash) -> io::Result<()> {
+        let storage = self.clone();
+        blocking(move || storage.disk.scrub(hash).and_then(|()| storage.cache.scrub(hash))).await
+    }
+
+    /// Removes a file from the disk, once the bucket has returned its content. Uploads it first if necessary.
+    /// `Unavailable` if neither has an intact copy.
+    pub async fn move_to_bucket(&self, hash: FileHash, listed: Listed) -> Result<(), FileError> {
+        let (storage, content) = (self.clone(), Content { hash, bytes: listed.bytes });
+        let bucket = self.bucket.clone().ok_or(FileError::Unavailable)?;
+        on_transfer_thread(async move {
+            // A full disk is a reason to move files, so this may use the reserve.
+            let folder = storage.disk.temporary_in_reserve()?;
+            let newest = bucket.find(content).await?.into_iter().next();
+            let object = match newest.filter(|object| object.replaces(&listed)) {
+                Some(object) if bucket.get(object, &folder).await?.is_some() => object,
+                Some(_) | None => {
+                    let file = storage.disk.open(content)?.ok_or(FileError::Unavailable)?;
+                    let object = bucket.put(&Arc::new(file), content).await?;
+                    let returned = bucket.get(object, &folder).await?;
+                    returned.map(|_| object).ok_or_else(|| FileError::Bucket("it returns other bytes".to_owned()))?
+                }
+            };
+            Ok(blocking(move || storage.disk.discard(hash, object.stored.max(listed.stored))).await?)
+        })
+        .await?
+    }
+}

@@ -1,0 +1,363 @@
+//! Creates, verifies and restores backups of a host.
+//!
+//! A backup is one read transaction on the host's store, whose processes may run meanwhile. The file gets its name only after it has
+//! been verified.
+//!
+//! A restore verifies the file again, fills a temporary folder, and moves the new store into place with one rename, so a failure leaves
+//! no store behind, only verified media files. It refuses to run while a process of the host does. To find out, it looks at the pid files and, because the data
+//! folder may be a new one, at the ports.
+//!
+//! The file format is in `store/backup.rs`. `tests/it/backups.rs` restores hosts of a running cluster.
+
+mod media;
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, BufReader, BufWriter, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use tempfile::{NamedTempFile, TempDir};
+use tokio_util::sync::CancellationToken;
+
+use super::clock::Clock;
+use super::place::HostPlace;
+use super::process::{Occupied, occupied};
+use crate::files::{Content, Storage};
+use crate::store::{
+    BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
+    disk_bytes, restore_rows, write_backup_with_files,
+};
+use gaggle_base::limits;
+use gaggle_base::topology::BucketConfig;
+use gaggle_engine::core::node::too_old;
+use gaggle_engine::wire::VERSION;
+use media::MediaSource;
+
+/// Bytes read or written at once.
+const BUFFER_BYTES: usize = 1 << 16;
+
+/// Whose fault an error is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Blame {
+    /// The caller's: the request makes no sense.
+    Request,
+    /// The machine's: a file, a disk, or a running process.
+    Machine,
+    /// Nobody's: the caller has cancelled it.
+    Interrupted,
+}
+
+/// Why a backup was not created, verified or restored.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct BackupError {
+    /// Whose fault it is.
+    pub blame: Blame,
+    /// What happened, and to what.
+    pub message: String,
+    /// What to do about it.
+    pub hint: String,
+}
+
+impl BackupError {
+    fn new(blame: Blame, message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { blame, message: message.into(), hint: hint.into() }
+    }
+
+    fn machine(message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self::new(Blame::Machine, message, hint)
+    }
+
+    fn interrupted() -> Self {
+        Self::new(Blame::Interrupted, "interrupted: nothing was changed", "run the command again")
+    }
+
+    fn invalid(path: &Path, error: &InvalidBackup) -> Self {
+        let hint = match error {
+            InvalidBackup::OtherFile => "pass a file created by `gaggle backup create`",
+            InvalidBackup::Newer { .. } => "use a newer version of gaggle",
+            InvalidBackup::Truncated { .. } | InvalidBackup::Damaged { .. } => {
+                "use another copy of the file, or another backup"
+            }
+            InvalidBackup::Io { .. } => "check the file and its disk",
+        };
+        Self::machine(format!("{}: {error}", path.display()), hint)
+    }
+
+    fn store(place: &HostPlace, error: &StoreError) -> Self {
+        let message = format!("{}: {error}", place.folder().display());
+        Self::machine(message, "the store is damaged: back up another host")
+    }
+
+    fn io(path: &Path, error: &io::Error) -> Self {
+        if error.kind() == ErrorKind::NotConnected {
+            return Self::machine(error.to_string(), "check the store, and `s3` and the credentials under [media]");
+        }
+        let hint = match error.kind() == ErrorKind::StorageFull {
+            true => "free some space, or choose another location",
+            false => "check the path and its owner",
+        };
+        Self::machine(format!("{}: {error}", path.display()), hint)
+    }
+}
+
+/// What a backup holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupSummary {
+    /// Its header.
+    pub head: BackupHead,
+    /// The number of rows.
+    pub rows: u64,
+    /// The size of the file in bytes.
+    pub bytes: u64,
+}
+
+/// What a backup holds, including its media.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupContents {
+    pub summary: BackupSummary,
+    /// The number of media files.
+    pub files: u64,
+    /// The needed files that no reachable host had when the backup was created.
+    pub missing_files: u64,
+}
+
+/// Creates a backup of a host, whose processes may run. Blocks.
+pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
+    create(place, None, path, cancel).map(|contents| contents.summary)
+}
+
+/// [`create_backup`], with a report on the media.
+pub fn create(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
+    if path.symlink_metadata().is_ok() {
+        return Err(taken(path));
+    }
+    let store = place.open_existing().map_err(|error| {
+        BackupError::machine(
+            error.to_string(),
+            "run this command on the host's machine, as the user that runs its processes",
+        )
+    })?;
+    let failed = |error: io::Error| BackupError::io(path, &error);
+    let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
+    write(place, bucket, &store, file.as_file(), path, cancel)?;
+    file.as_file().sync_all().map_err(failed)?;
+    // Check what is on disk, not what was meant to be written.
+    let contents = verify(file.path(), path, cancel).map_err(|error| {
+        // It may be a true copy of a store that has lost rows.
+        let found = if cancel.is_cancelled() { None } else { store.verify().err() };
+        found.map_or(error, |found| BackupError::store(place, &found))
+    })?;
+    file.persist_noclobber(path).map_err(|error| match error.error.kind() == ErrorKind::AlreadyExists {
+        true => taken(path),
+        false => failed(error.error),
+    })?;
+    sync_folder(&parent(path)).map_err(failed)?;
+    Ok(contents)
+}
+
+fn write(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    store: &LmdbStore,
+    file: &File,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<(), BackupError> {
+    let failed = |error: io::Error| BackupError::io(path, &error);
+    let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
+    let out = BufWriter::with_capacity(BUFFER_BYTES, out);
+    let made = Clock::start().now().wall;
+    let media = MediaSource::new(place, storage(place, bucket), parent(path));
+    let mut media = media.map_err(|error| BackupError::io(&place.folder(), &error))?;
+    let mut open = |hash, bytes| media.open(Content { hash, bytes });
+    let written =
+        write_backup_with_files(store, (&place.identity(), made), out, Some(&mut open), &|| cancel.is_cancelled());
+    // Writing a backup also flushes it.
+    written.map(drop).map_err(|error| match error {
+        CreateError::Io(error) => failed(error),
+        CreateError::Store(error) => BackupError::store(place, &error),
+        CreateError::Unfinished => {
+            BackupError::machine(error.to_string(), "wait until `gaggle status` reports healthy, or use another host")
+        }
+        CreateError::Cancelled => BackupError::interrupted(),
+    })
+}
+
+/// The file of a backup. If it is on the disk of the host's data, it leaves room there: without any, the host takes no posts.
+struct SparingFile<'a> {
+    file: &'a File,
+    folder: PathBuf,
+    /// Bytes that stay free.
+    spared: u64,
+}
+
+impl<'a> SparingFile<'a> {
+    fn new(file: &'a File, folder: PathBuf, data: &Path) -> io::Result<Self> {
+        let is_same_disk = file.metadata()?.dev() == fs::metadata(data)?.dev();
+        let (_, size) = disk_bytes(&folder)?;
+        let spared = if is_same_disk { limits::disk_low_bytes(size) } else { 0 };
+        Ok(Self { file, folder, spared })
+    }
+}
+
+impl Write for SparingFile<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let (free, _) = disk_bytes(&self.folder)?;
+        if free < self.spared {
+            let message = format!("the last {} MiB of this disk are reserved for the host's data", self.spared >> 20);
+            return Err(io::Error::new(ErrorKind::StorageFull, message));
+        }
+        self.file.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+fn storage(place: &HostPlace, bucket: Option<&BucketConfig>) -> Storage {
+    Storage::new(&place.topology, &place.base, place.host, bucket)
+}
+
+fn sync_folder(folder: &Path) -> io::Result<()> {
+    File::open(folder)?.sync_all()
+}
+
+fn taken(path: &Path) -> BackupError {
+    BackupError::machine(format!("{} already exists", path.display()), "choose another name, or move the existing file")
+}
+
+fn parent(path: &Path) -> PathBuf {
+    match path.parent() {
+        Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
+        Some(_) | None => PathBuf::from("."),
+    }
+}
+
+/// Reads and checks a whole backup. Blocks.
+pub fn verify_backup(path: &Path, cancel: &CancellationToken) -> Result<BackupSummary, BackupError> {
+    verify(path, path, cancel).map(|contents| contents.summary)
+}
+
+fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<File>>, BackupError> {
+    let file = File::open(path).map_err(|error| BackupError::io(name, &error))?;
+    BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, file)).map_err(|error| BackupError::invalid(name, &error))
+}
+
+/// [`verify_backup`], with a report on the media. Errors call the file `name`.
+pub fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
+    let mut reader = open(path, name)?;
+    while reader.step(&mut |_, _, _| {}).map_err(|error| BackupError::invalid(name, &error))? == Progress::More {
+        if cancel.is_cancelled() {
+            return Err(BackupError::interrupted());
+        }
+    }
+    if reader.version() > VERSION {
+        let message = format!("{}: {}", name.display(), too_old(reader.version(), VERSION));
+        return Err(BackupError::new(Blame::Request, message, "use the version of gaggle that created it"));
+    }
+    let summary = BackupSummary { head: reader.head().clone(), rows: reader.rows(), bytes: reader.bytes() };
+    Ok(BackupContents { summary, files: reader.files(), missing_files: reader.missing_files() })
+}
+
+/// Restores the store of a host that has none. If it fails, the host still has none. Blocks.
+pub fn restore_backup(
+    place: &HostPlace,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupSummary, BackupError> {
+    restore(place, None, path, cancel).map(|contents| contents.summary)
+}
+
+/// [`restore_backup`], with a report on the media.
+pub fn restore(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
+    let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
+    if found != wanted {
+        let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
+        let hint = "run this command on the machine of the backup's host, with that host's name and its cluster's topology file; if the host was removed, add it to the file again";
+        return Err(BackupError::new(Blame::Request, message, hint));
+    }
+    check_stopped(place)?;
+    check_empty(place)?;
+    let contents = verify(path, path, cancel)?;
+
+    let folder = place.folder();
+    let failed = |error: &io::Error| BackupError::io(&folder, error);
+    DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(|error| failed(&error))?;
+    let draft = TempDir::new_in(&folder).map_err(|error| failed(&error))?;
+    restore_rows(draft.path(), open(path, path)?, &|| cancel.is_cancelled()).map_err(|error| match error {
+        RestoreError::Backup(error) => BackupError::invalid(path, &error),
+        RestoreError::Open(error) => BackupError::machine(error.to_string(), "check the folder and its owner"),
+        RestoreError::Store(error) => BackupError::machine(
+            format!("{}: {error}", folder.display()),
+            "nothing was restored: free some space or repair the disk, then run the command again",
+        ),
+        RestoreError::Cancelled => BackupError::interrupted(),
+    })?;
+    if contents.files > 0 {
+        media::restore(&storage(place, bucket), open(path, path)?, cancel).map_err(|error| failed(&error))?;
+    }
+    if cancel.is_cancelled() {
+        return Err(BackupError::interrupted());
+    }
+    // A process that was started meanwhile has created a store. Then the rename fails.
+    check_stopped(place)?;
+    let moved = fs::rename(draft.path().join(SUBFOLDER), folder.join(SUBFOLDER));
+    moved.map_err(|error| match error.kind() == ErrorKind::DirectoryNotEmpty {
+        true => has_store(&folder),
+        false => failed(&error),
+    })?;
+    sync_folder(&folder).and_then(|()| sync_folder(&parent(&folder))).map_err(|error| failed(&error))?;
+    Ok(contents)
+}
+
+/// A running process would lose its writes, or find another store than the one it has open.
+fn check_stopped(place: &HostPlace) -> Result<(), BackupError> {
+    let HostPlace { topology, base, host } = place;
+    let hint = "stop all processes of the host, then run the command again";
+    let message = match occupied(topology, base, *host).map_err(|error| BackupError::io(&place.folder(), &error))? {
+        None => return Ok(()),
+        // Nobody would open the store here, and the cluster would begin empty.
+        Some(Occupied::Elsewhere(id, addr)) => {
+            let message = format!("{addr}, the address of {id} of {host}, is not an address of this machine");
+            return Err(BackupError::new(Blame::Request, message, format!("restore it on the machine of {host}")));
+        }
+        // Only the address in the mesh tells of a process of the host.
+        Some(Occupied::InUse(id, addr)) if topology.process(id).is_some_and(|one| one.addr != addr) => return Ok(()),
+        Some(Occupied::Running(running)) => {
+            let running: Vec<String> = running.iter().map(|(id, pid)| format!("{id} (pid {pid})")).collect();
+            format!("processes of {host} are running: {}", running.join(", "))
+        }
+        Some(Occupied::InUse(id, addr)) => format!("{addr}, the address of {id} of {host}, is in use"),
+    };
+    Err(BackupError::machine(message, hint))
+}
+
+fn has_store(folder: &Path) -> BackupError {
+    let message = format!("{} already has a store", folder.display());
+    BackupError::machine(message, format!("move it aside first: mv {0} {0}.old", folder.display()))
+}
+
+fn check_empty(place: &HostPlace) -> Result<(), BackupError> {
+    let folder = place.folder();
+    match fs::read_dir(folder.join(SUBFOLDER)).map(|mut found| found.next().is_some()) {
+        Ok(false) => Ok(()),
+        Ok(true) => Err(has_store(&folder)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(BackupError::io(&folder, &error)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,235 @@
+//! Connections of clients. Each has a stream for requests and one for each live feed, so a slow feed delays nothing
+//! else.
+//!
+//! These tasks only decode and write; the node answers. The driver holds the sending end of each stream. If it drops
+//! that of a feed, the feed ends; if it drops that of the requests, the connection does.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quinn::{RecvStream, SendStream};
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::timeout;
+
+use super::event::Event;
+use super::shared::Shared;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, FeedId};
+use gaggle_base::limits;
+use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::wire::TAGGED_SINCE;
+use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody};
+use gaggle_engine::wire::frame::{self, FrameError};
+use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, MeteredStream, ReadError};
+
+/// Frames that may wait for a feed: one item, and the news that the feed has ended.
+const FEED_FRAMES_WAITING_MAX: usize = 2;
+/// How long the last frames have to arrive before the connection is closed.
+const LINGER: Duration = Duration::from_millis(200);
+
+/// Serves one connection until it ends.
+pub(super) async fn serve(shared: &Arc<Shared>, link: &Link) {
+    let cancel = shared.cancel.clone();
+    let (code, reason) = tokio::select! {
+        () = cancel.cancelled() => end(CloseCode::Goodbye),
+        ended = serve_requests(shared, link) => ended,
+    };
+    link.close(code, &reason);
+}
+
+/// Why a connection is closed, for programs and for people.
+type Ended = (CloseCode, String);
+
+/// A client, and the wire version that its connection uses.
+#[derive(Debug, Clone, Copy)]
+struct Caller {
+    client: ClientId,
+    version: u16,
+}
+
+/// A code that needs no explanation.
+const fn end(code: CloseCode) -> Ended {
+    (code, String::new())
+}
+
+/// Serves a connection from `Hello` on, and returns the reason for its end.
+async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
+    let Ok(Ok((send, recv))) = timeout(limits::CONNECT_TIMEOUT, link.accept_bi()).await else {
+        return (CloseCode::BadFrame, "no stream for requests was opened".to_owned());
+    };
+    let mut reader = FrameReader::with_max(link.metered(recv), limits::CLIENT_FRAME_BYTES_MAX);
+    let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
+        Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
+        Ok(ClientFrame::Request(_) | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. }) => {
+            return (CloseCode::BadFrame, "the first frame must be Hello".to_owned());
+        }
+        Err(error) => return (CloseCode::BadFrame, error.to_string()),
+    };
+    let Some(version) = version else { return end(CloseCode::Version) };
+    let (frames, writer) = FrameWriter::with_wait(send, limits::CLIENT_FRAMES_WAITING_MAX, limits::CLIENT_IDLE_TIMEOUT);
+    if frames.try_send(&shared.greeting()).is_err() {
+        return end(CloseCode::Busy);
+    }
+    let client = shared.next_client();
+    let key = link.peer_key();
+    let (rank, addr) = (shared.rank_of(key.as_ref()), link.network());
+    match rank {
+        Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
+        Rank::Operator => link.widen(),
+    }
+    let opened = Event::ClientOpened { client, key, rank, addr, version, frames, usage: link.usage() };
+    if shared.client_events.send(opened).await.is_err() {
+        return end(CloseCode::Goodbye);
+    }
+    let ended = tokio::select! {
+        ended = read_requests(shared, Caller { client, version }, reader) => ended,
+        code = accept_feeds(shared, Caller { client, version }, link) => end(code),
+        written = writer.run() => match written {
+            // The driver has ended the connection, and all is written. Wait until the client has it.
+            Ok(()) => {
+                let _ = timeout(LINGER, link.closed()).await;
+                end(CloseCode::Goodbye)
+            }
+            Err(error) => (CloseCode::TooSlow, error.to_string()),
+        },
+        reason = link.wastes_memory() => (CloseCode::TooSlow, reason.to_owned()),
+        // Unread, a byte of these keeps the whole packet that it came in.
+        Ok(_) = link.read_datagram() => (CloseCode::BadFrame, "clients send no datagrams".to_owned()),
+        Ok(_) = link.accept_uni() => (CloseCode::BadFrame, "clients open no unidirectional streams".to_owned()),
+        _ = link.closed() => end(CloseCode::Goodbye),
+    };
+    let _ = shared.client_events.send(Event::Input(Input::ClientClosed { client })).await;
+    ended
+}
+
+async fn read_requests(
+    shared: &Shared,
+    Caller { client, version }: Caller,
+    mut reader: FrameReader<MeteredStream>,
+) -> Ended {
+    let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
+    loop {
+        match reader.read_with(ClientFrame::decode, || ()).await {
+            Ok(Some(ClientFrame::Request(mut request))) => {
+                if version < request.body.since() {
+                    request.body = RequestBody::Unsupported;
+                }
+                let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
+                if shared.client_events.send(Event::Request { client, request, permit }).await.is_err() {
+                    return end(CloseCode::Goodbye);
+                }
+            }
+            Ok(Some(ClientFrame::Hello { .. } | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. })) => {
+                return (CloseCode::BadFrame, "a frame that is not a request".to_owned());
+            }
+            Err(ReadError::Frame(error)) => return (CloseCode::BadFrame, error.to_string()),
+            // The client has no more requests, but may still wait for answers.
+            Ok(None) => std::future::pending().await,
+            Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
+        }
+    }
+}
+
+async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> CloseCode {
+    let feeds_max = match shared.rank_of(link.peer_key().as_ref()) {
+        Rank::Operator => {
+            link.allow_streams(limits::DOOR_FEEDS_MAX);
+            limits::DOOR_FEEDS_MAX
+        }
+        Rank::Person => limits::CLIENT_FEEDS_MAX,
+    };
+    let permits = Arc::new(Semaphore::new(feeds_max));
+    loop {
+        let Ok((send, recv)) = link.accept_bi().await else { return CloseCode::Goodbye };
+        let permit = Arc::clone(&permits).try_acquire_owned().ok();
+        let (shared, cancel) = (Arc::clone(shared), shared.cancel.clone());
+        drop(shared.tasks.clone().spawn(async move {
+            tokio::select! {
+                () = cancel.cancelled() => {}
+                () = serve_feed(&shared, caller, permit, (send, recv)) => {}
+            }
+        }));
+    }
+}
+
+/// Serves one live feed until it ends.
+async fn serve_feed(
+    shared: &Shared,
+    Caller { client, version }: Caller,
+    permit: Option<OwnedSemaphorePermit>,
+    (mut send, mut recv): (SendStream, RecvStream),
+) {
+    let Some(_permit) = permit else {
+        // Unread: what it asks for would be kept for as long as the client does not take the refusal.
+        drop(recv);
+        let refusal = Refusal::new(ErrorCode::Busy, "too many streams on one connection: close one");
+        let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
+        return;
+    };
+    let first =
+        FrameReader::with_max(&mut recv, limits::CLIENT_FRAME_BYTES_MAX).read_within(limits::CONNECT_TIMEOUT).await;
+    let feed = shared.next_feed();
+    let opened = match first {
+        Ok(ClientFrame::Follow { list, token, since }) => Input::FeedOpened { client, feed, list, token, since },
+        Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
+            Input::StreamOpened { client, feed, key, kind, token, since }
+        }
+        Ok(_) | Err(ReadError::Frame(FrameError::Malformed(_))) => {
+            drop(recv);
+            let refusal = Refusal::new(
+                ErrorCode::BadRequest,
+                "this stream is invalid, or needs a newer release of Gaggle on the server",
+            );
+            let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
+            return;
+        }
+        Err(_) => return,
+    };
+    let (frames, mut waiting) = mpsc::channel(FEED_FRAMES_WAITING_MAX);
+    if shared.client_events.send(Event::FeedOpened { client, feed, opened, frames }).await.is_err() {
+        return;
+    }
+    let stopped = send.stopped();
+    tokio::select! {
+        () = write_feed(shared, feed, &mut send, &mut waiting) => {}
+        _ = stopped => {}
+        // The client may end its side of the stream, but must not send anything.
+        () = broken(&mut recv) => {}
+    }
+    let _ = send.finish();
+    let _ = shared.client_events.send(Event::Input(Input::FeedClosed { feed })).await;
+}
+
+/// Writes frames until the driver or the client ends the feed, or a frame is not taken in time. A slow reader delays only this stream.
+async fn write_feed(shared: &Shared, feed: FeedId, send: &mut SendStream, waiting: &mut mpsc::Receiver<FeedFrame>) {
+    while let Some(frame) = waiting.recv().await {
+        let last = matches!(frame, FeedFrame::Ended(_));
+        if write(send, &frame).await.is_none() || last {
+            return;
+        }
+        if shared.client_events.send(Event::Input(Input::FeedWritten { feed })).await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn write(send: &mut (impl AsyncWrite + Unpin), message: &FeedFrame) -> Option<()> {
+    match frame::encode(message) {
+        Ok(bytes) => timeout(limits::FEED_FRAME_TIMEOUT, send.write_all(&bytes)).await.ok()?.ok(),
+        Err(error) => {
+            tracing::error!(%error, "a feed's frame cannot be sent");
+            None
+        }
+    }
+}
+
+/// Returns when the client resets its side of a feed, or sends something.
+async fn broken(recv: &mut RecvStream) {
+    if let Ok(None) = recv.read(&mut [0]).await {
+        std::future::pending::<()>().await;
+    }
+}
+
+#[cfg(test)]
+mod tests;

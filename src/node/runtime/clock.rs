@@ -1,0 +1,47 @@
+//! The only place where the runtime reads the clocks.
+
+use std::time::{Duration, SystemTime};
+
+use tokio::time::Instant as TokioInstant;
+
+use gaggle_base::time::{Instant, Now, Wall, micros};
+
+/// Converts the machine's clocks for the core. The monotonic one is tokio's, which a test may control, and starts at
+/// zero.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Clock {
+    start: TokioInstant,
+}
+
+/// Sleeps until all processes of the host wake up for what they do so often.
+pub(super) async fn sleep_until_beat(interval: Duration) {
+    tokio::time::sleep(Clock::start().now().until_beat(interval)).await;
+}
+
+impl Clock {
+    /// A clock that starts now.
+    pub(crate) fn start() -> Self {
+        Self { start: TokioInstant::now() }
+    }
+
+    /// All clocks.
+    #[expect(clippy::disallowed_methods, reason = "the only reading of the wall clock")]
+    pub(crate) fn now(&self) -> Now {
+        let mono = Instant::from_micros(micros(self.start.elapsed()));
+        // A wall clock before 1970 is broken. Entries then follow the hybrid clock alone.
+        let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(Wall(0), |age| Wall(micros(age)));
+        let boot = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+        let boot = Duration::try_from(boot).map_or(0, micros);
+        Now { mono, boot: Instant::from_micros(boot), wall }
+    }
+
+    /// The monotonic clock, for tokio.
+    pub(crate) fn tokio_now(&self) -> TokioInstant {
+        self.tokio(self.now().mono)
+    }
+
+    /// Converts a time for tokio.
+    pub(crate) fn tokio(&self, at: Instant) -> TokioInstant {
+        self.start + Duration::from_micros(at.as_micros())
+    }
+}

@@ -1,0 +1,551 @@
+//! The driver: the task that owns the node, hands it every input, and performs its outputs in order.
+//!
+//! It waits for nothing but inputs. Messages leave through bounded queues; if one is full, its connection is closed.
+//! Writes go to the writer thread, and what people ask for to the [`ReaderThreads`], but for probes and quick timelines. Those and all
+//! other reads are short transactions in this task; their results are inputs that come before all waiting ones.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TrySendError;
+use tokio_util::task::TaskTracker;
+
+use super::clock::Clock;
+use super::event::Event;
+use super::links::Links;
+use super::reader::{self, ReaderThreads};
+use super::siblings::Command;
+use super::writer::{WriteCommand, WriterClock};
+use crate::store::Store;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Instant, Now, micros};
+use gaggle_engine::core::io::{CommitError, Input, Length, Output, Outputs, Rank};
+use gaggle_engine::core::node::Node;
+use gaggle_engine::core::share::Share;
+use gaggle_engine::service::answer::QueryRequest;
+use gaggle_engine::service::cache::Cache;
+use gaggle_engine::service::rows::{Limited, Rows};
+use gaggle_engine::service::{commit, device, feed, log, log_digest, snapshot};
+use gaggle_engine::social::model::query::{Query, Scope};
+use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
+use gaggle_engine::wire::heartbeat::Life;
+use gaggle_net::{FrameSender, Usage};
+
+/// Events taken from the queue at once. Timeouts are checked in between.
+const EVENTS_AT_ONCE: usize = 128;
+
+/// Client events taken at once. There are fewer, because all else waits meanwhile.
+const CLIENT_EVENTS_AT_ONCE: usize = 16;
+
+/// Rows that an answer may look at here: a quarter of a millisecond. A timeline of 20 posts needs 150.
+const QUICK_ROWS: usize = 500;
+
+/// Bytes of answers from which on a client may read too slowly. Most pages have a tenth of them.
+const LARGE_BACKLOG: usize = 64 << 10;
+
+/// If the driver wakes up this much too late, the process was stopped, or the machine was too busy to run it.
+const LATE: Duration = Duration::from_millis(200);
+
+/// How long a key is taken to speak for the same person. After that, a revoked one no longer uses up the share of its owner.
+const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
+
+/// How the driver ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The node has handed over its duties.
+    ShutDown,
+    /// The node or the store failed.
+    Failed(String),
+    /// A second signal interrupted the shutdown.
+    Aborted,
+}
+
+/// What the driver reads from and writes to.
+pub(super) struct DriverChannels {
+    /// The host's store, for reads.
+    pub(super) store: Arc<dyn Store>,
+    /// Everything but what clients send.
+    pub(super) events: mpsc::Receiver<Event>,
+    /// What clients send. It waits behind everything else, so that many clients delay no heartbeat.
+    pub(super) client_events: mpsc::Receiver<Event>,
+    /// To the threads that read for people.
+    pub(super) readers: ReaderThreads,
+    /// To the writer thread.
+    pub(super) writer: mpsc::Sender<WriteCommand>,
+    /// The clock of that thread.
+    pub(super) writer_clock: WriterClock,
+    /// To the watcher of siblings.
+    pub(super) watcher: mpsc::Sender<Command>,
+    /// Our connections to peers.
+    pub(super) links: Links,
+    /// Owns small tasks.
+    pub(super) tasks: TaskTracker,
+}
+
+/// A client's connection.
+#[derive(Debug)]
+struct Client {
+    frames: FrameSender,
+    usage: Arc<Usage>,
+    /// Requests without an answer.
+    unanswered: usize,
+    key: Option<PublicKey>,
+    rank: Rank,
+    addr: IpAddr,
+    /// The wire version of its connection.
+    version: u16,
+    /// Whom its key speaks for, and until when that is believed.
+    person: Option<(UserId, Instant)>,
+}
+
+impl Client {
+    fn share(&self) -> Share {
+        self.person.map_or(Share::Address(self.addr), |(person, _)| Share::Person(person))
+    }
+}
+
+/// The node, and everything that connects it to the world.
+pub(super) struct Driver {
+    node: Node,
+    clock: Clock,
+    /// How long this process did not run although it should have. The node's clock leaves that time out. Otherwise a
+    /// process that wakes up from SIGSTOP would take the others for silent, and depose its successor.
+    suspended: Duration,
+    channels: DriverChannels,
+    clients: BTreeMap<ClientId, Client>,
+    feeds: BTreeMap<FeedId, (ClientId, mpsc::Sender<FeedFrame>)>,
+    /// Results of reads, and consequences of full queues. They come before all waiting events.
+    next: VecDeque<Input>,
+    /// For quick timelines.
+    cache: Cache,
+    outcome: Option<Outcome>,
+    /// How often the watcher was told to look.
+    look_interval: Duration,
+}
+
+impl Driver {
+    pub(super) fn new(node: Node, clock: Clock, channels: DriverChannels) -> Self {
+        Self {
+            node,
+            clock,
+            suspended: Duration::ZERO,
+            channels,
+            clients: BTreeMap::new(),
+            feeds: BTreeMap::new(),
+            next: VecDeque::new(),
+            cache: Cache::default(),
+            outcome: None,
+            look_interval: limits::PROC_POLL_INTERVAL,
+        }
+    }
+
+    /// Runs until the node ends. `first` are its first inputs.
+    pub(super) async fn run(mut self, first: Vec<Input>) -> Outcome {
+        self.next.extend(first);
+        let mut out = Outputs::new();
+        let mut events = Vec::with_capacity(EVENTS_AT_ONCE);
+        let mut client_events = Vec::with_capacity(CLIENT_EVENTS_AT_ONCE);
+        self.handle_next(&mut out);
+        let sleep = tokio::time::sleep(limits::PROC_POLL_INTERVAL);
+        tokio::pin!(sleep);
+        let mut has_backlog = false;
+        loop {
+            if let Some(outcome) = self.outcome.take() {
+                return outcome;
+            }
+            let (asleep_since, due) = (self.now().mono, self.node.poll_timeout());
+            if let Some(at) = due {
+                let at = self.clock.tokio(at + self.suspended);
+                if sleep.deadline() != at {
+                    sleep.as_mut().reset(at);
+                }
+            }
+            if has_backlog {
+                // Sends the responses so far. Otherwise a gateway and its primary would each wait for the other's whole batch.
+                tokio::task::yield_now().await;
+            }
+            tokio::select! {
+                biased;
+                () = &mut sleep, if due.is_some() => {}
+                _ = self.channels.events.recv_many(&mut events, EVENTS_AT_ONCE) => {}
+                _ = self.channels.client_events.recv_many(&mut client_events, CLIENT_EVENTS_AT_ONCE) => {}
+            }
+            // Always take some: under steady traffic from other hosts, clients would wait forever.
+            while client_events.len() < CLIENT_EVENTS_AT_ONCE
+                && let Ok(event) = self.channels.client_events.try_recv()
+            {
+                client_events.push(event);
+            }
+            has_backlog = client_events.len() >= CLIENT_EVENTS_AT_ONCE;
+            self.skip_suspension(asleep_since, due);
+            for event in events.drain(..).chain(client_events.drain(..)) {
+                self.on_event(event);
+                self.handle_next(&mut out);
+            }
+            let now = self.now();
+            if self.node.poll_timeout().is_some_and(|at| at <= now.mono) {
+                self.node.handle_timeout(now, &mut out);
+                self.perform_all(&mut out);
+                self.handle_next(&mut out);
+            }
+            self.pace_watcher();
+        }
+    }
+
+    /// Has the watcher look less often while nobody is served.
+    fn pace_watcher(&mut self) {
+        let is_quiet = self.node.is_quiet();
+        let interval = if is_quiet { limits::QUIET_PROC_POLL_INTERVAL } else { limits::PROC_POLL_INTERVAL };
+        if interval != self.look_interval && self.channels.watcher.try_send(Command::LookEvery(interval)).is_ok() {
+            self.look_interval = interval;
+        }
+    }
+
+    /// Leaves the time out of the node's clock by which the driver woke up too late.
+    fn skip_suspension(&mut self, asleep_since: Instant, due: Option<Instant>) {
+        let late = lateness(asleep_since, due, self.now().mono);
+        if late > LATE {
+            tracing::debug!(?late, "woke up late");
+            self.suspended += late;
+        }
+    }
+
+    /// The node's clocks.
+    fn now(&self) -> Now {
+        let now = self.clock.now();
+        Now { mono: Instant::from_micros(now.mono.as_micros().saturating_sub(micros(self.suspended))), ..now }
+    }
+
+    /// Handles the inputs that come before all waiting events.
+    fn handle_next(&mut self, out: &mut Outputs) {
+        while let Some(input) = self.next.pop_front() {
+            if self.outcome.is_some() {
+                return;
+            }
+            let dead = if let Input::Sibling { process, life: Life::Dead | Life::Left, .. } = &input {
+                Some(*process)
+            } else {
+                None
+            };
+            self.node.handle_input(self.now(), input, out);
+            self.perform_all(out);
+            if let Some(process) = dead {
+                self.clear_dead_readers();
+                // The kernel knows it before the network does.
+                self.next.extend(self.channels.links.close_dead(process));
+            }
+        }
+    }
+
+    /// Not in this task, because it may wait for a lock that the dead process held.
+    fn clear_dead_readers(&self) {
+        let store = Arc::clone(&self.channels.store);
+        self.channels.tasks.spawn_blocking(move || store.clear_dead_readers());
+    }
+
+    /// Turns an event into inputs.
+    fn on_event(&mut self, event: Event) {
+        match event {
+            Event::Input(input) => self.on_input(input),
+            Event::LinkUp { peer, hello, lanes } => self.next.extend(self.channels.links.on_up(peer, hello, lanes)),
+            Event::LinkDown { peer, serial } => self.next.extend(self.channels.links.on_down(peer, serial)),
+            Event::PeerArrived { peer, boot_id } => {
+                self.next.extend(self.channels.links.on_arrived(peer, boot_id));
+                // It may be a process of this host that has just started. If the queue is full, the watcher will look
+                // anyway.
+                let _ = self.channels.watcher.try_send(Command::Look);
+            }
+            Event::ClientOpened { client, key, rank, addr, version, frames, usage } => {
+                self.clients
+                    .insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, version, person: None });
+                self.next.push_back(Input::ClientOpened { client, key, rank, addr });
+            }
+            Event::Request { client, request, permit } => {
+                drop(permit);
+                if matches!(
+                    request.body,
+                    RequestBody::Ask(_)
+                        | RequestBody::Write { .. }
+                        | RequestBody::Query(_)
+                        | RequestBody::Execute { .. }
+                        | RequestBody::Perform { .. }
+                ) {
+                    self.identify(client);
+                }
+                self.on_input(Input::Client { client, request });
+            }
+            Event::FeedOpened { client, feed, opened, frames } => {
+                if self.clients.contains_key(&client) {
+                    self.identify(client);
+                    self.feeds.insert(feed, (client, frames));
+                    self.next.push_back(opened);
+                }
+            }
+            // Who does not wait any more needs no answer.
+            Event::Status(answer) => drop(answer.send(self.node.cluster_health(self.now(), Rank::Operator))),
+            Event::Failed(reason) => self.fail(&reason),
+            Event::Abort => self.outcome = Some(Outcome::Aborted),
+        }
+    }
+
+    /// Tells the node whom a client's key speaks for. A key without a name may get one at any moment, so it is looked up each time.
+    fn identify(&mut self, id: ClientId) {
+        let now = self.now().mono;
+        let Some(client) = self.clients.get_mut(&id).filter(|client| client.rank == Rank::Person) else { return };
+        let Some(key) = client.key.filter(|_| client.person.is_none_or(|(_, until)| now >= until)) else { return };
+        let mut person = None;
+        // If the store fails here, it fails in the request, too.
+        let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
+        if person.is_some() {
+            client.usage.on_account();
+        }
+        client.person = person.map(|person| (person, now + IDENTIFIED_FOR));
+        self.next.push_back(Input::ClientIdentified { client: id, share: client.share() });
+    }
+
+    /// Hands an input to the node, unless its client or feed is gone: the node is told once of each end, and then
+    /// nothing more.
+    fn on_input(&mut self, input: Input) {
+        let known = if let Input::Client { client, request } = &input {
+            self.admit(*client, request.number)
+        } else if let Input::ClientClosed { client } = &input {
+            self.forget_client(*client)
+        } else if let Input::FeedWritten { feed } = &input {
+            self.feeds.contains_key(feed)
+        } else if let Input::FeedClosed { feed } = &input {
+            self.feeds.remove(feed).is_some()
+        } else {
+            true
+        };
+        if known {
+            self.next.push_back(input);
+        }
+    }
+
+    /// Whether a client's request goes to the node. One over the limit is refused here.
+    fn admit(&mut self, id: ClientId, number: u64) -> bool {
+        let Some(client) = self.clients.get_mut(&id) else { return false };
+        client.unanswered += 1;
+        if client.unanswered <= limits::CLIENT_REQUESTS_MAX {
+            return true;
+        }
+        let refusal = Refusal::new(ErrorCode::Busy, "too many pending requests on one connection: retry in a moment");
+        self.reply(id, &ServerFrame::Response { number, token: SessionToken::default(), result: Err(refusal) });
+        false
+    }
+
+    fn forget_client(&mut self, client: ClientId) -> bool {
+        self.feeds.retain(|_, (of, _)| *of != client);
+        self.clients.remove(&client).is_some()
+    }
+
+    fn perform_all(&mut self, out: &mut Outputs) {
+        for output in out.drain(..) {
+            self.perform(output);
+        }
+    }
+
+    fn perform(&mut self, output: Output) {
+        match output {
+            Output::Send { to, message } => self.next.extend(self.channels.links.send(to, &message)),
+            Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
+            Output::Reply { client, frame } => self.reply(client, &frame.for_version(self.version_of(client))),
+            Output::Pulse { to, pulse } => self.channels.links.send_pulse(to, pulse),
+            Output::Feed { feed, frame } => self.feed(feed, frame),
+            Output::TakeEpoch => {
+                // Others have served meanwhile.
+                self.cache = Cache::default();
+                self.write(WriteCommand::TakeEpoch);
+            }
+            Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
+            Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
+            Output::ReadLog { read, after, bytes_max } => {
+                self.read(|rows| Input::LogRead { read, chunk: log::read_log(rows, &after, bytes_max) })
+            }
+            Output::ReadStoreState { asker } => {
+                self.read(|rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
+            }
+            Output::ReadSnapshot { read, at, bytes_max } => self.read(|rows| Input::SnapshotRead {
+                read,
+                chunk: snapshot::read_chunk(rows, &at, bytes_max),
+                store_state: commit::store_state(rows),
+            }),
+            Output::ReadDigests { read, after } => {
+                self.read(|rows| Input::DigestsRead { read, digests: log_digest::digests(rows, &after) })
+            }
+            Output::CompareDigests { with, told } => {
+                self.read(|rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) })
+            }
+            Output::Query { client, number, high_watermark, readers, query, length } => {
+                self.evaluate(client, number, QueryRequest::of_v1(query, high_watermark, readers), length);
+            }
+            Output::Evaluate { client, number, request, length } => self.evaluate(client, number, request, length),
+            Output::ReadFeeds { read, from, high_watermark, feeds } => {
+                self.read_streams(from, high_watermark, move |rows, from, upto| Input::FeedsRead {
+                    read,
+                    epoch: commit::epoch(rows),
+                    result: Ok(feed::advance(rows, from, upto, &feeds)),
+                });
+            }
+            Output::ReadStreams { read, from, high_watermark, streams } => {
+                self.read_streams(from, high_watermark, move |rows, from, upto| {
+                    let result = Ok(feed::advance_streams(rows, from, upto, &streams));
+                    Input::StreamsRead { read, epoch: commit::epoch(rows), result }
+                });
+            }
+            Output::Kill { process } => {
+                if self.channels.watcher.try_send(Command::Kill(process)).is_err() {
+                    tracing::warn!(%process, "cannot kill the process: the watcher's queue is full");
+                }
+            }
+            Output::Exit { failure } => {
+                self.outcome.get_or_insert(failure.map_or(Outcome::ShutDown, Outcome::Failed));
+            }
+        }
+    }
+
+    /// Hands a command to the writer thread.
+    fn write(&mut self, command: WriteCommand) {
+        match self.channels.writer.try_send(command) {
+            Ok(()) => {}
+            // Nothing was stored, as on a full disk.
+            Err(TrySendError::Full(command)) => self.next.push_back(match command {
+                WriteCommand::TakeEpoch => Input::EpochTaken(Err(CommitError::Full)),
+                WriteCommand::Persist(id, ..) => Input::Persisted { writes: vec![id], result: Err(CommitError::Full) },
+            }),
+            Err(TrySendError::Closed(_)) => self.fail("the writer thread has exited"),
+        }
+    }
+
+    fn version_of(&self, id: ClientId) -> u16 {
+        self.clients.get(&id).map_or(gaggle_engine::wire::VERSION, |client| client.version)
+    }
+
+    fn reply(&mut self, id: ClientId, frame: &ServerFrame) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        if matches!(frame, ServerFrame::Response { .. }) {
+            client.unanswered = client.unanswered.saturating_sub(1);
+        }
+        match client.frames.try_send(frame) {
+            Ok(()) if client.frames.waiting() > LARGE_BACKLOG => self.limit_backlogs(),
+            Ok(()) => {}
+            Err(error) => self.give_up(id, &error.to_string()),
+        }
+    }
+
+    /// Whoever has most answers waiting, on all connections together, reads least. Not so a door, which has those of many people.
+    fn limit_backlogs(&mut self) {
+        let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::Person);
+        if people().map(|(_, client)| client.frames.waiting()).sum::<usize>() <= limits::ANSWERS_WAITING_BYTES_MAX {
+            return;
+        }
+        let mut of_shares = BTreeMap::<Share, usize>::new();
+        for (_, client) in people() {
+            *of_shares.entry(client.share()).or_default() += client.frames.waiting();
+        }
+        if let Some((id, _)) = people().max_by_key(|(_, client)| (of_shares[&client.share()], client.frames.waiting()))
+        {
+            self.give_up(*id, "the send buffers are full, and this client has the largest backlog");
+        }
+    }
+
+    /// Closes the connection of a client that reads too slowly, or is gone.
+    fn give_up(&mut self, id: ClientId, reason: &str) {
+        tracing::debug!(client = id.0, reason, "closing a client connection");
+        if let Some(client) = self.clients.get(&id) {
+            client.frames.give_up();
+        }
+        self.forget_client(id);
+        self.next.push_back(Input::ClientClosed { client: id });
+    }
+
+    fn feed(&mut self, feed: FeedId, frame: FeedFrame) {
+        let Some((client, frames)) = self.feeds.get(&feed) else { return };
+        if frames.try_send(frame.for_version(self.version_of(*client))).is_err() {
+            self.feeds.remove(&feed);
+            self.next.push_back(Input::FeedClosed { feed });
+        }
+    }
+
+    /// Evaluates a query. Waking another thread takes longer than most timelines and single posts, so those are tried here first.
+    fn evaluate(&mut self, client: ClientId, number: u64, request: QueryRequest, length: Length) {
+        let scope = request.scope;
+        let done = move |epoch, result| match scope {
+            Scope::All => Input::Evaluated { client, number, epoch, result },
+            Scope::Unrestricted | _ => {
+                Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) }
+            }
+        };
+        let is_home_page = request.query.is_home_page();
+        if is_home_page || request.query.is_one_post() {
+            let mut quick = None;
+            let read = self.channels.store.read(&mut |rows| {
+                let few = Limited::new(rows, QUICK_ROWS);
+                let result =
+                    if is_home_page { request.evaluate_cached(&few, &mut self.cache) } else { request.evaluate(&few) };
+                quick = (!few.is_spent()).then(|| done(commit::epoch(rows), result));
+            });
+            // If the store fails here, the result is wrong. It fails in the other thread too, which reports it.
+            if let Some(input) = quick.filter(|_| read.is_ok()) {
+                return self.next.push_back(input);
+            }
+        }
+        // Clients learn from the probe whether this process is alive.
+        let is_probe = request.query == Query::WhoAmI;
+        let reader = move |rows: &dyn Rows| done(commit::epoch(rows), request.evaluate(rows));
+        if is_probe {
+            self.read(reader);
+        } else if self.channels.readers.read(length, Box::new(reader)).is_err() {
+            let refusal = Refusal::new(ErrorCode::Busy, "too many pending queries on this process: retry in a moment");
+            // It goes through the node, which counts the pending queries.
+            self.next.push_back(done(Epoch::ZERO, Err(refusal)));
+        }
+    }
+
+    /// Advances streams from a cursor towards the high watermark, on a reader thread.
+    fn read_streams(
+        &mut self,
+        from: VersionVector,
+        high_watermark: VersionVector,
+        step: impl Fn(&dyn Rows, &VersionVector, &VersionVector) -> Input + Send + 'static,
+    ) {
+        let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
+        let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
+        if is_short {
+            // If the store fails here, it fails in the read too.
+            let _ = self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
+        }
+        // A step from the tables reads whole lists, and a stream that is far behind takes many steps. Neither may delay timelines.
+        let length = if is_short { Length::Short } else { Length::Long };
+        // A stream that is not read would stall for ever.
+        if let Err(read) = self.channels.readers.read(length, Box::new(move |rows| step(rows, &from, &high_watermark)))
+        {
+            self.read(read);
+        }
+    }
+
+    /// Performs a read in one short transaction. Its result is the next input.
+    fn read(&mut self, reader: impl Fn(&dyn Rows) -> Input) {
+        let event = reader::perform(&*self.channels.store, self.clock, &reader);
+        self.on_event(event);
+    }
+
+    /// Ends the process. Its host will elect another one.
+    fn fail(&mut self, reason: &str) {
+        self.outcome.get_or_insert(Outcome::Failed(reason.to_owned()));
+    }
+}
+
+/// How much later than `due` the driver woke up. If something was already due when it went to sleep, only the sleep
+/// counts: the clock must not run backwards.
+fn lateness(asleep_since: Instant, due: Option<Instant>, now: Instant) -> Duration {
+    due.map_or(Duration::ZERO, |due| now.since(due.max(asleep_since)))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,228 @@
+//! What the driver does about clients, and its clock.
+
+use std::net::Ipv4Addr;
+
+use tokio::io::DuplexStream;
+
+use super::super::testing::{End, PATIENCE, pair};
+use super::super::writer::{RunIn, WriterClock};
+use super::*;
+use crate::store::MemoryStore;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
+use gaggle_engine::core::testing::{config, origin};
+use gaggle_engine::service::admission::{WriteOp, WriteRequest};
+use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
+use gaggle_engine::service::query::{Query, Question};
+use gaggle_engine::wire::client::Request;
+use gaggle_net::{FrameReader, FrameWriter, WriteError};
+
+const KEY: PublicKey = PublicKey([7; 32]);
+
+/// A driver that is fed by hand.
+struct Rig {
+    driver: Driver,
+    /// What was read beside the driver.
+    answers: mpsc::Receiver<Event>,
+    _end: End,
+}
+
+impl Rig {
+    fn new() -> Self {
+        let [end, _] = pair();
+        // The driver does not run: these channels have no other end.
+        let (events, client_events) = (mpsc::channel(1).1, mpsc::channel(1).1);
+        let (writer, watcher) = (mpsc::channel(1).0, mpsc::channel(1).0);
+        let (store, clock): (Arc<dyn Store>, _) = (Arc::new(MemoryStore::new()), Clock::start());
+        let (events_of_readers, answers) = mpsc::channel(1);
+        let tasks = end.shared.tasks.clone();
+        let readers = ReaderThreads::start(&store, clock, &events_of_readers, RunIn::Thread, &tasks).unwrap();
+        let channels = DriverChannels {
+            store,
+            events,
+            client_events,
+            readers,
+            writer,
+            writer_clock: WriterClock::new(clock),
+            watcher,
+            links: Links::new(Arc::clone(&end.shared)),
+            tasks,
+        };
+        let config = config(end.shared.topology.clone(), "W1");
+        Self { driver: Driver::new(Node::new(config, clock.now()), clock, channels), answers, _end: end }
+    }
+
+    /// Opens a client's connection, with the writer to it and a reader of what is written.
+    fn open(&mut self, client: u64) -> (FrameWriter<DuplexStream>, FrameReader<DuplexStream>) {
+        self.open_as(client, Rank::Person, Ipv4Addr::LOCALHOST)
+    }
+
+    fn open_as(
+        &mut self,
+        client: u64,
+        rank: Rank,
+        addr: Ipv4Addr,
+    ) -> (FrameWriter<DuplexStream>, FrameReader<DuplexStream>) {
+        let (near, far) = tokio::io::duplex(1 << 20);
+        let (frames, writer) = FrameWriter::with_wait(near, limits::CLIENT_FRAMES_WAITING_MAX, PATIENCE);
+        let client = ClientId(client);
+        self.driver.on_event(Event::ClientOpened {
+            client,
+            key: Some(KEY),
+            rank,
+            addr: addr.into(),
+            version: gaggle_engine::wire::VERSION,
+            frames,
+            usage: Arc::default(),
+        });
+        self.driver.next.clear();
+        (writer, FrameReader::new(far))
+    }
+
+    /// The driver takes a request; whether the node is to see it.
+    fn ask(&mut self, client: u64, number: u64) -> bool {
+        let request = Request { number, token: SessionToken::default(), key: None, body: RequestBody::PROBE };
+        let permit = Arc::new(tokio::sync::Semaphore::new(1)).try_acquire_owned().unwrap();
+        self.driver.on_event(Event::Request { client: ClientId(client), request, permit });
+        self.driver.next.drain(..).any(|input| matches!(input, Input::Client { .. }))
+    }
+}
+
+fn answer(number: u64) -> ServerFrame {
+    let refusal = Refusal::new(ErrorCode::NotJoined, "no");
+    ServerFrame::Response { number, token: SessionToken::default(), result: Err(refusal) }
+}
+
+#[tokio::test]
+async fn a_request_too_many_on_a_connection_is_refused_and_the_node_hears_nothing_of_it() {
+    let mut rig = Rig::new();
+    let (writer, mut reader) = rig.open(1);
+    let writing = writer.run();
+    tokio::pin!(writing);
+    let _other = rig.open(2);
+    let max = u64::try_from(limits::CLIENT_REQUESTS_MAX).unwrap();
+    assert!((0..max).all(|number| rig.ask(1, number)));
+    assert!(!rig.ask(1, max));
+    assert!(rig.ask(2, 0), "another connection has its own");
+    let frame = tokio::select! {
+        _ = &mut writing => panic!("nothing is written"),
+        frame = reader.read_within::<ServerFrame>(PATIENCE) => frame,
+    };
+    let Ok(ServerFrame::Response { number, result: Err(refusal), .. }) = frame else { panic!("{frame:?}") };
+    assert_eq!((number, refusal.code), (max, ErrorCode::Busy));
+    assert!(!rig.ask(1, max + 1));
+    rig.driver.reply(ClientId(1), &answer(0));
+    assert!(rig.ask(1, max + 2), "an answer makes room");
+}
+
+#[tokio::test]
+async fn a_client_that_reads_too_slowly_is_given_up() {
+    let mut rig = Rig::new();
+    let (writer, _reader) = rig.open(1);
+    let _other = rig.open(2);
+    for number in 0..u64::try_from(limits::CLIENT_FRAMES_WAITING_MAX).unwrap() {
+        rig.driver.reply(ClientId(1), &answer(number));
+        assert_eq!(rig.driver.next, [], "{number}");
+    }
+    rig.driver.reply(ClientId(1), &answer(u64::MAX));
+    assert_eq!(rig.driver.next, [Input::ClientClosed { client: ClientId(1) }]);
+    rig.driver.next.clear();
+    rig.driver.reply(ClientId(1), &answer(u64::MAX));
+    assert_eq!(rig.driver.next, [], "it is told once");
+    assert!(!rig.ask(1, 0) && rig.ask(2, 0));
+    // Its connection ends with the writer.
+    assert_eq!(writer.run().await, Err(WriteError::GivenUp));
+}
+
+#[tokio::test]
+async fn who_spreads_unread_answers_over_many_connections_is_given_up_all_the_same() {
+    let mut rig = Rig::new();
+    let of_size = |bytes| {
+        let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(bytes));
+        ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) }
+    };
+    let (other, door) = (1_000, 1_001);
+    let mut open: Vec<_> = (0..127).map(|client| rig.open(client)).collect();
+    open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
+    open.push(rig.open_as(door, Rank::Operator, Ipv4Addr::LOCALHOST));
+    for client in 0..127 {
+        rig.driver.reply(ClientId(client), &of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
+    }
+    for client in [door, other] {
+        rig.driver.reply(ClientId(client), &of_size(1 << 20));
+    }
+    let closed = Vec::from(std::mem::take(&mut rig.driver.next));
+    assert!(matches!(closed[..], [Input::ClientClosed { client }] if client.0 < 127), "{closed:?}");
+}
+
+#[tokio::test]
+async fn if_too_much_waits_for_all_clients_who_has_most_is_given_up() {
+    let mut rig = Rig::new();
+    let _open: Vec<_> = (1..=6).map(|client| rig.open(client)).collect();
+    let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(1 << 20));
+    let large = ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) };
+    // Each megabyte is a little more.
+    let last = (limits::ANSWERS_WAITING_BYTES_MAX >> 20) - 1;
+    for client in (1..=6).cycle().take(60).chain([2; 4]).take(last) {
+        rig.driver.reply(ClientId(client), &large);
+    }
+    assert_eq!(rig.driver.next, []);
+    rig.driver.reply(ClientId(1), &large);
+    assert_eq!(rig.driver.next, [Input::ClientClosed { client: ClientId(2) }]);
+    rig.driver.reply(ClientId(1), &large);
+    assert_eq!(rig.driver.next.len(), 1, "now there is room");
+}
+
+#[tokio::test]
+async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
+    let mut rig = Rig::new();
+    let user = UserId::of(&KEY);
+    let ask = |rig: &mut Rig, question| {
+        let query = Query { user, question };
+        let (high_watermark, readers) = (VersionVector::new(), Default::default());
+        rig.driver.perform(Output::Query {
+            client: ClientId(1),
+            number: 1,
+            high_watermark,
+            readers,
+            query,
+            length: Length::Short,
+        });
+        rig.driver.next.len()
+    };
+    assert_eq!(ask(&mut rig, Question::WhoAmI), 1);
+    assert_eq!(ask(&mut rig, Question::Totals), 1, "it comes as an event");
+    let answer = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
+    assert!(matches!(answer, Some(Event::Input(Input::QueryDone { .. }))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_is_looked_up_until_it_has_a_name_and_then_now_and_again() {
+    let mut rig = Rig::new();
+    let _ends = rig.open(1);
+    let client = ClientId(1);
+    let told = |rig: &mut Rig| {
+        rig.driver.identify(client);
+        rig.driver.next.pop_front()
+    };
+    assert!(matches!(told(&mut rig), Some(Input::ClientIdentified { share: Share::Address(_), .. })));
+
+    let store = &rig.driver.channels.store;
+    let epoch = store.take_epoch(&WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
+    let op = WriteOp::register("ann".parse().unwrap());
+    let login = Write::Request(WriteRequest { key: KEY, id: "r1".parse().unwrap(), op, rules: Default::default() });
+    store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
+    let ann = Some(Input::ClientIdentified { client, share: Share::Person(UserId::of(&KEY)) });
+    assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);
+    tokio::time::advance(IDENTIFIED_FOR).await;
+    assert_eq!(told(&mut rig), ann);
+}
+
+#[test]
+fn only_the_sleep_itself_counts_as_lateness() {
+    let at = Instant::from_micros;
+    assert_eq!(lateness(at(100), Some(at(150)), at(160)), Duration::from_micros(10));
+    assert_eq!(lateness(at(100), Some(at(150)), at(120)), Duration::ZERO, "woken by an event");
+    assert_eq!(lateness(at(100), Some(at(3)), at(101)), Duration::from_micros(1), "due long ago");
+    assert_eq!(lateness(at(100), None, at(900)), Duration::ZERO);
+}

@@ -1,0 +1,87 @@
+//! What the driver receives: inputs for the node, and the channels for its answers.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+
+use super::lanes::Lanes;
+use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey};
+use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::wire::client::{ClusterStatus, FeedFrame, Request};
+use gaggle_engine::wire::health::ClusterHealth;
+use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::{FrameSender, Usage};
+
+/// An event for the driver. Each task uses one channel, so its events arrive in order.
+#[derive(Debug)]
+pub(super) enum Event {
+    /// For the node.
+    Input(Input),
+    /// Our connection to a peer is ready to send.
+    LinkUp {
+        /// The peer.
+        peer: ProcessId,
+        /// What it said.
+        hello: PeerHello,
+        /// Where messages to it go.
+        lanes: Lanes,
+    },
+    /// Our connection to a peer broke.
+    LinkDown {
+        /// The peer.
+        peer: ProcessId,
+        /// Which of our connections to it.
+        serial: u64,
+    },
+    /// A peer has connected to us. If it was restarted, our connection to it is dead.
+    PeerArrived {
+        /// The peer.
+        peer: ProcessId,
+        /// Its boot id.
+        boot_id: u64,
+    },
+    /// A client has connected and said `Hello`.
+    ClientOpened {
+        /// The client.
+        client: ClientId,
+        /// The key that it has proved.
+        key: Option<PublicKey>,
+        /// What it may do.
+        rank: Rank,
+        /// Where it comes from.
+        addr: IpAddr,
+        /// The wire version of its connection.
+        version: u16,
+        /// Where its replies go. Dropping this ends the connection.
+        frames: FrameSender,
+        /// The memory that it is charged for.
+        usage: Arc<Usage>,
+    },
+    /// A client's request.
+    Request {
+        /// The client.
+        client: ClientId,
+        /// The request.
+        request: Request,
+        /// Its place in the queue. Each connection has a few, and gets them back when the driver drops them.
+        permit: OwnedSemaphorePermit,
+    },
+    /// A client has opened a live feed.
+    FeedOpened {
+        /// The client.
+        client: ClientId,
+        /// The feed.
+        feed: FeedId,
+        /// The input that opens it.
+        opened: Input,
+        /// Where its frames go. Dropping this ends the stream.
+        frames: mpsc::Sender<FeedFrame>,
+    },
+    /// Somebody wants to know how this process sees the cluster.
+    Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
+    /// The store has failed.
+    Failed(String),
+    /// End at once, because of a second signal.
+    Abort,
+}

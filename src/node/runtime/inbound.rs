@@ -1,0 +1,195 @@
+//! Incoming connections, and the messages of other processes.
+//!
+//! The sender of a message is the key that its connection has proved, never a field in the message (P10). Only the
+//! newest connection of a process is read, so that an old message never arrives after a newer one.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use quinn::RecvStream;
+use tokio::sync::Mutex as AsyncMutex;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::clients;
+use super::event::Event;
+use super::links::{check_hello, lane_byte};
+use super::shared::Shared;
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_engine::core::io::Input;
+use gaggle_engine::wire::frame;
+use gaggle_engine::wire::heartbeat::Heartbeat;
+use gaggle_engine::wire::peer::{Lane, PeerHello, PeerMessage};
+use gaggle_net::{Alpn, CloseCode, FrameReader, FrameWriter, Link, ReadError};
+
+/// Accepts connections until the endpoint is closed or the process ends.
+pub(super) async fn accept_all(shared: Arc<Shared>) {
+    let readers = Arc::new(Readers::default());
+    loop {
+        let link = tokio::select! {
+            () = shared.cancel.cancelled() => return,
+            link = shared.endpoint.accept() => link,
+        };
+        let Some(link) = link else { return };
+        drop(shared.tasks.spawn(serve(Arc::clone(&shared), Arc::clone(&readers), link)));
+    }
+}
+
+async fn serve(shared: Arc<Shared>, readers: Arc<Readers>, link: Link) {
+    tokio::select! {
+        // It comes first, because what the key may do is looked up once, at the beginning.
+        biased;
+        () = shared.close_with_key(&link) => {}
+        () = async {
+            match link.alpn() {
+                Alpn::Client => clients::serve(&shared, &link).await,
+                Alpn::Peer if link.carries_files() => shared.serve_files(&link).await,
+                Alpn::Peer => read_peer(&shared, &readers, &link).await,
+            }
+        } => {}
+    }
+    if link.alpn() == Alpn::Client {
+        shared.cancel.run_until_cancelled(link.drained()).await;
+    }
+}
+
+/// The current reader of each process's messages. A newer connection replaces it, and waits until it has stopped.
+#[derive(Debug, Default)]
+struct Readers(Mutex<BTreeMap<ProcessId, Reader>>);
+
+#[derive(Debug, Clone, Default)]
+struct Reader {
+    /// Held while reading.
+    lock: Arc<AsyncMutex<()>>,
+    /// Cancelled when a newer connection takes over.
+    replaced: CancellationToken,
+}
+
+impl Readers {
+    fn replace(&self, of: ProcessId) -> Reader {
+        let mut readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let reader = readers.entry(of).or_default();
+        reader.replaced.cancel();
+        reader.replaced = CancellationToken::new();
+        reader.clone()
+    }
+}
+
+/// Reads the messages of one process on one connection.
+async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
+    let Some(from) = link.peer_key().and_then(|key| shared.process_of(&key)) else {
+        tracing::debug!(addr = %link.remote_addr(), "rejected a connection: no process in the topology has its key");
+        return link.close(CloseCode::WrongIdentity, "no process of this cluster has this key");
+    };
+    link.widen();
+    let hello = tokio::select! {
+        () = shared.cancel.cancelled() => return,
+        hello = timeout(limits::CONNECT_TIMEOUT, exchange_hello(shared, link)) => hello,
+    };
+    let (hello, control) = match hello {
+        Ok(Ok(hello)) => hello,
+        Ok(Err(reason)) => return tracing::debug!(peer = %from, reason, "rejected a connection"),
+        Err(_) => return link.close(CloseCode::BadFrame, "no Hello message"),
+    };
+    let reader = readers.replace(from);
+    let _reading = reader.lock.lock().await;
+    if reader.replaced.is_cancelled() {
+        return;
+    }
+    if shared.events.send(Event::PeerArrived { peer: from, boot_id: hello.boot_id }).await.is_err() {
+        return;
+    }
+    let reason = tokio::select! {
+        () = shared.cancel.cancelled() => None,
+        () = reader.replaced.cancelled() => Some((CloseCode::Replaced, String::new())),
+        ended = read_lane(shared, from, control) => ended,
+        ended = read_bulk_lane(shared, from, link) => ended,
+        ended = read_heartbeats(shared, from, link) => ended,
+        ended = read_pulses(shared, from, hello.boot_id, link) => ended,
+    };
+    if let Some((code, reason)) = reason {
+        tracing::debug!(peer = %from, %code, reason, "closing a connection");
+        link.close(code, &reason);
+    }
+}
+
+/// Why a connection is to be closed. `None` if it, or this process, has ended.
+type Ended = Option<(CloseCode, String)>;
+
+/// Reads `Hello` on the control lane, and sends ours on a stream in the other direction.
+async fn exchange_hello(shared: &Shared, link: &Link) -> Result<(PeerHello, FrameReader<RecvStream>), String> {
+    let mut stream = link.accept_uni().await.map_err(|end| end.to_string())?;
+    if read_lane_byte(&mut stream).await != Some(Lane::Control) {
+        link.close(CloseCode::BadFrame, "the first stream must be the control lane");
+        return Err("no control lane".to_owned());
+    }
+    let mut control = FrameReader::new(stream);
+    let hello: PeerHello = control.read_within(limits::CONNECT_TIMEOUT).await.map_err(|error| error.to_string())?;
+    if let Err((code, reason)) = check_hello(&hello, &shared.hello) {
+        link.close(code, reason);
+        return Err(reason.to_owned());
+    }
+    let back = link.open_uni().await.map_err(|error| error.to_string())?;
+    let (answer, writer) = FrameWriter::new(back, 1);
+    answer.try_send(&shared.hello).map_err(|error| error.to_string())?;
+    drop(answer);
+    writer.run().await.map_err(|error| error.to_string())?;
+    Ok((hello, control))
+}
+
+/// The lane that a stream claims to be.
+async fn read_lane_byte(stream: &mut RecvStream) -> Option<Lane> {
+    let mut first = [0];
+    timeout(limits::STREAM_TIMEOUT, stream.read_exact(&mut first)).await.ok()?.ok()?;
+    [Lane::Control, Lane::Bulk].into_iter().find(|lane| lane_byte(*lane) == first[0])
+}
+
+/// Waits for the bulk lane, and reads it.
+async fn read_bulk_lane(shared: &Shared, from: ProcessId, link: &Link) -> Ended {
+    let mut stream = link.accept_uni().await.ok()?;
+    if read_lane_byte(&mut stream).await != Some(Lane::Bulk) {
+        return Some((CloseCode::BadFrame, "the second stream must be the bulk lane".to_owned()));
+    }
+    read_lane(shared, from, FrameReader::new(stream)).await
+}
+
+/// Reads a lane until it ends. While the driver's queue is full, this waits, and so does the sender.
+async fn read_lane(shared: &Shared, from: ProcessId, mut lane: FrameReader<RecvStream>) -> Ended {
+    loop {
+        match lane.read::<PeerMessage>().await {
+            // As an older build would, which does not know this message.
+            Ok(Some(message)) if !shared.hello.versions.knows(message.since()) => {
+                return Some((CloseCode::BadFrame, "the message is newer than the negotiated version".to_owned()));
+            }
+            Ok(Some(message)) => shared.events.send(Event::Input(Input::Peer { from, message })).await.ok()?,
+            // The sender is shutting down, but its other lane may still have messages.
+            Ok(None) => std::future::pending().await,
+            Err(ReadError::Frame(error)) => return Some((CloseCode::BadFrame, error.to_string())),
+            Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return None,
+        }
+    }
+}
+
+/// Reads heartbeats until the connection ends.
+async fn read_heartbeats(shared: &Shared, from: ProcessId, link: &Link) -> Ended {
+    loop {
+        let bytes = link.read_datagram().await.ok()?;
+        if bytes.len() > limits::HEARTBEAT_BYTES_MAX {
+            return Some((CloseCode::BadFrame, "the heartbeat exceeds the size limit".to_owned()));
+        }
+        match frame::decode_body::<Heartbeat>(&bytes) {
+            Ok(heartbeat) => shared.events.send(Event::Input(Input::Heartbeat { from, heartbeat })).await.ok()?,
+            Err(error) => return Some((CloseCode::BadFrame, error.to_string())),
+        }
+    }
+}
+
+/// Reads pulses until this process ends.
+async fn read_pulses(shared: &Shared, from: ProcessId, boot_id: u64, link: &Link) -> Ended {
+    let mut pulses = shared.endpoint.pulses(link)?;
+    loop {
+        let pulse = pulses.recv().await?;
+        shared.events.send(Event::Input(Input::Pulse { from, boot_id, pulse })).await.ok()?;
+    }
+}

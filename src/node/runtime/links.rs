@@ -1,0 +1,389 @@
+//! Outgoing connections to other processes.
+//!
+//! A process sends only on connections that it has opened itself, so two processes never have to agree on which of two
+//! connections to use. A link has two streams, or lanes, so that bulk data never delays an election. It is up when the
+//! other side has said `Hello`. If it is lost, its task opens it again as soon as the node has something to send.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::event::Event;
+use super::lanes::Lanes;
+use super::shared::Shared;
+use gaggle_base::convert;
+use gaggle_base::id::{ProcessId, VersionVector};
+use gaggle_base::limits;
+use gaggle_engine::core::io::Input;
+use gaggle_engine::wire::frame;
+use gaggle_engine::wire::heartbeat::{Heartbeat, Pulse};
+use gaggle_engine::wire::peer::{Lane, PeerHello, PeerMessage};
+use gaggle_net::{CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Link, SendError};
+
+/// The first and the longest pause between two attempts to connect.
+const PAUSE: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// How long the last frames have to arrive before the connection is closed.
+const LINGER: Duration = Duration::from_millis(100);
+
+/// The first byte of a stream between processes.
+pub(super) const fn lane_byte(lane: Lane) -> u8 {
+    match lane {
+        Lane::Control => 0,
+        Lane::Bulk => 1,
+    }
+}
+
+/// What the driver knows of one peer.
+#[derive(Debug)]
+struct Peer {
+    /// The node has something to send: connect.
+    wanted: Arc<Notify>,
+    /// The peer has just connected to us: try again at once.
+    retry: Arc<Notify>,
+    lanes: Option<Lanes>,
+    /// The boot id with which it last connected to us.
+    last_boot_id: Option<u64>,
+}
+
+/// All links of a process. The driver owns them.
+pub(super) struct Links {
+    shared: Arc<Shared>,
+    peers: BTreeMap<ProcessId, Peer>,
+    /// Whether the log says that heartbeats are too long. Once is enough.
+    shortened_logged: bool,
+}
+
+impl Links {
+    pub(super) fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, peers: BTreeMap::new(), shortened_logged: false }
+    }
+
+    /// Sends a message if the link is up, and opens it if not. A full queue closes the link.
+    pub(super) fn send(&mut self, to: ProcessId, message: &PeerMessage) -> Option<Input> {
+        let peer = self.want(to)?;
+        let lanes = peer.lanes.as_ref()?;
+        if message.since() > lanes.version {
+            debug_assert!(false, "{to} does not know {message:?}");
+            tracing::error!(peer = %to, ?message, "message dropped: the peer's version does not support it");
+            return None;
+        }
+        let lane = match message.lane() {
+            Lane::Control => &lanes.control,
+            Lane::Bulk => &lanes.bulk,
+        };
+        match lane.try_send(message) {
+            // The task of the link reports its end.
+            Ok(()) | Err(SendError::Closed) => None,
+            Err(SendError::Full) => {
+                tracing::warn!(peer = %to, "the send queue for a peer is full: reconnecting");
+                self.close(to, CloseCode::TooSlow)
+            }
+            Err(SendError::Frame(error)) => {
+                tracing::error!(peer = %to, %error, "cannot send a message");
+                None
+            }
+        }
+    }
+
+    /// Sends a heartbeat if the link is up, and opens it if not.
+    pub(super) fn send_heartbeat(&mut self, to: ProcessId, heartbeat: Heartbeat) {
+        let Some(link) = self.want(to).and_then(|peer| peer.lanes.as_ref()).map(|lanes| lanes.link.clone()) else {
+            return;
+        };
+        let (bytes, shortened) = encode_heartbeat(heartbeat);
+        if shortened && !self.shortened_logged {
+            self.shortened_logged = true;
+            tracing::warn!("heartbeats exceed the datagram size: omitting part of the status");
+        }
+        if let Err(error) = link.send_datagram(bytes) {
+            tracing::debug!(peer = %to, %error, "cannot send a heartbeat");
+        }
+    }
+
+    /// Sends a pulse if the link is up, and opens it if not.
+    pub(super) fn send_pulse(&mut self, to: ProcessId, pulse: Pulse) {
+        if let Some(lanes) = self.want(to).and_then(|peer| peer.lanes.as_ref())
+            && let Err(error) = lanes.pulses.send(pulse)
+        {
+            tracing::debug!(peer = %to, %error, "cannot send a pulse");
+        }
+    }
+
+    /// A link is up.
+    pub(super) fn on_up(&mut self, id: ProcessId, hello: PeerHello, lanes: Lanes) -> Option<Input> {
+        let peer = self.peers.get_mut(&id)?;
+        peer.lanes = Some(lanes);
+        Some(Input::PeerUp { peer: id, hello })
+    }
+
+    /// A link has ended. The node is told once.
+    pub(super) fn on_down(&mut self, id: ProcessId, serial: u64) -> Option<Input> {
+        let peer = self.peers.get_mut(&id)?;
+        peer.lanes.take_if(|lanes| lanes.serial == serial)?;
+        Some(Input::PeerDown { peer: id })
+    }
+
+    /// A peer has connected to us. If it was restarted, our link leads to its former process.
+    pub(super) fn on_arrived(&mut self, id: ProcessId, boot_id: u64) -> Option<Input> {
+        let peer = self.peers.get_mut(&id)?;
+        // Once for each boot id: two processes that start together must not keep interrupting each other's attempts.
+        let is_new = peer.last_boot_id.replace(boot_id) != Some(boot_id);
+        if !is_new || peer.lanes.as_ref().is_some_and(|lanes| lanes.boot_id == boot_id) {
+            return None;
+        }
+        peer.wanted.notify_one();
+        peer.retry.notify_one();
+        self.close(id, CloseCode::Replaced)
+    }
+
+    /// The kernel has reported the death of this process.
+    pub(super) fn close_dead(&mut self, id: ProcessId) -> Option<Input> {
+        self.close(id, CloseCode::Goodbye)
+    }
+
+    fn close(&mut self, id: ProcessId, code: CloseCode) -> Option<Input> {
+        let lanes = self.peers.get_mut(&id)?.lanes.take()?;
+        lanes.link.close(code, "");
+        Some(Input::PeerDown { peer: id })
+    }
+
+    /// The peer, whose task opens the link if it is down.
+    fn want(&mut self, id: ProcessId) -> Option<&Peer> {
+        if !self.peers.contains_key(&id) {
+            let addr = self.shared.topology.process(id)?.addr;
+            let (wanted, retry) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+            let connector = Connector {
+                shared: Arc::clone(&self.shared),
+                id,
+                addr,
+                wanted: Arc::clone(&wanted),
+                retry: Arc::clone(&retry),
+                last_error: String::new(),
+                distrusted: false,
+            };
+            self.shared.tasks.spawn(connector.run());
+            self.peers.insert(id, Peer { wanted, retry, lanes: None, last_boot_id: None });
+        }
+        let peer = self.peers.get(&id)?;
+        if peer.lanes.is_none() {
+            peer.wanted.notify_one();
+        }
+        Some(peer)
+    }
+}
+
+/// The task of one link. It waits until the link is wanted, connects, writes until the link ends, and begins again.
+/// After a failure it pauses.
+struct Connector {
+    shared: Arc<Shared>,
+    id: ProcessId,
+    addr: SocketAddr,
+    wanted: Arc<Notify>,
+    retry: Arc<Notify>,
+    /// The last error in the log, so that it is not repeated.
+    last_error: String,
+    /// Whether the log says that the peer is not believed.
+    distrusted: bool,
+}
+
+/// Why there is no link.
+#[derive(Debug, thiserror::Error)]
+enum OpenError {
+    /// The peer is not who it should be, or believes that of this process. A person must do something.
+    #[error("{0}")]
+    Distrust(String),
+    /// Anything else: it may be over soon.
+    #[error("{0}")]
+    Network(String),
+}
+
+impl From<String> for OpenError {
+    fn from(reason: String) -> Self {
+        Self::Network(reason)
+    }
+}
+
+/// A new link, with the writers of its lanes.
+struct Opened {
+    hello: PeerHello,
+    lanes: Lanes,
+    control: FrameWriter<quinn::SendStream>,
+    bulk: FrameWriter<quinn::SendStream>,
+}
+
+impl Connector {
+    async fn run(mut self) {
+        let shared = Arc::clone(&self.shared);
+        tokio::select! {
+            () = shared.cancel.cancelled() => {}
+            () = self.connect_forever() => {}
+        }
+    }
+
+    async fn connect_forever(&mut self) {
+        let retry = Arc::clone(&self.retry);
+        let mut pause = PAUSE;
+        for serial in 1_u64.. {
+            self.wanted.notified().await;
+            let opened = tokio::select! {
+                biased;
+                () = retry.notified() => {
+                    pause = PAUSE;
+                    self.wanted.notify_one();
+                    continue;
+                }
+                opened = timeout(limits::CONNECT_TIMEOUT, self.open(serial)) => opened,
+            };
+            match opened {
+                Ok(Ok(opened)) => {
+                    pause = PAUSE;
+                    self.last_error.clear();
+                    if std::mem::take(&mut self.distrusted) {
+                        tracing::info!(peer = %self.id, "peer authentication succeeded again");
+                    }
+                    if self.write(opened).await.is_err() {
+                        return;
+                    }
+                    continue;
+                }
+                Ok(Err(error)) => self.log(error, pause),
+                Err(_) => self.log(format!("{} does not answer", self.addr).into(), pause),
+            }
+            tokio::select! {
+                () = tokio::time::sleep(pause) => pause = (pause * 2).min(PAUSE_MAX),
+                () = retry.notified() => {
+                    pause = PAUSE;
+                    self.wanted.notify_one();
+                }
+            }
+        }
+    }
+
+    /// While a cluster starts for the first time, keys are missing for a moment: that is not worth a warning.
+    fn log(&mut self, error: OpenError, pause: Duration) {
+        let is_distrust = matches!(error, OpenError::Distrust(_));
+        let reason = error.to_string();
+        if is_distrust && pause >= PAUSE_MAX && !self.distrusted {
+            self.distrusted = true;
+            tracing::warn!(peer = %self.id, reason, "cannot connect: peer authentication failed");
+        } else if reason != self.last_error {
+            tracing::debug!(peer = %self.id, reason, "not connected");
+        }
+        self.last_error = reason;
+    }
+
+    /// Connects, and exchanges `Hello`.
+    async fn open(&self, serial: u64) -> Result<Opened, OpenError> {
+        let file = format!("certs/{}.pub", self.id);
+        let missing = || OpenError::Distrust(format!("{file} is missing or cannot be read: copy it from its machine"));
+        let key = self.shared.key_of(self.id).ok_or_else(missing)?;
+        let link = self.shared.endpoint.dial_peer(self.addr, key).await.map_err(|error| {
+            if let DialError::WrongIdentity { addr, .. } = error {
+                OpenError::Distrust(format!("the key of {addr} does not match {file}: copy that file from its machine"))
+            } else {
+                OpenError::Network(error.to_string())
+            }
+        })?;
+        let first = frame::encode(&self.shared.hello).map_err(text)?;
+        let opened = open_lane(&link, Lane::Control, &first).await;
+        let control = opened.map_err(|reason| link.close_reason().map_or(OpenError::Network(reason), refused))?;
+        let answer = link.accept_uni().await.map_err(refused)?;
+        let hello: PeerHello = FrameReader::new(answer).read_within(limits::CONNECT_TIMEOUT).await.map_err(text)?;
+        let version = check_hello(&hello, &self.shared.hello).map_err(|(code, reason)| {
+            link.close(code, reason);
+            OpenError::Distrust(format!("{} is incompatible ({reason})", self.addr))
+        })?;
+        let bulk = open_lane(&link, Lane::Bulk, &[]).await?;
+        let (control, control_writer) = FrameWriter::new(control, limits::PEER_FRAMES_WAITING_MAX);
+        // QUIC makes room in steps of 156 KB, which on a thin line are many seconds apart. A dead peer ends the link by its silence.
+        let (bulk, bulk_writer) =
+            FrameWriter::with_wait(bulk, limits::PEER_FRAMES_WAITING_MAX, limits::REPLICATION_STALL_MAX);
+        let pulses = self.shared.endpoint.pulse_sender(&link).ok_or_else(|| text("TLS exported no key for pulses"))?;
+        let lanes = Lanes { control, bulk, link, pulses, version, boot_id: hello.boot_id, serial };
+        Ok(Opened { hello, lanes, control: control_writer, bulk: bulk_writer })
+    }
+
+    /// Writes until either side ends the link. Fails if the driver has ended.
+    async fn write(&self, opened: Opened) -> Result<(), ()> {
+        let Opened { hello, lanes, control, bulk } = opened;
+        let (peer, serial, link) = (self.id, lanes.serial, lanes.link.clone());
+        self.shared.events.send(Event::LinkUp { peer, hello, lanes }).await.map_err(|_| ())?;
+        tokio::select! {
+            () = self.shared.close_with_key(&link) => {}
+            written = async { tokio::try_join!(control.run(), bulk.run()) } => match written {
+                // The driver has closed the link. Wait until the last frames have arrived.
+                Ok(_) => { let _ = timeout(LINGER, link.closed()).await; }
+                Err(error) => tracing::debug!(%peer, %error, "cannot write to a peer"),
+            },
+            end = link.closed() => tracing::debug!(%peer, %end, "connection to a peer closed"),
+        }
+        link.close(CloseCode::Goodbye, "");
+        self.shared.events.send(Event::LinkDown { peer, serial }).await.map_err(|_| ())
+    }
+}
+
+/// The version to speak, if the other side belongs to this cluster.
+pub(super) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (CloseCode, &'static str)> {
+    if hello.cluster != ours.cluster {
+        return Err((CloseCode::WrongCluster, "wrong cluster"));
+    }
+    ours.versions.common(hello.versions).ok_or((CloseCode::Version, "no common wire version"))
+}
+
+/// Encodes a heartbeat, and says whether parts of its status had to be left out: lists of processes, and vectors, which name each
+/// disk that was ever lost. What shows who is alive and serves always fits into a datagram.
+fn encode_heartbeat(mut heartbeat: Heartbeat) -> (Vec<u8>, bool) {
+    let leave_out: [fn(&mut Heartbeat); 3] = [
+        |heartbeat| heartbeat.view.iter_mut().for_each(|view| view.record.processes.clear()),
+        |heartbeat| heartbeat.view.iter_mut().for_each(|view| view.record.vector = VersionVector::new()),
+        |heartbeat| heartbeat.primary.iter_mut().for_each(|primary| primary.vector = VersionVector::new()),
+    ];
+    let mut bytes = convert::encode(&heartbeat);
+    let mut shortened = false;
+    for part in leave_out {
+        if bytes.len() <= limits::HEARTBEAT_BYTES_MAX {
+            break;
+        }
+        part(&mut heartbeat);
+        (bytes, shortened) = (convert::encode(&heartbeat), true);
+    }
+    (bytes, shortened)
+}
+
+/// Opens a stream and writes its first bytes: the other side does not see a stream before it has data.
+async fn open_lane(link: &Link, lane: Lane, first: &[u8]) -> Result<quinn::SendStream, String> {
+    let mut stream = link.open_uni().await.map_err(text)?;
+    let priority = match lane {
+        Lane::Control => 1,
+        Lane::Bulk => 0,
+    };
+    stream.set_priority(priority).map_err(text)?;
+    stream.write_all(&[lane_byte(lane)]).await.map_err(text)?;
+    stream.write_all(first).await.map_err(text)?;
+    Ok(stream)
+}
+
+/// The other side says why it does not believe this process.
+fn refused(end: CloseReason) -> OpenError {
+    let distrusts = [CloseCode::WrongCluster, CloseCode::WrongIdentity, CloseCode::Version];
+    let reason = end.to_string();
+    if let CloseReason::Peer { code: Some(code), .. } = end
+        && distrusts.contains(&code)
+    {
+        OpenError::Distrust(reason)
+    } else {
+        OpenError::Network(reason)
+    }
+}
+
+fn text(error: impl std::fmt::Display) -> String {
+    error.to_string()
+}
+
+#[cfg(test)]
+mod tests;

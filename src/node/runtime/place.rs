@@ -1,0 +1,96 @@
+//! Where the data of a host is on this machine.
+
+use std::path::{Path, PathBuf};
+
+use crate::store::{LmdbStore, OpenError, StoreIdentity};
+use gaggle_base::id::HostId;
+use gaggle_base::topology::Topology;
+
+/// A host and its place on this machine.
+#[derive(Debug, Clone)]
+pub struct HostPlace {
+    /// The cluster.
+    pub topology: Topology,
+    /// The folder of the topology file, to which its folders are relative.
+    pub base: PathBuf,
+    /// The host.
+    pub host: HostId,
+}
+
+impl HostPlace {
+    /// The host's data folder.
+    pub fn folder(&self) -> PathBuf {
+        self.base.join(&self.topology.data).join(self.host.to_string())
+    }
+
+    pub(super) fn has_store(&self) -> bool {
+        LmdbStore::exists(&self.folder())
+    }
+
+    /// Opens the host's store, and creates it if it is missing.
+    pub(super) fn open(&self) -> Result<LmdbStore, OpenError> {
+        LmdbStore::open(&self.folder(), &self.identity())
+    }
+
+    /// Opens the host's store to read it, even while its processes run.
+    pub(super) fn open_existing(&self) -> Result<LmdbStore, OpenError> {
+        LmdbStore::open_existing(&self.folder(), &self.identity())
+    }
+
+    /// What says that a store is this host's.
+    pub(super) fn identity(&self) -> StoreIdentity {
+        StoreIdentity { cluster: self.topology.cluster.clone(), host: self.host }
+    }
+}
+
+/// The hosts of the topology that have a store on this machine.
+pub fn hosts_here(topology: &Topology, base: &Path) -> Vec<HostId> {
+    let place = |host| HostPlace { topology: topology.clone(), base: base.to_owned(), host };
+    topology.hosts.iter().map(|host| host.id).filter(|host| place(*host).has_store()).collect()
+}
+
+/// Refuses to begin empty beside the store of a host of this cluster that the topology does not have: that was probably renamed. If another
+/// host has its store here, no data is left behind.
+pub fn check_no_host_is_renamed(topology: &Topology, base: &Path) -> Result<(), String> {
+    if !hosts_here(topology, base).is_empty() {
+        return Ok(());
+    }
+    let folders = std::fs::read_dir(base.join(&topology.data)).into_iter().flatten().flatten();
+    let hosts = folders.filter_map(|folder| folder.file_name().to_str()?.parse().ok());
+    let place = |host| HostPlace { topology: topology.clone(), base: base.to_owned(), host };
+    let others = hosts.filter(|host| topology.host(*host).is_none()).map(place);
+    let found: Vec<String> = others
+        .filter(|other| other.open_existing().is_ok())
+        .map(|other| other.folder().display().to_string())
+        .collect();
+    if found.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "the topology has no host for the data in {}: restore the host's old name, or move the folder aside to start without data",
+        found.join(", ")
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_engine::core::testing::TWO_HOSTS;
+
+    #[test]
+    fn a_renamed_host_does_not_begin_empty_beside_its_data() {
+        let base = tempfile::tempdir().unwrap();
+        let place = |text: &str, host: &str| {
+            let topology = Topology::parse(text, "t.toml").unwrap();
+            HostPlace { topology, base: base.path().to_owned(), host: host.parse().unwrap() }
+        };
+        let (old, renamed) = (place(TWO_HOSTS, "a"), TWO_HOSTS.replace("\"a\"", "\"z\""));
+        old.open().unwrap();
+        let check = |text: &str| check_no_host_is_renamed(&Topology::parse(text, "t.toml").unwrap(), base.path());
+        assert!(check(&renamed).unwrap_err().contains(&old.folder().display().to_string()));
+        assert_eq!(check(TWO_HOSTS), Ok(()));
+        assert_eq!(check(&renamed.replace("\"test\"", "\"other\"")), Ok(()), "it is another cluster's");
+        place(&renamed, "b").open().unwrap();
+        assert_eq!(check(&renamed), Ok(()), "b has the data, and a may have been removed");
+    }
+}

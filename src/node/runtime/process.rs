@@ -1,0 +1,462 @@
+//! Runs one process of the topology on this machine, from its start to its shutdown.
+
+use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use rustix::process::{Signal, getppid, set_parent_process_death_signal};
+use sd_notify::NotifyState;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::clock::Clock;
+use super::driver::Outcome;
+use super::event::Event;
+use super::monitoring;
+use super::pids::{self, PidFile, ProcessHandle};
+use super::place::{HostPlace, check_no_host_is_renamed};
+use super::restart::{self, Restart, Successor};
+use super::supervise::{ChildMessage, PARENT};
+use super::tasks::{self, Tasks};
+use super::writer::RunIn;
+use crate::files::{FileServer, Files};
+use crate::store::{LmdbStore, OpenError, Store};
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
+use gaggle_engine::core::io::Input;
+use gaggle_engine::core::node::{NodeConfig, too_old};
+use gaggle_engine::service::commit::{self, StoreState};
+use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
+use gaggle_net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
+
+/// How long queued messages have to leave at a clean shutdown.
+const FLUSH_WAIT: Duration = Duration::from_millis(60);
+/// How long tasks, and then the other ends of connections, have to notice the shutdown.
+const SHUTDOWN_WAIT: Duration = Duration::from_millis(300);
+/// How long the writer thread has to close the store, before this process starts again in its place.
+const CLOSE_WAIT: Duration = Duration::from_secs(2);
+
+/// Environment variable: the newest wire version that the process may speak.
+const WIRE: &str = "GAGGLE_WIRE";
+
+/// Which process to run.
+#[derive(Debug, Clone)]
+pub struct NodeOptions {
+    /// The cluster.
+    pub topology: Topology,
+    /// The folder of the topology file, to which `data` and `certs` are relative.
+    pub base: PathBuf,
+    /// The process.
+    pub id: ProcessId,
+}
+
+impl NodeOptions {
+    fn file_server(&self, settings: &Settings, store: &Arc<dyn Store>) -> Option<FileServer> {
+        Files::new(&self.topology, &self.base, self.id, settings).map(|files| FileServer::new(files, store))
+    }
+
+    fn place(&self) -> Result<HostPlace, RunError> {
+        let process = self.topology.process(self.id).ok_or(RunError::UnknownProcess(self.id))?;
+        Ok(HostPlace { topology: self.topology.clone(), base: self.base.clone(), host: process.host })
+    }
+}
+
+/// Why a process did not start, or ended.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// The topology has no such process.
+    #[error("the topology has no process {0}: pass the id of one of its processes")]
+    UnknownProcess(ProcessId),
+    /// A process with this id is already running.
+    #[error("{id} is already running as pid {pid}: stop it first")]
+    Running {
+        /// The process.
+        id: ProcessId,
+        /// Its pid.
+        pid: u32,
+    },
+    /// Its key, or the public key of another process, cannot be used.
+    #[error("{0}")]
+    Identity(String),
+    /// A port, a folder or the operating system prevented the start.
+    #[error("{0}")]
+    Start(String),
+    /// It failed while it was running.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// Runs a process of the topology until it shuts down (SIGTERM) or fails. Blocks, and logs to standard error.
+///
+/// Starts again by itself when the topology file, `file`, has changed.
+///
+/// Call it once, from the main thread: if that ends, the kernel kills the process with its supervisor.
+pub fn run_node(options: NodeOptions, file: PathBuf) -> Result<(), RunError> {
+    // The caller may have built the topology without this file.
+    let settings = gaggle_base::topology::load(&file).map(|(_, settings)| settings).unwrap_or_default();
+    run_node_with(options, settings, file)
+}
+
+/// Like [`run_node`], with the settings that were parsed together with the topology.
+pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) -> Result<(), RunError> {
+    // Its path, also if the file is replaced from now on.
+    let program = std::env::current_exe().map_err(start_error)?;
+    follow_parent()?;
+    let process = LocalProcess::find(&options)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(start_error)?;
+    let result = runtime.block_on(run(&options, settings, (file, program.clone()), &process));
+    // Do not wait for threads: one may wait for a lock that is never released.
+    runtime.shutdown_background();
+    match result? {
+        Some(Successor::Itself(turn)) => Err(start_error(restart::become_successor(&program, turn))),
+        Some(Successor::None) => {
+            tracing::warn!(id = %options.id, "this process was removed from the topology");
+            tell_removed(options.id);
+            Ok(())
+        }
+        None => Ok(()),
+    }
+}
+
+/// Tells `gaggle up`, if that started this process, that the topology does not have it.
+pub fn tell_removed(id: ProcessId) {
+    ChildMessage::Removed { removed: id }.send();
+}
+
+/// A process started by `gaggle up` ends with it, even if that is killed.
+fn follow_parent() -> Result<(), RunError> {
+    let Some(parent) = std::env::var(PARENT).ok() else {
+        return Ok(());
+    };
+    set_parent_process_death_signal(Some(Signal::KILL)).map_err(start_error)?;
+    // If it died before the line above, no signal comes.
+    let alive = getppid().is_some_and(|pid| pid.as_raw_nonzero().get().to_string() == parent);
+    if alive { Ok(()) } else { Err(RunError::Start("the supervisor has exited".to_owned())) }
+}
+
+pub(super) fn start_error(error: impl std::fmt::Display) -> RunError {
+    RunError::Start(error.to_string())
+}
+
+fn identity_error(error: impl std::fmt::Display) -> RunError {
+    RunError::Identity(error.to_string())
+}
+
+/// A process of the topology, and its files on this machine.
+pub(super) struct LocalProcess {
+    spec: ProcessSpec,
+    pub(super) host: HostSpec,
+    certs: PathBuf,
+    pub(super) data: PathBuf,
+    pid_path: PathBuf,
+}
+
+impl LocalProcess {
+    pub(super) fn find(options: &NodeOptions) -> Result<Self, RunError> {
+        let NodeOptions { topology, base, id } = options;
+        let spec = topology.process(*id).ok_or(RunError::UnknownProcess(*id))?.clone();
+        let host = topology.host(spec.host).ok_or(RunError::UnknownProcess(*id))?.clone();
+        let (certs, data) = (base.join(&topology.certs), base.join(&topology.data));
+        let pid_path = pids::pid_path(&data, spec.host, *id);
+        Ok(Self { spec, host, certs, data, pid_path })
+    }
+
+    /// Fails if the process is already running: two with the same id would share a key and a place in the election.
+    fn check_not_running(&self) -> Result<(), RunError> {
+        match running_pid(&self.pid_path).map_err(|error| folder_error(&self.pid_path, &error))? {
+            Some(pid) if pid != std::process::id() => Err(RunError::Running { id: self.spec.id, pid }),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Nobody starts it again.
+    fn note_shutdown(&self) {
+        if let Err(error) = pids::write_left(&self.pid_path) {
+            tracing::warn!(%error, "cannot record the shutdown in the pid file: this process may be restarted");
+        }
+    }
+
+    /// Its own key, which is got like this, and the public ones.
+    fn keys(&self, get: fn(&Path) -> Result<Identity, IdentityError>) -> Result<(Identity, Keyring), RunError> {
+        let identity = get(&Keyring::private_key(&self.certs, self.spec.id)).map_err(identity_error)?;
+        certs::publish(&self.certs, self.spec.id, &identity.public_key()).map_err(identity_error)?;
+        Ok((identity, Keyring::load(&self.certs).map_err(identity_error)?))
+    }
+}
+
+/// The pid of the process that wrote this pid file, if it is alive.
+fn running_pid(pid_path: &Path) -> std::io::Result<Option<u32>> {
+    let PidFile::Process(process) = pids::read_pid_file(pid_path)? else { return Ok(None) };
+    Ok(ProcessHandle::open(process)?.map(|_| process.pid))
+}
+
+/// The address for Prometheus and others.
+fn listen(addr: SocketAddr) -> Result<TcpListener, RunError> {
+    let listener = TcpListener::bind(addr).and_then(|listener| listener.set_nonblocking(true).map(|()| listener));
+    listener.map_err(|error| RunError::Start(format!("cannot use {addr} for metrics: {error}")))
+}
+
+/// Returns what comes after this process, unless it was told to end.
+async fn run(
+    options: &NodeOptions,
+    settings: Settings,
+    (file, program): (PathBuf, PathBuf),
+    process: &LocalProcess,
+) -> Result<Option<Successor>, RunError> {
+    // First: after a restart, its pid is known already, and the signal would end it.
+    let asked = restart::asked().map_err(start_error)?;
+    let clock = Clock::start();
+    process.check_not_running()?;
+    check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
+    // Before a key is made: a process that was started on a wrong machine must leave none there.
+    let socket = bind(settings.listen(&process.spec)).map_err(start_error)?;
+    let (identity, keyring) = process.keys(Identity::load_or_make)?;
+    let store: Arc<dyn Store> = Arc::new(usable(options.place()?.open())?);
+    let store_in_use = Arc::downgrade(&store);
+    let endpoint = NodeEndpoint::over(socket, identity).map_err(start_error)?;
+    let metrics = process.spec.metrics.map(listen).transpose()?;
+    let signals = Signals::new().map_err(start_error)?;
+    let mut ends = Signals::new().map_err(start_error)?;
+    // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
+    let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
+
+    let topology_hash = settings.unresolved(&options.topology).hash();
+    let setup = tasks::Setup {
+        config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
+        endpoint: endpoint.clone(),
+        files: options.file_server(&settings, &store),
+        store,
+        keyring,
+        clock,
+        writer: RunIn::Thread,
+    };
+    let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
+    let tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
+    let Tasks { driver, first, events, tracker, cancel } = tasks;
+    tracker.spawn(signals.run(cancel.clone(), events.clone()));
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
+    let (ending, mut successor) = oneshot::channel();
+    let turn = pids::pid_folder(&process.data, process.spec.host).join("turn");
+    let restart = Restart { me: options.id, file, topology: options.topology.clone(), settings, turn, program };
+    tracker.spawn(restart.run(asked, cancel.clone(), events, ending));
+    ChildMessage::Ready { ready: options.id }.send();
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));
+    tracing::info!(id = %options.id, addr = %process.spec.addr, pid = me.pid, "up");
+
+    let outcome = driver.run(first).await;
+    let successor = successor.try_recv().ok();
+    let starts_again = matches!(successor, Some(Successor::Itself(_)));
+    if outcome == Outcome::ShutDown && !starts_again {
+        process.note_shutdown();
+    }
+    shut_down(&outcome, &endpoint, &tracker, &cancel).await;
+    tracing::info!(id = %options.id, ?outcome, starts_again, "stopped");
+    let is_free = outcome != Outcome::ShutDown || successor.is_none() || is_closed(&store_in_use).await;
+    match outcome {
+        // Also one that came just now: the successor would not know of it.
+        Outcome::ShutDown if ends.have_come() => {
+            process.note_shutdown();
+            Ok(None)
+        }
+        Outcome::ShutDown if !is_free => {
+            // Its slots in the store would remain taken. Whoever supervises this process starts it again.
+            Err(RunError::Failed("the store is still in use: restart this process".to_owned()))
+        }
+        Outcome::ShutDown => Ok(successor),
+        Outcome::Failed(reason) => Err(RunError::Failed(reason)),
+        Outcome::Aborted => Err(RunError::Failed("aborted by a second signal".to_owned())),
+    }
+}
+
+/// Tells systemd, if that has started this process, that it is ready, and then that it lives. It does not if a task of the
+/// one thread hangs, the driver included.
+async fn tell_systemd() {
+    let pause = sd_notify::watchdog_enabled().map(|patience| patience / 3);
+    // A process that has started again in its place has only what is left of the patience with its predecessor.
+    let mut states = &[NotifyState::Ready, NotifyState::Watchdog][..];
+    loop {
+        if let Err(error) = sd_notify::notify(states) {
+            tracing::warn!(%error, "cannot notify systemd");
+        }
+        let Some(pause) = pause else { return };
+        tokio::time::sleep(pause).await;
+        states = &[NotifyState::Watchdog];
+    }
+}
+
+/// Waits until nobody uses the store any more. Says whether it is so.
+async fn is_closed(store: &Weak<dyn Store>) -> bool {
+    let closed = async {
+        while store.strong_count() > 0 {
+            tokio::time::sleep(FLUSH_WAIT).await;
+        }
+        // Whoever had it last is still closing it.
+        tokio::time::sleep(FLUSH_WAIT).await;
+    };
+    tokio::time::timeout(CLOSE_WAIT, closed).await.is_ok()
+}
+
+/// Sends what is queued, and closes all connections. The driver is gone by now.
+async fn shut_down(outcome: &Outcome, endpoint: &NodeEndpoint, tasks: &TaskTracker, cancel: &CancellationToken) {
+    tasks.close();
+    if *outcome == Outcome::ShutDown {
+        // Closing a connection drops what has not been sent yet.
+        tokio::time::sleep(FLUSH_WAIT).await;
+    }
+    cancel.cancel();
+    endpoint.close(CloseCode::Goodbye, "");
+    // A task that does not end in time is dropped with the runtime.
+    let _ = tokio::time::timeout(SHUTDOWN_WAIT, tasks.wait()).await;
+    endpoint.wait_closed(SHUTDOWN_WAIT).await;
+}
+
+fn folder_error(path: &Path, error: &std::io::Error) -> RunError {
+    RunError::Start(format!("cannot use {}: {error}", path.display()))
+}
+
+/// SIGTERM and SIGINT. The first asks the node to hand over its duties, the second ends the process at once.
+struct Signals {
+    term: tokio::signal::unix::Signal,
+    int: tokio::signal::unix::Signal,
+}
+
+impl Signals {
+    fn new() -> std::io::Result<Self> {
+        Ok(Self { term: signal(SignalKind::terminate())?, int: signal(SignalKind::interrupt())? })
+    }
+
+    /// Whether one has come since `new`.
+    fn have_come(&mut self) -> bool {
+        self.term.recv().now_or_never().is_some() || self.int.recv().now_or_never().is_some()
+    }
+
+    async fn run(mut self, cancel: CancellationToken, events: mpsc::Sender<Event>) {
+        for event in [Event::Input(Input::Terminate), Event::Abort] {
+            tokio::select! {
+                () = cancel.cancelled() => return,
+                _ = self.term.recv() => {}
+                _ = self.int.recv() => {}
+            }
+            if events.send(event).await.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+/// The wire versions that this process speaks. An operator can limit them during an upgrade, so that no process writes
+/// what an older build cannot read. Tests use this to get an older build.
+fn versions() -> Result<Versions, RunError> {
+    let Ok(newest) = std::env::var(WIRE) else { return Ok(Versions::OURS) };
+    let known = newest.parse().ok().filter(|newest| (VERSION_OLDEST..=VERSION).contains(newest));
+    known.map(Versions::upto).ok_or_else(|| {
+        RunError::Start(format!(
+            "{WIRE} is {newest:?}: this binary supports wire versions {VERSION_OLDEST} to {VERSION}"
+        ))
+    })
+}
+
+/// Reads how a store stands.
+fn look<T: Default>(store: &dyn Store, take: impl Fn(StoreState) -> T) -> Result<T, RunError> {
+    let mut found = T::default();
+    store.read(&mut |rows| found = take(commit::store_state(rows))).map_err(start_error)?;
+    Ok(found)
+}
+
+/// Refuses a store that holds, or may soon hold, entries that this process cannot read.
+fn check_version(store: &dyn Store, versions: Versions) -> Result<(), RunError> {
+    let version = look(store, |state| state.version)?;
+    if version <= versions.newest { Ok(()) } else { Err(RunError::Start(too_old(version, versions.newest))) }
+}
+
+/// Refuses a store that a process of this program cannot work with.
+fn usable(opened: Result<LmdbStore, OpenError>) -> Result<LmdbStore, RunError> {
+    let store = opened.map_err(start_error)?;
+    check_version(&store, versions()?)?;
+    Ok(store)
+}
+
+/// Fails if a process could not start again with the keys and the data that are here, even while others of its host run.
+pub fn check_node(options: &NodeOptions) -> Result<(), RunError> {
+    let place = options.place()?;
+    if !place.has_store() {
+        return Ok(());
+    }
+    LocalProcess::find(options)?.keys(Identity::load)?;
+    usable(place.open_existing()).map(drop)
+}
+
+/// Reads all rows of a host, even while its processes run, and counts them. None: it has no data yet.
+pub fn check_data(place: &HostPlace) -> Result<Option<u64>, RunError> {
+    if !place.has_store() {
+        return Ok(None);
+    }
+    usable(place.open_existing())?.verify().map(Some).map_err(start_error)
+}
+
+pub(super) fn node_config(options: &NodeOptions, store: &dyn Store) -> Result<NodeConfig, RunError> {
+    Ok(NodeConfig {
+        topology: options.topology.clone(),
+        topology_hash: options.topology.hash(),
+        me: options.id,
+        boot_id: random()?,
+        pid: std::process::id(),
+        seed: random()?,
+        versions: versions()?,
+        block: limits::LOG_BLOCK_ENTRIES,
+        newest: look(store, |state| state.hlc)?,
+    })
+}
+
+fn random() -> Result<u64, RunError> {
+    random_bytes().map(u64::from_be_bytes).map_err(|error| RunError::Start(error.to_string()))
+}
+
+/// What keeps the processes of a host from being started, or its data from being replaced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Occupied {
+    /// These of them are running, with these pids.
+    Running(Vec<(ProcessId, u32)>),
+    /// Another program uses the address of this one.
+    InUse(ProcessId, SocketAddr),
+    /// The address of this one is another machine's.
+    Elsewhere(ProcessId, SocketAddr),
+}
+
+/// Looks whether processes of a host are running on this machine, or could not use their addresses.
+pub fn occupied(topology: &Topology, base: &Path, host: HostId) -> std::io::Result<Option<Occupied>> {
+    let running = running_processes(topology, base, host)?;
+    if !running.is_empty() {
+        return Ok(Some(Occupied::Running(running)));
+    }
+    let all = || topology.processes().filter(|process| process.host == host);
+    let mut others = all().flat_map(|one| [one.http, one.metrics].into_iter().flatten().map(|addr| (one.id, addr)));
+    let kept = |process: &ProcessSpec| {
+        let kind = UdpSocket::bind(process.addr).err()?.kind();
+        if kind == ErrorKind::AddrNotAvailable {
+            return Some(Occupied::Elsewhere(process.id, process.addr));
+        }
+        (kind == ErrorKind::AddrInUse).then_some(Occupied::InUse(process.id, process.addr))
+    };
+    let in_use = |error: std::io::Error| error.kind() == ErrorKind::AddrInUse;
+    Ok(all().find_map(kept).or_else(|| {
+        let (id, addr) = others.find(|(_, addr)| TcpListener::bind(addr).is_err_and(in_use))?;
+        Some(Occupied::InUse(id, addr))
+    }))
+}
+
+fn running_processes(topology: &Topology, base: &Path, host: HostId) -> std::io::Result<Vec<(ProcessId, u32)>> {
+    let data = base.join(&topology.data);
+    let processes = topology.processes().filter(|process| process.host == host);
+    let running = processes.map(|process| {
+        let pid = running_pid(&pids::pid_path(&data, host, process.id))?;
+        Ok(pid.map(|pid| (process.id, pid)))
+    });
+    running.filter_map(Result::transpose).collect()
+}

@@ -1,0 +1,525 @@
+//! Starts this process again in its place: when its topology file has changed, or when `gaggle restart` asks for it,
+//! for example because there is a new program.
+//!
+//! The process hands its duties over as at its end, closes the store, and becomes its successor (`exec`). It keeps its pid, so
+//! nobody needs to know who started it. The processes of a host take turns: who holds the lock on `run/turn` may go. The
+//! successor inherits the lock as its standard input, and the kernel releases it if the successor fails. So the file also has the id of
+//! who went last: while that one does not run, nobody else goes, as all might fail alike.
+//!
+//! A topology file or a program with which the successor could not start changes nothing. The log says why, and a file beside the pid file
+//! tells `gaggle restart`.
+
+use std::fmt::Display;
+use std::fs::{File, TryLockError};
+use std::io::{self, ErrorKind};
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::sync::CancellationToken;
+
+use super::clock::sleep_until_beat;
+use super::event::Event;
+use super::pids::{self, PidFile, ProcessHandle, ProcessState};
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::{ProcessSpec, Settings, Topology, expand_paths, read_text};
+use gaggle_engine::core::io::Input;
+use gaggle_net::{Handover, lookup};
+
+/// Between two looks at the topology file.
+const LOOK: Duration = Duration::from_millis(500);
+/// The same after the program could not start: each attempt costs a process.
+const LOOK_AFTER_TRIAL: Duration = Duration::from_secs(5);
+/// The interval at which the DNS names of processes are resolved again.
+const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a successor has to find the others, before the next process of its host may go.
+const SETTLE: Duration = Duration::from_secs(1);
+/// So often is looked whether somebody starts a process again that has ended, 50 ms apart.
+const ENDED_LOOKS_MAX: u32 = 40;
+/// How long a new program has to say whether it could start.
+const PROGRAM_WAIT: Duration = Duration::from_secs(5);
+
+/// Why this process ends, if nobody has ended it.
+#[derive(Debug)]
+pub(super) enum Successor {
+    /// The same process, which gets the lock.
+    Itself(File),
+    /// None: the topology does not have this process any more.
+    None,
+}
+
+/// What a topology file means for this process.
+#[derive(Debug, PartialEq, Eq)]
+enum Change {
+    Nothing,
+    /// Not known yet: half a file may be a topology, too. So it must look the same twice.
+    Unsettled,
+    Something,
+    /// It does not have this process any more.
+    Removed,
+    /// It keeps fewer posts. A slip in a number would remove them for good, so to save the file is not enough.
+    KeepsFewer,
+}
+
+/// Environment variable of a trial: where the present process serves browsers and apps.
+pub const OPEN_DOOR: &str = "GAGGLE_OPEN_DOOR";
+
+/// Waits until the process must start again.
+#[derive(Debug)]
+pub(super) struct Restart {
+    pub(super) me: ProcessId,
+    /// The topology file.
+    pub(super) file: PathBuf,
+    /// What it said when this process started.
+    pub(super) topology: Topology,
+    /// The file's other settings at that time.
+    pub(super) settings: Settings,
+    /// The file whose lock says whose turn it is.
+    pub(super) turn: PathBuf,
+    /// What the successor runs.
+    pub(super) program: PathBuf,
+}
+
+/// What asks a process to start again.
+pub(super) fn asked() -> io::Result<Signal> {
+    signal(SignalKind::user_defined1())
+}
+
+impl Restart {
+    /// Has the process end when it must start again.
+    pub(super) async fn run(
+        self,
+        asked: Signal,
+        cancel: CancellationToken,
+        events: mpsc::Sender<Event>,
+        ending: oneshot::Sender<Successor>,
+    ) {
+        let Some(successor) = cancel.run_until_cancelled(self.wait(asked)).await else { return };
+        // The gateway needs this process until it has finished its requests.
+        if cancel.run_until_cancelled(Handover::get().drain()).await.is_some() && ending.send(successor).is_ok() {
+            // An error means that the driver has ended already.
+            let _ = events.send(Event::Input(Input::Terminate)).await;
+        }
+    }
+
+    /// Lets the next process of the host go, once this one has found the others.
+    async fn settle(&self) {
+        tokio::time::sleep(SETTLE).await;
+        if std::fs::read_to_string(&self.turn).is_ok_and(|last| last == self.me.to_string()) {
+            // The next one is free to go, whatever becomes of this one later.
+            let _ = std::fs::write(&self.turn, "");
+        }
+        release_turn();
+    }
+
+    async fn wait(&self, mut signal: Signal) -> Successor {
+        let pid_path = self.turn.with_file_name(self.me.to_string());
+        let _ = std::fs::remove_file(outdated_path(&pid_path));
+        self.settle().await;
+        let (mut last, mut refused, mut asked) = (String::new(), String::new(), false);
+        let (mut harmless, mut has_moved) = (None, false);
+        let door = self.topology.process(self.me).and_then(|process| process.http);
+        let mut pause = LOOK;
+        let mut moved = std::pin::pin!(self.moved().fuse());
+        loop {
+            tokio::select! {
+                () = sleep_until_beat(pause) => {}
+                _ = signal.recv() => asked = true,
+                () = &mut moved => has_moved = true,
+            }
+            pause = LOOK;
+            let mut is_waiting = false;
+            let change = self.look(&mut last, &mut harmless);
+            let is_changed = change != Ok(Change::Nothing);
+            let reason = match change {
+                Ok(Change::Unsettled) => continue,
+                Ok(Change::Nothing) if !asked && !has_moved => {
+                    if !std::mem::take(&mut refused).is_empty() {
+                        let _ = std::fs::remove_file(outdated_path(&pid_path));
+                    }
+                    continue;
+                }
+                Ok(Change::KeepsFewer) if !asked => {
+                    "`[posts]` would delete posts permanently at the next start (`gaggle config check` shows which): \
+                     revert the change, or confirm it with `gaggle restart`"
+                        .to_owned()
+                }
+                Ok(change) => match self.try_turn(&last) {
+                    Ok(lock) if change == Change::Removed => {
+                        drop(lock);
+                        return Successor::None;
+                    }
+                    Ok(lock) => match try_program(&self.program, door).await {
+                        Ok(()) => {
+                            // On a full disk the next one goes, whatever becomes of this one.
+                            let _ = std::fs::write(&self.turn, self.me.to_string());
+                            return Successor::Itself(lock);
+                        }
+                        Err(reason) => {
+                            pause = LOOK_AFTER_TRIAL;
+                            reason
+                        }
+                    },
+                    Err(TryLockError::WouldBlock) => continue,
+                    Err(TryLockError::Error(error)) => {
+                        is_waiting = asked;
+                        error.to_string()
+                    }
+                },
+                Err(reason) => reason,
+            };
+            if reason != refused {
+                tracing::warn!(file = %self.file.display(), reason, "not restarting: the process keeps running unchanged");
+                let _ = is_changed.then(|| std::fs::write(outdated_path(&pid_path), &reason));
+            }
+            // It may be mended since.
+            let is_asked_again = asked && signal.recv().now_or_never().is_some();
+            if asked && !is_asked_again {
+                // The log has it, too.
+                let _ = std::fs::write(refusal_path(&pid_path), &reason);
+            }
+            (refused, asked) = (reason, is_asked_again || is_waiting);
+        }
+    }
+
+    /// Returns when the DNS name of a process resolves to a new address.
+    async fn moved(&self) {
+        while self.settings.has_names() {
+            tokio::time::sleep(RESOLVE_INTERVAL).await;
+            if self.settings.resolved(&self.topology, lookup) != self.topology {
+                return tracing::info!("the DNS name of a process has a new address: restarting");
+            }
+        }
+        std::future::pending().await
+    }
+
+    /// What the file means now. `last` is its text at the look before, and `harmless` one that is known to change nothing: to parse it
+    /// at each look would be a twelfth of all that an idle process does.
+    fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
+        let text = read_text(&self.file).map_err(|error| error.to_string())?;
+        if *last != text {
+            *last = text;
+            return Ok(Change::Unsettled);
+        }
+        if harmless.as_ref() == Some(&text) {
+            return Ok(Change::Nothing);
+        }
+        let change = self.change(&text)?;
+        *harmless = (change == Change::Nothing).then_some(text);
+        Ok(change)
+    }
+
+    /// What this text means for this process, or why it could not start with it.
+    fn change(&self, text: &str) -> Result<Change, String> {
+        let parsed = Topology::parse_with_settings(text, &self.file.to_string_lossy());
+        let (topology, settings) = expand_paths(parsed.map_err(|error| error.to_string())?, &self.file);
+        if topology == self.settings.unresolved(&self.topology) && settings == self.settings {
+            return Ok(Change::Nothing);
+        }
+        let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
+        if fixed(&topology) != fixed(&self.topology) {
+            return Err(
+                "`cluster` cannot be changed; to change `data` or `certs`, stop the whole host first".to_owned()
+            );
+        }
+        // Also another host: it would refuse the file, and go on alone.
+        let runs = |host| self.topology.host(host).is_some();
+        let is_renamed = |old: &&ProcessSpec| {
+            topology.renames(old.host, (old.id, Some(old.addr).filter(|addr| !addr.ip().is_unspecified())), runs)
+        };
+        // In a managed file, a new host at the address of a removed one is a replacement.
+        if let Some(old) = self.topology.processes().find(is_renamed).filter(|_| settings.this_host.is_none()) {
+            return Err(format!(
+                "{} has the data of {}: a host cannot be renamed; to replace it, remove it first",
+                old.id, old.host
+            ));
+        }
+        let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
+            return Ok(Change::Removed);
+        };
+        let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
+        let (listen, before) = (settings.listen(new), self.settings.listen(old));
+        if listen != before
+            && let Err(error) = UdpSocket::bind(listen)
+            && (error.kind() != ErrorKind::AddrInUse || !overlap(listen, before))
+        {
+            return Err(cannot_use(error));
+        }
+        // This process still has its present ports.
+        let is_own = |addr: SocketAddr| [old.http, old.metrics].iter().flatten().any(|own| overlap(*own, addr));
+        for (new, old) in [(new.http, old.http), (new.metrics, old.metrics)] {
+            if let Some(addr) = new.filter(|_| new != old)
+                && let Err(error) = TcpListener::bind(addr)
+                && (error.kind() != ErrorKind::AddrInUse || !is_own(addr))
+            {
+                return Err(cannot_use(error));
+            }
+        }
+        Ok(if topology.posts.is_below(self.topology.posts) { Change::KeepsFewer } else { Change::Something })
+    }
+
+    /// The lock, if it is this process's turn. `text` is the topology file.
+    fn try_turn(&self, text: &str) -> Result<File, TryLockError> {
+        let file = File::options().create(true).append(true).open(&self.turn).map_err(TryLockError::Error)?;
+        file.try_lock()?;
+        self.check_last(text).map_err(TryLockError::Error)?;
+        Ok(file)
+    }
+
+    /// Fails if the process that went last is dead, or has only just been started again: it may die each time. Not if this host does
+    /// not have it any more.
+    fn check_last(&self, text: &str) -> io::Result<()> {
+        let last = std::fs::read_to_string(&self.turn)?.parse::<ProcessId>().ok();
+        let host_in = |topology: &Topology, id| topology.process(id).map(|process| process.host);
+        let is_here = |last: &ProcessId| {
+            Topology::parse(text, "").is_ok_and(|all| host_in(&all, *last) == host_in(&self.topology, self.me))
+        };
+        let Some(last) = last.filter(is_here) else { return Ok(()) };
+        let path = self.turn.with_file_name(last.to_string());
+        let written = std::fs::metadata(&path).and_then(|found| found.modified());
+        let is_new = written.is_ok_and(|at| at.elapsed().is_ok_and(|age| age < SETTLE));
+        match pids::read_pid_file(&path)? {
+            PidFile::Process(found) if is_new || ProcessHandle::open(found)?.is_none() => {
+                Err(io::Error::other(format!("{last} has not come up since its restart: see its log")))
+            }
+            PidFile::Process(_) | PidFile::Missing | PidFile::Left => Ok(()),
+        }
+    }
+}
+
+/// Whether two different addresses cannot both be bound, because one of them is the unspecified address with the same port.
+fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
+    one.port() == other.port() && (one.ip().is_unspecified() || other.ip().is_unspecified())
+}
+
+/// Tries whether a program could start in this one's place: it may be for another system, or too old for the data. The present one may
+/// have a door for browsers and apps here.
+async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), String> {
+    let cannot = |reason: &dyn Display| Err(format!("{} cannot start: {reason}", program.display()));
+    let mut command = tokio::process::Command::new(program);
+    command.envs(door.map(|door| (OPEN_DOOR, door.to_string())));
+    let trial =
+        command.args(std::env::args_os().skip(1)).arg("--check").stdin(Stdio::null()).kill_on_drop(true).output();
+    match tokio::time::timeout(PROGRAM_WAIT, trial).await {
+        Ok(Ok(output)) if output.status.success() => Ok(()),
+        Ok(Ok(output)) => {
+            let reason = String::from_utf8_lossy(&output.stderr);
+            cannot(&format!("{} ({})", reason.trim(), output.status))
+        }
+        Ok(Err(error)) => cannot(&error),
+        Err(_) => Err(format!(
+            "{} did not respond within {PROGRAM_WAIT:?}: check whether the disk is busy",
+            program.display()
+        )),
+    }
+}
+
+/// Where the process with this pid file says why it does not start again.
+fn refusal_path(pid_path: &Path) -> PathBuf {
+    pid_path.with_extension("refused")
+}
+
+/// Where it says why it runs with another topology than the file has, for as long as it does.
+fn outdated_path(pid_path: &Path) -> PathBuf {
+    pid_path.with_extension("outdated")
+}
+
+/// Lets the next process of the host go, if this one has its standard input from its predecessor.
+fn release_turn() {
+    if let Err(error) = File::open("/dev/null").and_then(|null| Ok(rustix::stdio::dup2_stdin(null)?)) {
+        tracing::warn!(%error, "cannot release the restart lock: the other processes of this host cannot restart until this one exits");
+    }
+}
+
+/// Becomes the successor. Returns only if that fails.
+pub(super) fn become_successor(program: &PathBuf, lock: File) -> io::Error {
+    Command::new(program).args(std::env::args_os().skip(1)).stdin(Handover::get().successor_input(lock)).exec()
+}
+
+/// A running process of this machine.
+#[derive(Debug)]
+pub struct LocalNode {
+    /// Its id.
+    pub id: ProcessId,
+    pid_path: PathBuf,
+}
+
+impl LocalNode {
+    /// The processes of a topology that run on this machine, in its order.
+    pub fn all(topology: &Topology, base: &Path) -> io::Result<Vec<Self>> {
+        let mut nodes = Vec::new();
+        for process in topology.processes() {
+            let pid_path = pids::pid_path(&base.join(&topology.data), process.host, process.id);
+            if running(&pid_path)?.is_some() {
+                nodes.push(Self { id: process.id, pid_path });
+            }
+        }
+        Ok(nodes)
+    }
+
+    /// Its pid, if a signal or a debugger has stopped it.
+    pub fn stopped(&self) -> Option<u32> {
+        let handle = running(&self.pid_path).ok()??;
+        (handle.state() == ProcessState::Stopped).then(|| handle.process().pid)
+    }
+
+    /// The file of the program that it runs, if that can be seen.
+    pub fn program(&self) -> Option<PathBuf> {
+        let pid = running(&self.pid_path).ok()??.process().pid;
+        std::fs::read_link(format!("/proc/{pid}/exe")).ok()
+    }
+
+    /// Why it has not taken over what the topology file says now, if it has not.
+    pub fn outdated(&self) -> Option<String> {
+        std::fs::read_to_string(outdated_path(&self.pid_path)).ok()
+    }
+
+    /// Has it start again in its place. Returns when it runs again, has ended, or refuses.
+    pub async fn restart(&self) -> io::Result<()> {
+        let refusal = refusal_path(&self.pid_path);
+        if refusal.exists() {
+            std::fs::remove_file(&refusal)?;
+        }
+        // Every start writes a new pid file.
+        let written =
+            || std::fs::metadata(&self.pid_path).map(|found| (found.ino(), found.mtime(), found.mtime_nsec()));
+        let before = written()?;
+        // Not one that was found earlier: it may have died since, and have been started again.
+        let process = running(&self.pid_path)?;
+        if let Some(process) = &process
+            && let Err(error) = process.signal(rustix::process::Signal::USR1)
+            && process.state() != ProcessState::Gone
+        {
+            return Err(error);
+        }
+        let mut looks_after_end = 0;
+        while written()? == before {
+            if process.as_ref().is_none_or(|process| process.state() == ProcessState::Gone) {
+                looks_after_end += 1;
+            }
+            if looks_after_end > ENDED_LOOKS_MAX {
+                return Err(io::Error::other("it exited and was not started again"));
+            }
+            // It may be there before the reason is in it.
+            if let Some(reason) = std::fs::read_to_string(&refusal).ok().filter(|reason| !reason.is_empty()) {
+                return Err(io::Error::other(reason.lines().collect::<Vec<_>>().join("; ")));
+            }
+            tokio::time::sleep(LOOK / 10).await;
+        }
+        Ok(())
+    }
+}
+
+/// The process of a pid file, if it runs.
+fn running(pid_path: &Path) -> io::Result<Option<ProcessHandle>> {
+    match pids::read_pid_file(pid_path)? {
+        PidFile::Process(found) => ProcessHandle::open(found),
+        PidFile::Missing | PidFile::Left => Ok(None),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::pids::OsProcess;
+    use gaggle_engine::core::testing::TWO_HOSTS;
+
+    #[tokio::test]
+    async fn a_program_that_cannot_start_is_refused() {
+        assert_eq!(try_program(Path::new("true"), None).await, Ok(()));
+        for program in ["false", "/dev/null", "/missing"] {
+            assert!(
+                try_program(Path::new(program), None)
+                    .await
+                    .unwrap_err()
+                    .starts_with(&format!("{program} cannot start"))
+            );
+        }
+    }
+
+    fn restart(topology: &str, turn: PathBuf) -> Restart {
+        let topology = Topology::parse(topology, "t.toml").unwrap();
+        Restart {
+            me: "W1".parse().unwrap(),
+            file: "t.toml".into(),
+            topology,
+            settings: Settings::default(),
+            turn,
+            program: PathBuf::new(),
+        }
+    }
+
+    #[test]
+    fn nobody_goes_while_who_went_last_is_dead() {
+        let folder = tempfile::tempdir().unwrap();
+        let pair = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
+        let restart = restart(&pair, folder.path().join("turn"));
+        std::fs::write(&restart.turn, "").unwrap();
+        assert!(restart.check_last(&pair).is_ok(), "nobody has gone yet");
+        std::fs::write(&restart.turn, "W2").unwrap();
+        let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
+        pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
+        assert!(restart.check_last(&pair).unwrap_err().to_string().starts_with("W2 has not come up"));
+        assert!(restart.check_last(&pair.replace("W2", "W3")).is_ok(), "it was taken out");
+        assert!(restart.check_last(TWO_HOSTS).is_ok(), "it has moved to another host");
+        pids::write_left(&path).unwrap();
+        assert!(restart.check_last(&pair).is_ok(), "it was stopped");
+        pids::write_pid_file(&path, me).unwrap();
+        assert!(restart.check_last(&pair).is_err(), "it may die again");
+        File::options().write(true).open(&path).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        assert!(restart.check_last(&pair).is_ok(), "it runs");
+    }
+
+    #[test]
+    fn a_process_may_need_a_port_that_it_has_itself() {
+        let own = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = own.local_addr().unwrap().port();
+        let with = |metrics: &str| {
+            let addr = "addr = \"127.0.0.1:7001\"";
+            TWO_HOSTS.replace(addr, &format!("{addr}\nmetrics = \"{metrics}:{port}\""))
+        };
+        let has_it = restart(&with("127.0.0.1"), PathBuf::new());
+        assert_eq!(has_it.change(&with("0.0.0.0")), Ok(Change::Something));
+        assert!(has_it.change(&with("192.0.2.1")).is_err(), "an address of no machine");
+        let other = restart(TWO_HOSTS, PathBuf::new());
+        assert!(other.change(&with("0.0.0.0")).is_err(), "another program has it");
+    }
+
+    #[test]
+    fn a_file_with_which_the_process_could_not_start_is_refused() {
+        let restart = restart(TWO_HOSTS, PathBuf::new());
+        let change = |from: &str, to: &str| restart.change(&TWO_HOSTS.replace(from, to));
+        assert_eq!(change("cluster", " cluster"), Ok(Change::Nothing));
+        assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003"), Ok(Change::Something));
+        assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009"), Ok(Change::Something));
+        assert_eq!(change("W1", "W3"), Ok(Change::Removed));
+        // An address of no machine.
+        assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
+        assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
+        assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
+        let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
+        assert!(restart.change(&renamed).unwrap_err().contains("cannot be renamed"));
+        assert!(change("\"b\"", "\"z\"").unwrap_err().contains("cannot be renamed"), "it would go on alone");
+        let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
+        assert_eq!(
+            restart.change(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001")),
+            Ok(Change::Something)
+        );
+        assert!(change("worker", "boss").is_err());
+    }
+
+    #[test]
+    fn a_lower_limit_of_posts_needs_a_word_of_the_operator() {
+        let with = |limit: &str| format!("{TWO_HOSTS}\n[posts]\n{limit}\n");
+        let restart = restart(&with("max_count = 100"), PathBuf::new());
+        let changes =
+            ["max_count = 10", "max_age = \"9d\"", "max_count = 1000", ""].map(|new| restart.change(&with(new)));
+        assert_eq!(changes, [Change::KeepsFewer, Change::KeepsFewer, Change::Something, Change::Something].map(Ok));
+    }
+}

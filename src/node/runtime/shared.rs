@@ -1,0 +1,124 @@
+//! What all network tasks of a process share.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::clock::sleep_until_beat;
+use super::event::Event;
+use crate::files::FileServer;
+use gaggle_base::id::{ClientId, FeedId, HostId, ProcessId, PublicKey};
+use gaggle_base::topology::Topology;
+use gaggle_engine::core::io::Rank;
+use gaggle_engine::wire::client::ServerFrame;
+use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
+
+/// Between two looks at the files of the public keys: what an operator replaces there is worthless after that.
+const KEYS_PAUSE: Duration = Duration::from_millis(500);
+
+/// What all network tasks of a process share. Only the keyring and the counter ever change.
+pub(super) struct Shared {
+    /// Our endpoint.
+    pub(super) endpoint: NodeEndpoint,
+    /// The cluster.
+    pub(super) topology: Topology,
+    /// This process.
+    pub(super) me: ProcessId,
+    /// Its host.
+    pub(super) host: HostId,
+    /// Our `Hello` to peers.
+    pub(super) hello: PeerHello,
+    /// To the driver.
+    pub(super) events: mpsc::Sender<Event>,
+    /// To the driver, for what clients send.
+    pub(super) client_events: mpsc::Sender<Event>,
+    /// Owns the tasks.
+    pub(super) tasks: TaskTracker,
+    /// Ends them.
+    pub(super) cancel: CancellationToken,
+    /// The keys of all processes. A connection ends when the key that it was proved with is replaced.
+    pub(super) keyring: watch::Sender<Keyring>,
+    /// The next number for a client or feed.
+    pub(super) numbers: AtomicU64,
+    /// The host's media files. An embedded process has none.
+    pub(super) files: Option<FileServer>,
+}
+
+impl Shared {
+    /// The key of a process.
+    pub(super) fn key_of(&self, id: ProcessId) -> Option<PublicKey> {
+        self.find(|keyring| keyring.key(id))
+    }
+
+    /// The process of the topology that has this key.
+    pub(super) fn process_of(&self, key: &PublicKey) -> Option<ProcessId> {
+        let process = self.find(|keyring| keyring.process(key));
+        process.filter(|id| *id != self.me && self.topology.process(*id).is_some())
+    }
+
+    /// What a client with this key may do. Does not read the folder again, because most keys are of strangers.
+    pub(super) fn rank_of(&self, key: Option<&PublicKey>) -> Rank {
+        match key.and_then(|key| self.keyring.borrow().process(key)) {
+            Some(_) => Rank::Operator,
+            None => Rank::Person,
+        }
+    }
+
+    /// Looks into the keyring, and reads the folder again if that finds nothing.
+    fn find<T>(&self, look: impl Fn(&Keyring) -> Option<T>) -> Option<T> {
+        let found = look(&self.keyring.borrow());
+        found.or_else(|| {
+            self.keyring.send_if_modified(Keyring::refresh);
+            look(&self.keyring.borrow())
+        })
+    }
+
+    /// Looks at the files of the keys until the process ends.
+    pub(super) async fn watch_keys(self: Arc<Self>) {
+        while self.cancel.run_until_cancelled(sleep_until_beat(KEYS_PAUSE)).await.is_some() {
+            self.keyring.send_if_modified(Keyring::refresh);
+        }
+    }
+
+    /// Closes a connection when its key begins or ceases to be a process's. Never returns.
+    pub(super) async fn close_with_key(&self, link: &Link) {
+        if let Some(key) = link.peer_key() {
+            // At its first start, a process connects before its key was read here.
+            let process = self.find(|keyring| keyring.process(&key));
+            let mut keyring = self.keyring.subscribe();
+            // It fails only when the keyring is gone, and this process with it.
+            let _ = keyring.wait_for(|keyring| keyring.process(&key) != process).await;
+            link.close(CloseCode::Goodbye, "the keys of the cluster have changed");
+        }
+        std::future::pending().await
+    }
+
+    /// Serves a connection of the file protocol, if its key is that of a process.
+    pub(super) async fn serve_files(&self, link: &Link) {
+        let process = link.peer_key().and_then(|key| self.find(|keyring| keyring.process(&key)));
+        match self.files.as_ref().filter(|_| process.is_some_and(|id| self.topology.process(id).is_some())) {
+            Some(files) => files.serve(link).await,
+            None => link.close(CloseCode::WrongIdentity, "no process of this cluster has this key"),
+        }
+    }
+
+    /// A number for a client.
+    pub(super) fn next_client(&self) -> ClientId {
+        ClientId(self.numbers.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// A number for a feed.
+    pub(super) fn next_feed(&self) -> FeedId {
+        FeedId(self.numbers.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// Our `Hello` to clients.
+    pub(super) fn greeting(&self) -> ServerFrame {
+        ServerFrame::Hello { versions: self.hello.versions, process: self.me, host: self.host }
+    }
+}

@@ -1,0 +1,177 @@
+//! Starts the tasks of a process.
+//!
+//! [`super::process`] runs them on this machine, with a pid file, signals and a writer thread. [`super::embedded`] runs
+//! them inside another program, whose clock may be a simulated one.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::clock::{Clock, sleep_until_beat};
+use super::driver::{Driver, DriverChannels};
+use super::event::Event;
+use super::inbound;
+use super::links::Links;
+use super::pids;
+use super::reader::ReaderThreads;
+use super::shared::Shared;
+use super::siblings::SiblingWatcher;
+use super::writer::{self, RunIn, WriterClock};
+use crate::files::FileServer;
+use crate::store::{LmdbStore, Store, disk_bytes};
+use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
+use gaggle_base::topology::HostSpec;
+use gaggle_engine::core::io::Input;
+use gaggle_engine::core::node::{Node, NodeConfig};
+use gaggle_engine::service::commit::WriterMark;
+use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::{Keyring, NodeEndpoint};
+
+/// What the tasks need.
+pub(super) struct Setup {
+    pub(super) config: NodeConfig,
+    pub(super) endpoint: NodeEndpoint,
+    pub(super) store: Arc<dyn Store>,
+    pub(super) keyring: Keyring,
+    pub(super) clock: Clock,
+    pub(super) writer: RunIn,
+    pub(super) files: Option<FileServer>,
+}
+
+/// The running tasks, and the driver, which the caller runs.
+pub(super) struct Tasks {
+    pub(super) driver: Driver,
+    /// The driver's first inputs.
+    pub(super) first: Vec<Input>,
+    /// To the driver.
+    pub(super) events: mpsc::Sender<Event>,
+    pub(super) tracker: TaskTracker,
+    pub(super) cancel: CancellationToken,
+}
+
+/// Starts the tasks of a process. `siblings` are the other processes of its host, whose pid files are below `data`.
+pub(super) fn start(
+    setup: Setup,
+    host: &HostSpec,
+    data: &Path,
+    siblings: impl Iterator<Item = ProcessId>,
+) -> std::io::Result<Tasks> {
+    let Setup { config, endpoint, store, keyring, clock, writer, files } = setup;
+    endpoint.expect_peers(
+        config.topology.processes().filter(|process| process.id != config.me).map(|process| process.addr),
+    );
+    let (events, inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
+    let (client_events, client_inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
+    let (tracker, cancel) = (TaskTracker::new(), CancellationToken::new());
+    let shared = Arc::new(Shared {
+        endpoint,
+        topology: config.topology.clone(),
+        me: config.me,
+        host: host.id,
+        hello: hello(&config),
+        events: events.clone(),
+        client_events: client_events.clone(),
+        tasks: tracker.clone(),
+        cancel: cancel.clone(),
+        keyring: watch::Sender::new(keyring),
+        numbers: AtomicU64::new(1),
+        files: files.clone(),
+    });
+    files.map(|files| tracker.spawn(cancel.clone().run_until_cancelled_owned(files.maintain())));
+    let mark = WriterMark { process: config.me, pid: config.pid, version: config.versions.newest };
+    let writer_clock = WriterClock::new(clock);
+    let write_commands =
+        writer::start(Arc::clone(&store), mark, writer_clock.clone(), events.clone(), writer, &tracker)?;
+    let readers = ReaderThreads::start(&store, clock, &client_events, writer, &tracker)?;
+    let mut watcher = SiblingWatcher::new(data, host.id, siblings);
+    let first = watcher.look();
+    if writer == RunIn::Thread {
+        let (folder, pid_file) = (data.join(host.id.to_string()), pids::pid_path(data, host.id, config.me));
+        let files = Files { store: Arc::clone(&store), folder, pid_file };
+        tracker.spawn(files.watch(cancel.clone(), events.clone()));
+    }
+    let channels = DriverChannels {
+        store,
+        events: inbox,
+        client_events: client_inbox,
+        readers,
+        writer: write_commands,
+        writer_clock,
+        watcher: watcher.commands(),
+        links: Links::new(Arc::clone(&shared)),
+        tasks: tracker.clone(),
+    };
+    tracker.spawn(watcher.run(tracker.clone(), cancel.clone(), events.clone()));
+    tracker.spawn(Arc::clone(&shared).watch_keys());
+    tracker.spawn(inbound::accept_all(shared));
+    let driver = Driver::new(Node::new(config, clock.now()), clock, channels);
+    Ok(Tasks { driver, first, events, tracker, cancel })
+}
+
+/// What a process has on the disk.
+#[derive(Clone)]
+struct Files {
+    store: Arc<dyn Store>,
+    folder: PathBuf,
+    pid_file: PathBuf,
+}
+
+impl Files {
+    /// Looks again and again. On a thread of its own, because a disk that hangs must not hold up the others.
+    async fn watch(self, cancel: CancellationToken, events: mpsc::Sender<Event>) {
+        loop {
+            let files = self.clone();
+            for event in tokio::task::spawn_blocking(move || files.look()).await.into_iter().flatten() {
+                if events.send(event).await.is_err() {
+                    return;
+                }
+            }
+            if cancel.run_until_cancelled(sleep_until_beat(limits::DISK_LOOK_INTERVAL)).await.is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Whether they are still there, how much room the disk has, and whether anybody found damage on it.
+    fn look(&self) -> Vec<Event> {
+        // A process that only reads would never notice, and a relay would send from the old log for ever.
+        if let Err(error) = self.store.check() {
+            return vec![Event::Failed(error.to_string())];
+        }
+        if let Err(error) = pids::write_again_if_gone(&self.pid_file) {
+            tracing::debug!(%error, "cannot rewrite the pid file");
+        }
+        let space = disk_bytes(&self.folder).ok().map(|(free, size)| Input::DiskSpace { free, size });
+        space
+            .into_iter()
+            .chain(LmdbStore::is_damaged(&self.folder).then_some(Input::Damaged))
+            .map(Event::Input)
+            .collect()
+    }
+}
+
+fn hello(config: &NodeConfig) -> PeerHello {
+    PeerHello { versions: config.versions, cluster: config.topology.cluster.clone(), boot_id: config.boot_id }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::{SUBFOLDER, StoreIdentity};
+
+    #[test]
+    fn no_process_goes_on_with_a_store_that_was_taken_away() {
+        let folder = tempfile::tempdir().unwrap();
+        let identity = StoreIdentity { cluster: "test".to_owned(), host: "one".parse().unwrap() };
+        let store = Arc::new(LmdbStore::open(folder.path(), &identity).unwrap());
+        let files = Files { store, folder: folder.path().to_owned(), pid_file: folder.path().join("run/W1") };
+        assert!(matches!(&files.look()[..], [Event::Input(Input::DiskSpace { .. })]));
+        std::fs::remove_dir_all(folder.path().join(SUBFOLDER)).unwrap();
+        assert!(matches!(&files.look()[..], [Event::Failed(reason)] if reason.contains("replaced")));
+    }
+}

@@ -1,0 +1,400 @@
+//! Transactions on an open store.
+
+use std::path::Path;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use heed::MdbError;
+use rustix::io::Errno;
+
+use super::env::{self, Files, Options, SUBFOLDER, StoreEnv, explain};
+use super::history::History;
+use super::journal::{self, Journal, Place};
+use super::rows::{FirstError, Newer, RowError, View, WriteView};
+use super::tables::Dbs;
+use crate::store::interface::{Store, StoreError, disk_bytes};
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_base::id::Epoch;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_engine::service::DigestSum;
+use gaggle_engine::service::commit::{
+    self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
+};
+use gaggle_engine::service::rows::{Rows, RowsMut, RowsVersion, Table, Walk};
+
+/// So often the journal may begin anew while somebody begins to read. This takes many commits each time, so more often it is
+/// damaged.
+const READ_ATTEMPTS_MAX: usize = 1_000;
+
+/// The file in the environment's folder that says which row was found damaged first. It goes with the folder.
+const DAMAGED: &str = "damaged";
+
+/// A process's handle on its host's store. A process can open a folder only once, and shares the handle.
+pub struct LmdbStore {
+    pub(super) env: StoreEnv,
+    dbs: Dbs,
+    journal: Journal,
+    history: History,
+    options: Options,
+    files: Files,
+    /// The first failure. After it, nothing is written.
+    failed: OnceLock<String>,
+    /// The size of the store when dead readers were last cleared.
+    cleared_at: AtomicU64,
+}
+
+impl std::fmt::Debug for LmdbStore {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LmdbStore").field("files", &self.files).field("failed", &self.failed).finish_non_exhaustive()
+    }
+}
+
+impl LmdbStore {
+    /// Whether a data folder has a store.
+    pub fn exists(folder: &Path) -> bool {
+        env::exists(folder)
+    }
+
+    /// Whether any process, be it a backup, ever found a damaged row in this data folder.
+    pub fn is_damaged(folder: &Path) -> bool {
+        folder.join(SUBFOLDER).join(DAMAGED).exists()
+    }
+
+    /// Reads all rows, and counts them. Their checksums do not show that one is missing: the digest does.
+    pub fn verify(&self) -> Result<u64, StoreError> {
+        let (mut count, mut is_whole) = (0, false);
+        self.read(&mut |rows| {
+            let mut sum = DigestSum::default();
+            for table in Table::ALL {
+                rows.ascend(table, &[], &[], &mut |key, value| {
+                    count += 1;
+                    sum.add(table, key, value);
+                    Walk::On
+                });
+            }
+            is_whole = sum.digest() == commit::store_state(rows).digest;
+        })?;
+        if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or outdated: {REPLACE_DATA}"))) }
+    }
+
+    pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
+        let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
+        Self { env, dbs, journal, history, options, files, failed, cleared_at }
+    }
+
+    /// Runs a batch in a write transaction, and returns its result with what the store has of its disk.
+    pub(in crate::store) fn write<T>(
+        &self,
+        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+    ) -> Result<(T, StoreDisk), StoreError> {
+        self.write_within(self.journal.bytes_for_commits(), batch)
+    }
+
+    /// The same, with the journal up to this place.
+    fn write_within<T>(
+        &self,
+        journal_end: u64,
+        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+    ) -> Result<(T, StoreDisk), StoreError> {
+        if let Some(reason) = self.failed.get() {
+            return Err(StoreError::Failed(format!("it failed earlier: {reason}")));
+        }
+        self.transact(journal_end, batch).inspect_err(|error| {
+            self.history.clear();
+            self.remember(error);
+        })
+    }
+
+    fn transact<T>(
+        &self,
+        journal_end: u64,
+        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+    ) -> Result<(T, StoreDisk), StoreError> {
+        // The write lock, which no other process gets before the end.
+        let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
+        // Inside the transaction, because the files may have been replaced while this process waited for the lock.
+        self.files.check().map_err(StoreError::Failed)?;
+        let mut last = self.journal.last(txn.id() - 1).map_err(failed)?;
+        let error = FirstError::default();
+        // As the tables have it: that is all that an older program would see.
+        let (dbs, version, history) = (&self.dbs, last.version(), &self.history);
+        let tables = View { dbs, txn: &txn, newer: Newer::default(), version, history, error: &error };
+        let has_journal = commit::version(&tables) >= self.options.journal_since;
+        let view = View { newer: std::mem::take(&mut last.newer), ..tables };
+        let mut rows = WriteView { view, record: Vec::new() };
+        let outcome = batch(&mut rows);
+        let WriteView { view: View { newer, .. }, record } = rows;
+        // Before the outcome, which may be wrong if a row could not be read. Returning here changes nothing.
+        if let Some(error) = error.take() {
+            return Err(self.row_error(error));
+        }
+        let value = outcome?;
+        #[expect(clippy::disallowed_methods, reason = "measures the disk, and decides nothing")]
+        let begun = Instant::now();
+        match last.then(&record, newer) {
+            next if record.is_empty() => {
+                last.newer = next.newer;
+                self.journal.keep(last);
+                txn.abort();
+            }
+            next if has_journal && next.is_within(journal_end) => {
+                history.push(version, next.version(), &record);
+                self.journal.append(&last, &next, &record).map_err(|error| self.classify(error.into()))?;
+                self.journal.sync(next).map_err(failed)?;
+                txn.abort();
+            }
+            next => {
+                history.push(version, next.version_in_tables(), &record);
+                self.fill_tables(txn, &next.newer)?;
+            }
+        }
+        let sync = if record.is_empty() { Default::default() } else { begun.elapsed() };
+        let bytes = self.files.check().map_err(StoreError::Failed)?;
+        self.clear_dead_readers_after_growth(bytes);
+        Ok((value, StoreDisk { used: bytes, free: self.room(bytes), sync }))
+    }
+
+    /// Takes newer rows into the tables, after which the journal begins anew.
+    fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
+        let (dbs, history, error) = (&self.dbs, &self.history, FirstError::default());
+        // A version that cannot be read counts as 0.
+        let version = RowsVersion(0, 0);
+        let rows = View { dbs, txn: &txn, newer: newer.clone(), version, history, error: &error };
+        let plain_rows = (commit::version(&rows) >= self.options.packed_since).then_some(self.options.plain_rows);
+        newer.write(dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
+    }
+
+    /// A killed backup leaves a reader slot behind, and is no process of the host whose death anybody reports.
+    fn clear_dead_readers_after_growth(&self, bytes: u64) {
+        if bytes.saturating_sub(self.cleared_at.load(Ordering::Relaxed)) > limits::STALE_READER_GROWTH_MAX {
+            self.clear_dead_readers();
+            self.cleared_at.store(bytes, Ordering::Relaxed);
+        }
+    }
+
+    /// A failure ends all writes through this handle. A fence or a full disk does not.
+    fn remember(&self, error: &StoreError) {
+        if let StoreError::Failed(reason) = error {
+            self.failed.get_or_init(|| reason.clone());
+        }
+    }
+
+    fn row_error(&self, error: RowError) -> StoreError {
+        match error {
+            RowError::Lmdb(error) => self.classify(error),
+            RowError::Damaged(row) => self.damaged(row),
+        }
+    }
+
+    /// Notes damage for all processes.
+    fn damaged(&self, what: String) -> StoreError {
+        let note = self.files.folder().join(DAMAGED);
+        if !note.exists() {
+            tracing::error!("{what}");
+            if let Err(error) = std::fs::write(note, &what) {
+                tracing::warn!(%error, "cannot record the damage, so `gaggle status` will not report it");
+            }
+        }
+        StoreError::Damaged(what)
+    }
+
+    /// Tells a full disk from a damaged and from a failed one.
+    fn classify(&self, error: heed::Error) -> StoreError {
+        let full = match &error {
+            heed::Error::Mdb(MdbError::Corrupted | MdbError::PageNotFound) => return self.damaged(explain(&error)),
+            heed::Error::Mdb(error) => *error == MdbError::MapFull,
+            heed::Error::Io(error) => match error.raw_os_error().map(Errno::from_raw_os_error) {
+                Some(Errno::NOSPC | Errno::DQUOT) => true,
+                // LMDB reports an incomplete write so.
+                Some(Errno::IO) => self.free_bytes().is_some_and(|bytes| bytes < limits::DISK_FULL_BYTES),
+                Some(_) | None => false,
+            },
+            heed::Error::Encoding(_) | heed::Error::Decoding(_) | heed::Error::EnvAlreadyOpened => false,
+        };
+        match full {
+            true => StoreError::Full(error.to_string()),
+            false => StoreError::Failed(explain(&error)),
+        }
+    }
+
+    /// By how much the rows can still grow. The file never shrinks: what is removed leaves free pages in it, which are counted
+    /// only when it matters.
+    fn room(&self, bytes: u64) -> u64 {
+        let map = (self.env.info().map_size as u64).saturating_sub(bytes);
+        let grows = self.free_bytes().unwrap_or(u64::MAX).min(map);
+        let is_short = grows < limits::DISK_RESERVE * 2;
+        let taken = if is_short { self.taken().unwrap_or(bytes) } else { bytes };
+        grows.saturating_add(bytes.saturating_sub(taken)).saturating_sub(self.journal.waiting_bytes())
+    }
+
+    /// Bytes of the pages that have rows.
+    pub(in crate::store) fn taken(&self) -> Result<u64, StoreError> {
+        let txn = self.read_txn()?;
+        let mut bytes = 0;
+        for db in self.dbs.all() {
+            let stat = db.stat(&txn).map_err(|error| self.classify(error))?;
+            let pages = stat.branch_pages + stat.leaf_pages + stat.overflow_pages;
+            bytes += pages as u64 * u64::from(stat.page_size);
+        }
+        Ok(bytes)
+    }
+
+    /// Free space on the disk.
+    fn free_bytes(&self) -> Option<u64> {
+        disk_bytes(self.files.folder()).ok().map(|(free, _)| free)
+    }
+
+    /// Runs a read transaction, and returns the first row error without recording it as damage.
+    pub(super) fn inspect(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<Option<RowError>, StoreError> {
+        let (txn, place) = self.begin_read()?;
+        let (dbs, version, history, error) = (&self.dbs, place.version(), &self.history, FirstError::default());
+        reader(&View { dbs, txn: &txn, newer: place.newer, version, history, error: &error });
+        Ok(error.take())
+    }
+
+    /// Begins a read transaction, with the rows that belong over it.
+    fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Place), StoreError> {
+        for _ in 0..READ_ATTEMPTS_MAX {
+            let txn = self.read_txn()?;
+            let place = self.journal.over(txn.id()).map_err(failed).inspect_err(|error| self.remember(error))?;
+            if let Some(place) = place {
+                return Ok((txn, place));
+            }
+        }
+        Err(failed(journal::damaged())).inspect_err(|error| self.remember(error))
+    }
+
+    /// Begins a read transaction. If dead processes hold all reader slots, it frees those first.
+    fn read_txn(&self) -> Result<heed::RoTxn<'_, heed::WithoutTls>, StoreError> {
+        let begun = self.env.read_txn().or_else(|error| {
+            if !matches!(error, heed::Error::Mdb(MdbError::ReadersFull)) {
+                return Err(error);
+            }
+            self.env.clear_stale_readers()?;
+            self.env.read_txn()
+        });
+        begun.map_err(|error| self.classify(error)).inspect_err(|error| self.remember(error))
+    }
+}
+
+/// A failure after which nobody knows what is on the disk.
+fn failed(error: std::io::Error) -> StoreError {
+    StoreError::Failed(error.to_string())
+}
+
+impl Store for LmdbStore {
+    fn take_epoch(&self, writer: &WriterMark) -> Result<StoreState, StoreError> {
+        // A stopped process may hold the lock that each read needs for a moment. Here it is waited for as the write lock is, and who holds
+        // it is ended.
+        drop(self.read_txn()?);
+        let lock = self.env.write_txn().map_err(|error| self.classify(error))?;
+        self.journal.forget_failure();
+        lock.abort();
+        let (store_state, disk) =
+            self.write_within(self.journal.bytes(), |rows| Ok(commit::take_epoch(rows, writer)))?;
+        Ok(StoreState { disk, ..store_state })
+    }
+
+    fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<Committed, StoreError> {
+        let commit = |writes: &[_]| self.write(|rows| commit::commit(rows, epoch, wall, writes));
+        let (mut committed, disk) = match commit(&writes) {
+            Err(StoreError::Damaged(reason)) => {
+                let (refused, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|(_, write)| write.is_retried());
+                let (mut committed, disk) = commit(&others)?;
+                let refused = refused.into_iter().map(|(id, _)| (id, WriteOutcome::Refused(reason.clone())));
+                committed.outcomes.extend(refused);
+                committed.outcomes.sort_by_key(|(id, _)| *id);
+                (committed, disk)
+            }
+            result => result?,
+        };
+        committed.store_state.disk = disk;
+        Ok(committed)
+    }
+
+    fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
+        match self.inspect(reader)? {
+            Some(error) => Err(self.row_error(error)).inspect_err(|error| self.remember(error)),
+            None => Ok(()),
+        }
+    }
+
+    fn clear_dead_readers(&self) {
+        if let Err(error) = self.env.clear_stale_readers() {
+            tracing::warn!(%error, "cannot clear the reader slots of dead processes: the store may grow");
+        }
+    }
+
+    fn check(&self) -> Result<(), StoreError> {
+        self.files.check().map(drop).map_err(StoreError::Failed)
+    }
+}
+
+/// Direct access for tests.
+#[cfg(test)]
+impl LmdbStore {
+    /// Takes the journal into the tables.
+    pub(in crate::store) fn flush(&self) {
+        let txn = self.env.write_txn().unwrap();
+        let last = self.journal.last(txn.id() - 1).unwrap();
+        self.fill_tables(txn, &last.newer).unwrap();
+    }
+
+    /// Writes a row without its checksum.
+    pub(in crate::store) fn put_raw(&self, table: Table, key: &[u8], stored: &[u8]) {
+        self.flush();
+        let mut txn = self.env.write_txn().unwrap();
+        self.dbs.write(&mut txn, table, [(key, Some(stored.to_vec()))].into_iter()).unwrap();
+        txn.commit().unwrap();
+    }
+
+    /// Every row of every table, with its checksum.
+    pub(in crate::store) fn all_raw(&self) -> Vec<(Table, Vec<u8>, Vec<u8>)> {
+        self.flush();
+        let txn = self.env.read_txn().unwrap();
+        let mut rows = Vec::new();
+        for table in Table::ALL {
+            let all = self.dbs.range(&txn, table, (&[], &[]), std::cmp::Ordering::Less).unwrap().map(Result::unwrap);
+            rows.extend(all.map(|(key, value)| (table, key.to_vec(), value.to_vec())));
+        }
+        rows
+    }
+
+    /// The rows as LMDB has them, each with the number of its database.
+    pub(in crate::store) fn dump_databases(&self) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
+        self.flush();
+        let (txn, mut all) = (self.env.read_txn().unwrap(), Vec::new());
+        for (number, db) in self.dbs.all().enumerate() {
+            all.extend(db.iter(&txn).unwrap().map(Result::unwrap).map(|(key, row)| (number, key.into(), row.into())));
+        }
+        all
+    }
+
+    /// Writes what [`Self::dump_databases`] has returned.
+    pub(in crate::store) fn load_databases(&self, rows: &[(usize, Vec<u8>, Vec<u8>)]) {
+        let mut txn = self.env.write_txn().unwrap();
+        for (number, key, row) in rows {
+            self.dbs.all().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
+        }
+        txn.commit().unwrap();
+    }
+
+    /// Changes the disk format that the folder claims to have.
+    pub(in crate::store) fn set_format(&self, format: u32) {
+        self.flush();
+        let mut txn = self.env.write_txn().unwrap();
+        self.dbs.identity.put(&mut txn, super::tables::KEY_FORMAT, &format.to_be_bytes()).unwrap();
+        txn.commit().unwrap();
+    }
+
+    pub(in crate::store) fn format(&self) -> u32 {
+        let txn = self.env.read_txn().unwrap();
+        u32::from_be_bytes(self.dbs.identity.get(&txn, super::tables::KEY_FORMAT).unwrap().unwrap().try_into().unwrap())
+    }
+
+    pub(in crate::store) fn plain_rows(&self, table: Table) -> u64 {
+        self.dbs.plain[table as usize].len(&self.env.read_txn().unwrap()).unwrap()
+    }
+}

@@ -1,0 +1,351 @@
+//! The journal: commits that are on disk, and whose rows are not in the tables yet.
+//!
+//! LMDB writes every page that a commit changes, all over its file, and syncs twice. So a commit goes to the end of this
+//! file instead, with one sync. The next one that does not fit takes all of its rows into the tables, and the journal begins
+//! anew. Both happen under LMDB's write lock. Readers put the rows of the journal over those of the tables ([`super::rows`]).
+//!
+//! A record is a checksum, a length and the rows. Each checksum covers the one before it, and the first one the LMDB
+//! transaction that the journal follows. So the journal ends where a record was not written whole, or is of an earlier time.
+//!
+//! A second file says how far the journal is synced: a reader never sees anything that is not yet on disk. It need not
+//! survive a power failure: whoever opens the store, or takes the lock, syncs what it finds. If the journal ends before what
+//! is known to be synced, it was damaged, and nothing more is written.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::rows::Newer;
+use gaggle_base::convert::to_usize;
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_engine::service::rows::RowsVersion;
+
+/// The file's name.
+pub(super) const JOURNAL: &str = "journal";
+/// The name of the file that says how far it is synced.
+pub(super) const SYNCED: &str = "journal.synced";
+/// Bytes of a checksum.
+const SUM_BYTES: usize = 16;
+/// Bytes before the rows of a record: the checksum and their length.
+const HEAD_BYTES: usize = SUM_BYTES + 4;
+
+/// A place in the journal, and what this process knows up to there.
+#[derive(Debug, Clone)]
+pub(super) struct Place {
+    /// The LMDB transaction that the journal follows.
+    txn: u64,
+    /// Where the next record begins.
+    end: u64,
+    /// The checksum of the last record.
+    sum: [u8; SUM_BYTES],
+    /// The rows of all records.
+    pub(super) newer: Newer,
+}
+
+impl Place {
+    fn after(txn: u64) -> Self {
+        let mut sum = [0; SUM_BYTES];
+        sum[..8].copy_from_slice(&txn.to_le_bytes());
+        Self { txn, end: 0, sum, newer: Newer::default() }
+    }
+
+    /// Names the rows here.
+    pub(super) fn version(&self) -> RowsVersion {
+        RowsVersion(self.txn, self.end)
+    }
+
+    /// Names the rows once the tables have taken them in.
+    pub(super) fn version_in_tables(&self) -> RowsVersion {
+        RowsVersion(self.txn + 1, 0)
+    }
+
+    /// Whether a journal of so many bytes reaches as far as this.
+    pub(super) fn is_within(&self, bytes: u64) -> bool {
+        self.end <= bytes
+    }
+
+    /// The place after a record.
+    pub(super) fn then(&self, rows: &[u8], newer: Newer) -> Self {
+        let mut sum = [0; SUM_BYTES];
+        sum.copy_from_slice(&blake3::Hasher::new().update(&self.sum).update(rows).finalize().as_bytes()[..SUM_BYTES]);
+        Self { txn: self.txn, end: self.end + (HEAD_BYTES + rows.len()) as u64, sum, newer }
+    }
+}
+
+/// Commits are missing that were on disk.
+pub(super) fn damaged() -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, format!("the journal is damaged: {REPLACE_DATA}"))
+}
+
+/// The journal of a store.
+#[derive(Debug)]
+pub(super) struct Journal {
+    file: File,
+    bytes: u64,
+    synced: File,
+    /// How far the readers of this process know it.
+    known: Mutex<Place>,
+    /// Where its last commit has ended. The writer has rows of its own, because it would have to copy shared ones at each commit.
+    written: Mutex<Option<Place>>,
+}
+
+impl Journal {
+    /// Makes an empty one. Its blocks are on disk, so that a sync writes nothing but the records.
+    pub(super) fn create(folder: &Path, bytes: usize) -> io::Result<()> {
+        let create =
+            |name| OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(folder.join(name));
+        create(SYNCED)?;
+        let mut file = create(JOURNAL)?;
+        file.write_all(&vec![0; bytes])?;
+        file.sync_all()
+    }
+
+    /// Opens the journal of a store whose last LMDB transaction is this one.
+    pub(super) fn open(folder: &Path, txn: usize) -> io::Result<Self> {
+        let open = |name| {
+            let opened = OpenOptions::new().read(true).write(true).open(folder.join(name));
+            opened.map_err(|error| if error.kind() == ErrorKind::NotFound { damaged() } else { error })
+        };
+        let file = open(JOURNAL)?;
+        let (bytes, synced) = (file.metadata()?.len(), open(SYNCED)?);
+        let journal =
+            Self { file, bytes, synced, known: Mutex::new(Place::after(txn as u64)), written: Mutex::default() };
+        journal.catch_up(&mut journal.known(), journal.bytes)?;
+        journal.file.sync_data()?;
+        Ok(journal)
+    }
+
+    fn known(&self) -> MutexGuard<'_, Place> {
+        // Each change leaves a place that is right.
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn written(&self) -> MutexGuard<'_, Option<Place>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The rows that belong over the tables as this transaction sees them. None if the journal has begun anew since: only a
+    /// later transaction sees what it was.
+    pub(super) fn over(&self, txn: usize) -> io::Result<Option<Place>> {
+        let txn = txn as u64;
+        let mut known = self.known();
+        let (synced_txn, end) = self.synced()?;
+        if known.txn > txn || synced_txn > txn {
+            return Ok(None);
+        }
+        if known.txn < txn {
+            *known = Place::after(txn);
+        }
+        if synced_txn == txn && known.end < end {
+            self.catch_up(&mut known, end)?;
+            if known.end < end {
+                return Ok(None);
+            }
+        }
+        Ok(Some(known.clone()))
+    }
+
+    /// The end of the journal after this transaction, for whoever holds the write lock.
+    pub(super) fn last(&self, txn: usize) -> io::Result<Place> {
+        let written = self.written().take();
+        let mut known = written.unwrap_or_else(|| self.known().clone());
+        if known.txn != txn as u64 {
+            known = Place::after(txn as u64);
+        }
+        self.catch_up(&mut known, self.bytes)?;
+        let (synced_txn, synced_end) = self.synced()?;
+        let from = if synced_txn == known.txn { synced_end } else { 0 };
+        let Some(unsynced) = known.end.checked_sub(from) else { return Err(damaged()) };
+        if unsynced > 0 {
+            // Another process wrote it, and was killed before it had synced, or its sync failed. After a failure Linux counts the
+            // pages as written, and the next sync does nothing for them. So they are written again.
+            let mut bytes = vec![0; to_usize(unsynced)];
+            self.file.read_exact_at(&mut bytes, from)?;
+            self.file.write_all_at(&bytes, from)?;
+            self.file.sync_data()?;
+            self.publish(&known)?;
+        }
+        Ok(known)
+    }
+
+    /// Keeps the end of the journal for the next commit, which would otherwise read up to there again.
+    pub(super) fn keep(&self, last: Place) {
+        *self.written() = Some(last);
+    }
+
+    /// Linux tells a failed write once to each process that had the file open. The one that failed by it is gone, and has told nobody of
+    /// what it wrote last: that is written again. So it must not end its successor, too.
+    pub(super) fn forget_failure(&self) {
+        if let Err(error) = self.file.sync_data() {
+            tracing::warn!(%error, "the previous primary had a disk error");
+        }
+    }
+
+    /// Bytes that wait for their way into the tables.
+    pub(super) fn waiting_bytes(&self) -> u64 {
+        self.written().as_ref().map_or(0, |last| last.end)
+    }
+
+    /// Its length.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The end is kept for those who take over. On a full disk the tables cannot take the journal in, and without an epoch nobody would serve.
+    pub(super) fn bytes_for_commits(&self) -> u64 {
+        self.bytes - self.bytes / 16
+    }
+
+    /// Writes the record between two places. If this fails, there is no such record.
+    pub(super) fn append(&self, last: &Place, next: &Place, rows: &[u8]) -> io::Result<()> {
+        let length = u32::try_from(rows.len()).map_err(|_| ErrorKind::FileTooLarge)?;
+        self.file.write_all_at(&[&next.sum[..], &length.to_le_bytes(), rows].concat(), last.end)
+    }
+
+    /// Syncs the journal up to a place, and shows it to readers. If this fails, nobody knows whether the last record is there.
+    pub(super) fn sync(&self, next: Place) -> io::Result<()> {
+        self.file.sync_data()?;
+        self.publish(&next)?;
+        self.keep(next);
+        Ok(())
+    }
+
+    /// Reads on until this place, or the end.
+    fn catch_up(&self, known: &mut Place, end: u64) -> io::Result<()> {
+        loop {
+            let from = known.end + HEAD_BYTES as u64;
+            if from > end {
+                return Ok(());
+            }
+            let mut head = [0; HEAD_BYTES];
+            self.file.read_exact_at(&mut head, known.end)?;
+            let (sum, length) = head.split_at(SUM_BYTES);
+            let length = length.iter().rev().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
+            if length == 0 || from + length > end {
+                return Ok(());
+            }
+            let mut rows = vec![0; to_usize(length)];
+            self.file.read_exact_at(&mut rows, from)?;
+            let mut next = known.then(&rows, Newer::default());
+            if next.sum != sum {
+                return Ok(());
+            }
+            next.newer = std::mem::take(&mut known.newer);
+            next.newer.add(&rows).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
+            *known = next;
+        }
+    }
+
+    fn publish(&self, place: &Place) -> io::Result<()> {
+        // A read of the file is not atomic.
+        let _readers = self.known();
+        self.synced.write_all_at(&[place.txn.to_le_bytes(), place.end.to_le_bytes()].concat(), 0)
+    }
+
+    /// The transaction and the end that were published last.
+    fn synced(&self) -> io::Result<(u64, u64)> {
+        let mut numbers = [[0; 8]; 2];
+        match self.synced.read_exact_at(numbers.as_flattened_mut(), 0) {
+            // Nothing was published yet.
+            Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok((0, 0)),
+            read => read.map(|()| (u64::from_le_bytes(numbers[0]), u64::from_le_bytes(numbers[1]))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_base::convert::encode;
+    use gaggle_engine::service::rows::Table;
+
+    const BYTES: usize = 1_000;
+
+    fn journal(folder: &Path) -> Journal {
+        Journal::create(folder, BYTES).unwrap();
+        Journal::open(folder, 5).unwrap()
+    }
+
+    /// A record with one row.
+    fn record(number: u8) -> Vec<u8> {
+        encode(&(Table::Users as u8, &[number][..], Some(&vec![number; 50][..])))
+    }
+
+    fn append(journal: &Journal, txn: usize, number: u8) -> Place {
+        let (last, rows) = (journal.last(txn).unwrap(), record(number));
+        let mut newer = last.newer.clone();
+        newer.add(&rows).unwrap();
+        let next = last.then(&rows, newer);
+        assert!(next.is_within(journal.bytes()));
+        journal.append(&last, &next, &rows).unwrap();
+        next
+    }
+
+    #[test]
+    fn a_journal_ends_where_a_record_is_not_whole() {
+        let folder = tempfile::tempdir().unwrap();
+        let journal = journal(folder.path());
+        let mut places = vec![journal.last(5).unwrap()];
+        for number in 0..5 {
+            places.push(append(&journal, 5, number));
+            journal.sync(places.last().unwrap().clone()).unwrap();
+        }
+        let path = folder.path().join(JOURNAL);
+        let whole = std::fs::read(&path).unwrap();
+        for at in 0..=to_usize(places.last().unwrap().end) {
+            let mut torn = whole.clone();
+            torn[at..].fill(0xaa);
+            std::fs::write(&path, torn).unwrap();
+            let expected = places.iter().rfind(|place| to_usize(place.end) <= at).unwrap();
+            let last = || Journal::open(folder.path(), 5).unwrap().last(5);
+            // It was synced up to its end.
+            assert_eq!(last().is_err(), expected.end < places.last().unwrap().end, "torn at {at}");
+            // It was synced up to here.
+            journal.publish(expected).unwrap();
+            let found = last().unwrap();
+            assert_eq!((found.end, found.newer), (expected.end, expected.newer.clone()), "torn at {at}");
+            journal.publish(places.last().unwrap()).unwrap();
+        }
+        std::fs::write(&path, whole).unwrap();
+        // Records that followed an earlier transaction are in the tables.
+        assert_eq!(Journal::open(folder.path(), 6).unwrap().last(6).unwrap().end, 0);
+    }
+
+    #[test]
+    fn what_may_not_be_on_disk_is_written_again_before_it_is_synced() {
+        let folder = tempfile::tempdir().unwrap();
+        let writer = journal(folder.path());
+        writer.sync(append(&writer, 5, 1)).unwrap();
+        append(&writer, 5, 2);
+        // The sync of the second record failed, and the process ended.
+        let next = Journal::open(folder.path(), 5).unwrap();
+        let is_written = || {
+            next.file.set_modified(std::time::UNIX_EPOCH).unwrap();
+            next.last(5).unwrap();
+            next.file.metadata().unwrap().modified().unwrap() != std::time::UNIX_EPOCH
+        };
+        assert_eq!((is_written(), is_written()), (true, false));
+    }
+
+    #[test]
+    fn a_reader_sees_what_is_synced_and_asks_again_if_the_journal_began_anew() {
+        let folder = tempfile::tempdir().unwrap();
+        let (writer, reader) = (journal(folder.path()), Journal::open(folder.path(), 5).unwrap());
+        let over = |txn| reader.over(txn).unwrap().map(|place| place.newer);
+        let first = append(&writer, 5, 1);
+        assert_eq!(over(5), Some(Newer::default()), "it is written, but not synced");
+        writer.sync(first.clone()).unwrap();
+        assert_eq!(over(5), Some(first.newer.clone()));
+        let second = append(&writer, 5, 2);
+        // The writer was killed. Whoever gets the lock after it goes on behind what it wrote.
+        assert_eq!(reader.last(5).unwrap().newer, second.newer);
+        assert_eq!(over(5), Some(second.newer));
+        // The tables took all in, with the transaction 6.
+        let anew = append(&writer, 6, 3);
+        writer.sync(anew.clone()).unwrap();
+        assert_eq!(over(5), None);
+        assert_eq!(over(6), Some(anew.newer));
+    }
+}

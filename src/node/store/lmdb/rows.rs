@@ -1,0 +1,272 @@
+//! What a transaction shows to the service.
+//!
+//! [`Rows`] returns no errors, so [`FirstError`] keeps the first one of a transaction. From then on all tables look empty,
+//! and the transaction fails at its end: nothing that was read after an error is committed or answered.
+
+use std::cell::RefCell;
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use data_encoding::HEXLOWER;
+use heed::{AnyTls, MdbError, RoTxn, RwTxn};
+
+use super::block::Row;
+use super::history::History;
+use super::tables::{Dbs, open_value, seal_value};
+use gaggle_base::convert;
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_engine::service::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
+
+/// Whether a row can have this key. LMDB returns an error if it is asked for any other.
+fn is_valid_key(key: &[u8]) -> bool {
+    (1..=KEY_BYTES_MAX).contains(&key.len())
+}
+
+/// Why a row cannot be read or written.
+#[derive(Debug)]
+pub(super) enum RowError {
+    /// LMDB or the operating system failed.
+    Lmdb(heed::Error),
+    /// A row's checksum does not match.
+    Damaged(String),
+}
+
+/// The first error of a transaction.
+#[derive(Debug, Default)]
+pub(super) struct FirstError(RefCell<Option<RowError>>);
+
+impl FirstError {
+    /// The error, if there was one.
+    pub(super) fn take(self) -> Option<RowError> {
+        self.0.into_inner()
+    }
+
+    fn is_none(&self) -> bool {
+        self.0.borrow().is_none()
+    }
+
+    fn set(&self, error: RowError) {
+        self.0.borrow_mut().get_or_insert(error);
+    }
+
+    fn check<T>(&self, result: heed::Result<T>) -> Option<T> {
+        result.map_err(|error| self.set(RowError::Lmdb(error))).ok()
+    }
+}
+
+fn damaged(table: Table, key: &[u8]) -> RowError {
+    RowError::Damaged(format!("damaged row in {table:?} at {}: {REPLACE_DATA}", HEXLOWER.encode(key)))
+}
+
+/// Rows that are newer than those of the tables. A copy costs nothing until one of the two changes.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct Newer([Arc<NewerRows>; Table::ALL.len()]);
+
+/// The newer rows of one table. None: there is no such row any more.
+type NewerRows = BTreeMap<Arc<[u8]>, Option<Arc<[u8]>>>;
+
+impl Newer {
+    fn set(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
+        Arc::make_mut(&mut self.0[table as usize]).insert(key.into(), value.map(Into::into));
+    }
+
+    /// Adds the rows of a record.
+    pub(super) fn add(&mut self, record: &[u8]) -> Result<(), String> {
+        each_row(record, |table, key, value| self.set(table, key, value))
+    }
+
+    /// Writes the rows into the tables. If `plain_rows` is given, packs those in excess of it.
+    pub(super) fn write(&self, dbs: &Dbs, txn: &mut RwTxn<'_>, plain_rows: Option<u64>) -> heed::Result<()> {
+        for (table, rows) in Table::ALL.into_iter().zip(&self.0) {
+            let rows =
+                rows.iter().map(|(key, value)| (&**key, value.as_ref().map(|value| seal_value(table, key, value))));
+            let added = dbs.write(txn, table, rows)?;
+            if let Some(kept) = plain_rows {
+                dbs.pack(txn, table, kept, added)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A row of a record: the table's number, the key, the value.
+type RecordRow<'a> = (u8, &'a serde_bytes::Bytes, Option<&'a serde_bytes::Bytes>);
+
+/// Visits the rows of a record.
+fn each_row(mut record: &[u8], mut visit: impl FnMut(Table, &[u8], Option<&[u8]>)) -> Result<(), String> {
+    while !record.is_empty() {
+        let (row, rest) = postcard::take_from_bytes(record).map_err(|error| error.to_string())?;
+        let (number, key, value): RecordRow<'_> = row;
+        let table = Table::ALL.get(usize::from(number)).ok_or_else(|| format!("there is no table {number}"))?;
+        visit(*table, key, value.map(|value| &**value));
+        record = rest;
+    }
+    Ok(())
+}
+
+/// What a transaction sees: the tables, and over them the newer rows.
+pub(super) struct View<'a> {
+    pub(super) dbs: &'a Dbs,
+    pub(super) txn: &'a RoTxn<'a, AnyTls>,
+    pub(super) newer: Newer,
+    pub(super) version: RowsVersion,
+    pub(super) history: &'a History,
+    pub(super) error: &'a FirstError,
+}
+
+impl View<'_> {
+    /// Shows a row to a visitor.
+    fn show(&self, key: &[u8], value: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) -> Walk {
+        // The visitor may itself have met an error in this transaction.
+        match visit(key, value) {
+            Walk::On if self.error.is_none() => Walk::On,
+            Walk::On | Walk::Stop => Walk::Stop,
+        }
+    }
+
+    /// Shows a row of a table to a visitor.
+    fn show_stored(
+        &self,
+        table: Table,
+        row: heed::Result<Row<'_>>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
+    ) -> Walk {
+        let Some((key, stored)) = self.error.check(row) else { return Walk::Stop };
+        match open_value(table, &key, stored) {
+            Some(value) => self.show(&key, value, visit),
+            None => {
+                self.error.set(damaged(table, &key));
+                Walk::Stop
+            }
+        }
+    }
+
+    /// Shows the rows of a table and the newer ones in one order.
+    fn walk<'r>(
+        &self,
+        table: Table,
+        range: (&[u8], &[u8]),
+        newer: impl Iterator<Item = (&'r Arc<[u8]>, &'r Option<Arc<[u8]>>)>,
+        order: Ordering,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
+    ) {
+        let Some(stored) = self.error.check(self.dbs.range(self.txn, table, range, order)) else { return };
+        let mut stored = stored.peekable();
+        for (key, value) in newer {
+            let is_due =
+                |row: &heed::Result<Row<'_>>| row.as_ref().map_or(true, |(old, _)| old[..].cmp(&key[..]) == order);
+            while let Some(row) = stored.next_if(is_due) {
+                if self.show_stored(table, row, visit) == Walk::Stop {
+                    return;
+                }
+            }
+            stored.next_if(|row| row.as_ref().is_ok_and(|(old, _)| old[..] == key[..]));
+            if let Some(value) = value
+                && self.show(key, value, visit) == Walk::Stop
+            {
+                return;
+            }
+        }
+        for row in stored {
+            if self.show_stored(table, row, visit) == Walk::Stop {
+                return;
+            }
+        }
+    }
+}
+
+impl Rows for View<'_> {
+    fn count(&self, table: Table) -> u64 {
+        let mut count = self.error.check(self.dbs.count(self.txn, table)).unwrap_or(0);
+        for (key, value) in &*self.newer.0[table as usize] {
+            let is_stored = self.error.check(self.dbs.get(self.txn, table, key)).flatten().is_some();
+            count = (count + u64::from(value.is_some())).saturating_sub(u64::from(is_stored));
+        }
+        count
+    }
+
+    fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
+        if !is_valid_key(key) || !self.error.is_none() {
+            return None;
+        }
+        if let Some(value) = self.newer.0[table as usize].get(key) {
+            return value.as_deref().map(<[u8]>::to_vec);
+        }
+        let stored = self.error.check(self.dbs.get(self.txn, table, key))??;
+        let value = open_value(table, key, stored);
+        if value.is_none() {
+            self.error.set(damaged(table, key));
+        }
+        value.map(<[u8]>::to_vec)
+    }
+
+    fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        let Some(range) = key_range(from, to).filter(|_| self.error.is_none()) else { return };
+        let newer = self.newer.0[table as usize].range::<[u8], _>(range);
+        self.walk(table, (from, to), newer, Ordering::Less, visit);
+    }
+
+    fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        let Some(range) = key_range(from, to).filter(|_| self.error.is_none()) else { return };
+        let newer = self.newer.0[table as usize].range::<[u8], _>(range).rev();
+        self.walk(table, (from, to), newer, Ordering::Greater, visit);
+    }
+
+    fn version(&self) -> Option<RowsVersion> {
+        self.error.is_none().then_some(self.version)
+    }
+
+    fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
+        let Some(records) = self.history.between(since, self.version) else { return Changed::Unknown };
+        let told = records.iter().try_for_each(|record| each_row(record, |table, key, _| visit(table, key)));
+        told.map_or(Changed::Unknown, |()| Changed::Told)
+    }
+}
+
+/// A view whose changes become a record.
+pub(super) struct WriteView<'a> {
+    pub(super) view: View<'a>,
+    pub(super) record: Vec<u8>,
+}
+
+impl WriteView<'_> {
+    fn set(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
+        let row: RecordRow<'_> = (table as u8, key.into(), value.map(Into::into));
+        self.record = convert::append(std::mem::take(&mut self.record), &row);
+        self.view.newer.set(table, key, value);
+    }
+}
+
+impl Rows for WriteView<'_> {
+    fn count(&self, table: Table) -> u64 {
+        self.view.count(table)
+    }
+
+    fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
+        self.view.get(table, key)
+    }
+
+    fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        self.view.ascend(table, from, to, visit);
+    }
+
+    fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+        self.view.descend(table, from, to, visit);
+    }
+}
+
+impl RowsMut for WriteView<'_> {
+    fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
+        match is_valid_key(key) {
+            true => self.set(table, key, Some(value)),
+            false => self.view.error.set(RowError::Lmdb(MdbError::BadValSize.into())),
+        }
+    }
+
+    fn delete(&mut self, table: Table, key: &[u8]) {
+        if is_valid_key(key) {
+            self.set(table, key, None);
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The durable log and tables. Each host has one store, which all its processes open: one writes, all read.
+//!
+//! A [`Store`] commits a batch of writes whole and durably, or not at all. It checks the epoch inside the same
+//! transaction ([`gaggle_engine::service::commit`] does that), so a deposed primary commits nothing. A reader sees one
+//! committed state, and never anything that is not yet on disk. The store does not know what its rows mean.
+//!
+//! [`LmdbStore`] is the one on disk, [`MemoryStore`] the one for tests. `suite.rs` holds both to these promises. The
+//! simulator has a disk of its own, which loses and fails.
+
+mod backup;
+mod early;
+mod interface;
+mod lmdb;
+mod memory;
+#[cfg(test)]
+mod suite;
+
+pub(crate) use backup::write_backup_with_files;
+pub use backup::{
+    BackupHead, BackupReader, CreateError, InvalidBackup, Progress, RestoreError, restore_rows, write_backup,
+};
+pub use interface::{OpenError, Store, StoreError, disk_bytes};
+pub(crate) use lmdb::SUBFOLDER;
+pub use lmdb::{LmdbStore, StoreIdentity};
+pub use memory::MemoryStore;

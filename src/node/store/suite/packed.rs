@@ -1,0 +1,203 @@
+//! Tests of packed rows: against a model, in a migration, after a kill, and with damage.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use proptest::prelude::*;
+
+use super::formats::{self, from_text, shown};
+use super::on_disk::{CHILD_FOLDER, CHILD_MARK, reported, start_child};
+use super::{Found, Options, RowStore, ascending, descending, identity};
+use crate::store::{BackupReader, LmdbStore, Store, StoreError, restore_rows, write_backup};
+use gaggle_base::id::Epoch;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_engine::service::commit::Write;
+use gaggle_engine::service::rows::Table;
+
+/// A store that takes every commit into its tables, and packs all but a few rows.
+fn packing(folder: &Path, plain_rows: u64) -> LmdbStore {
+    let options = Options { map: 1 << 26, journal: 0, packed_since: 0, plain_rows, ..Options::default() };
+    LmdbStore::open_with(folder, &identity(), options).unwrap()
+}
+
+/// An item of one of a few lists. Some keys are the longest that can be packed, and some are one byte longer.
+fn key((list, item): (u8, u8)) -> Vec<u8> {
+    let padding = [0, 20, 300, 508, 509][usize::from(list % 5)];
+    [vec![list; padding / 2 + 1], vec![item], vec![7; padding.div_ceil(2)]].concat()
+}
+
+/// Consecutive items of a list, and the size of their new values or `None` to delete them.
+type Step = ((u8, u8), u8, Option<usize>);
+
+fn step() -> impl Strategy<Value = Step> {
+    let size = prop_oneof![12 => 0..40_usize, 3 => 0..400_usize, 1 => 3_000..6_000_usize];
+    ((0..7_u8, any::<u8>()), 1..60_u8, prop::option::weighted(0.75, size))
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(16))]
+
+    #[test]
+    fn packed_tables_behave_like_sorted_maps(
+        batches in prop::collection::vec((prop::collection::vec(step(), 1..4), 0..2_usize), 1..16),
+        bounds in prop::collection::vec(((0..8_u8, any::<u8>()), 0..520_usize), 4),
+        plain_rows in 0..40_u64,
+    ) {
+        let folder = tempfile::tempdir().unwrap();
+        let store = packing(folder.path(), plain_rows);
+        let mut models = [Table::Posts, Table::Topics].map(|table| (table, BTreeMap::new()));
+        let bound = |(place, length): &(_, usize)| key(*place).into_iter().chain([0; 9]).take(*length).collect();
+        let bounds: Vec<Vec<u8>> = bounds.iter().map(bound).chain([Vec::new()]).collect();
+        for (number, (steps, which)) in (0..).zip(batches) {
+            let (table, model) = &mut models[which];
+            let mut keys = Vec::new();
+            store.change(&mut |rows| {
+                for &((list, first), count, size) in &steps {
+                    for key in (first..=first.saturating_add(count)).map(|item| key((list, item))) {
+                        if let Some(size) = size {
+                            rows.put(*table, &key, &vec![number; size]);
+                            model.insert(key.clone(), vec![number; size]);
+                        } else {
+                            rows.delete(*table, &key);
+                            model.remove(&key);
+                        }
+                        keys.push(key);
+                    }
+                }
+                Ok(())
+            }).unwrap();
+            store.read(&mut |rows| {
+                assert_eq!(rows.count(*table), model.len() as u64);
+                keys.iter().chain(&bounds).for_each(|key| assert_eq!(rows.get(*table, key).as_ref(), model.get(key)));
+                for (from, to) in bounds.iter().flat_map(|from| bounds.iter().map(move |to| (from, to))) {
+                    let within = model.iter().filter(|(key, _)| from <= *key && (to.is_empty() || *key < to));
+                    let mut wanted: Found = within.map(|(key, value)| (key.clone(), value.clone())).collect();
+                    assert!(ascending(rows, *table, from, to) == wanted, "ascending from {from:?} to {to:?}");
+                    wanted.reverse();
+                    assert!(descending(rows, *table, from, to) == wanted, "descending from {from:?} to {to:?}");
+                }
+            }).unwrap();
+        }
+        for (table, model) in models {
+            assert!(store.all(table) == model.into_iter().collect::<Found>());
+        }
+    }
+}
+
+/// LMDB's own pages would be half empty, and would repeat what the keys share.
+#[test]
+fn lists_that_grow_at_their_ends_fill_their_blocks() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = packing(folder.path(), 256);
+    let (lists, items) = (8_u8, 4_000_u32);
+    for batch in 0..items / 100 {
+        let keys = (0..lists).flat_map(|list| {
+            (batch * 100..(batch + 1) * 100).map(move |item| [&[list; 17][..], &item.to_be_bytes(), &[7; 40]].concat())
+        });
+        let keys: Vec<Vec<u8>> = keys.collect();
+        store.put(Table::Topics, &keys.iter().map(|key| (&key[..], &b"item"[..])).collect::<Vec<_>>()).unwrap();
+    }
+    let per_row = store.taken().unwrap() / (u64::from(lists) * u64::from(items));
+    assert!(per_row <= 26, "{per_row} bytes for a row of 65");
+}
+
+#[test]
+fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
+    let (_, dump) = from_text(include_str!("../../../../tests/formats/disk-1.txt"));
+    let folder = tempfile::tempdir().unwrap();
+    let options = Options { journal: 0, plain_rows: 1, ..Options::default() };
+    let open = || LmdbStore::open_with(folder.path(), &formats::identity(), options).unwrap();
+    let store = open();
+    dump.iter().for_each(|(table, key, stored)| store.put_raw(*table, key, stored));
+    let epoch = store.take_epoch(&formats::mark()).unwrap().epoch;
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_7));
+    let text = "x".repeat(900);
+    let post = |number| formats::ask(1, &format!("n{number}"), super::WriteOp::post(text.parse().unwrap()));
+    let posts = (0..200).map(|number| (super::WriteId(number), post(number))).collect();
+    store.commit(epoch, Wall(90 << 40), posts).unwrap();
+    let state = |store: &LmdbStore| {
+        let mut merged = store.all_raw();
+        merged.retain(|(table, ..)| table.merged());
+        (shown(store), merged, store.verify().unwrap())
+    };
+    let (before, posts) = (state(&store), store.all(Table::Posts).len() as u64);
+    assert!(posts > 200);
+    assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
+
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_8));
+    assert_eq!(store.format(), 2);
+    drop(store);
+    let mut steps = 0;
+    while open().plain_rows(Table::Posts) > 1 {
+        // Reading the raw rows commits a transaction.
+        assert!(state(&open()) == before);
+        steps += 1;
+    }
+    let store = open();
+    assert!(steps > 1 && state(&store) == before);
+
+    let backup = write_backup(&store, &formats::identity(), Wall(1), Vec::new(), &|| false).unwrap();
+    let reader = BackupReader::open(&backup[..]).unwrap();
+    assert_eq!(reader.head().disk_format, 1, "a backup has the same rows");
+    let restored = tempfile::tempdir().unwrap();
+    restore_rows(restored.path(), reader, &|| false).unwrap();
+    assert!(state(&formats::open(restored.path())).1 == before.1);
+}
+
+#[test]
+fn damage_to_a_value_stays_with_its_row() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = packing(folder.path(), 0);
+    store.put(Table::Posts, &[(b"a", b"1"), (b"c", b"3")]).unwrap();
+    store.put_raw(Table::Posts, b"c", b"packed without a checksum");
+    store.put_raw(Table::Posts, b"e", b"plain without a checksum");
+    store.put(Table::Posts, &[(b"b", b"2"), (b"d", b"4")]).unwrap();
+    assert_eq!(store.plain_rows(Table::Posts), 1);
+    let is_damaged = |key: &[u8; 1]| {
+        let outcome = store.read(&mut |rows| drop(rows.get(Table::Posts, key)));
+        matches!(outcome, Err(StoreError::Damaged(_)))
+    };
+    assert_eq!([b"a", b"b", b"c", b"d", b"e"].map(is_damaged), [false, false, true, false, true]);
+}
+
+fn item(number: u64) -> Vec<u8> {
+    [(number % 7).to_be_bytes(), number.to_be_bytes()].concat()
+}
+
+/// Not a test: adds items until it is killed.
+#[test]
+#[ignore = "run by other tests, as their child"]
+fn child_that_packs() {
+    let Some(folder) = std::env::var_os(CHILD_FOLDER) else { return };
+    let store = packing(Path::new(&folder), 5);
+    for number in store.all(Table::Topics).len() as u64..u64::MAX {
+        store.put(Table::Topics, &[(&item(number), &[7; 500])]).unwrap();
+        println!("\n{CHILD_MARK}{number}");
+    }
+}
+
+#[test]
+fn a_reader_sees_every_row_while_another_process_packs_and_is_killed() {
+    let folder = tempfile::tempdir().unwrap();
+    // Opened while it has format 1.
+    let store = packing(folder.path(), 5);
+    let check = |at_least: u64| {
+        let reader = store.read(&mut |rows| {
+            let count = rows.count(Table::Topics);
+            let mut wanted: Found = (0..count).map(|number| (item(number), vec![7; 500])).collect();
+            wanted.sort_unstable();
+            assert!(count >= at_least && ascending(rows, Table::Topics, b"", b"") == wanted);
+        });
+        reader.unwrap();
+    };
+    for reached in [10, 25, 40] {
+        let (mut child, mut out) = start_child("packed::child_that_packs", folder.path(), reached);
+        check(reached + 1);
+        child.kill().unwrap();
+        child.wait().unwrap();
+        check(std::iter::from_fn(|| reported(&mut out)).last().unwrap_or(reached) + 1);
+    }
+    assert_eq!((store.format(), store.plain_rows(Table::Topics)), (2, 5));
+    assert_eq!(store.take_epoch(&formats::mark()).unwrap().epoch, Epoch(1));
+}

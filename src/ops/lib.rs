@@ -1,0 +1,26 @@
+//! Tools for operators: [`doctor`], [`export`], [`import`], [`mirror`], [`bench`](mod@bench) and [`drill`].
+//!
+//! Nothing here parses arguments or prints. A tool returns data or an [`Error`](error::Error), and sends notices to a
+//! [`Reporter`](reporter::Reporter) while it runs. The command line renders all three. The tests on real processes are in
+//! `tests/it`.
+
+#![expect(missing_docs, reason = "public only for the other members of the workspace")]
+
+pub mod bench;
+pub mod clock;
+pub mod doctor;
+pub mod drill;
+pub mod error;
+pub mod export;
+mod file_alarms;
+pub mod hosts;
+pub mod import;
+pub mod keepalived;
+pub mod latency;
+pub mod media_folder;
+pub mod media_move;
+pub mod mirror;
+pub mod reporter;
+pub mod site_pictures;
+pub mod temporary_cluster;
+pub mod topology_file;

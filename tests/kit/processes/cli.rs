@@ -1,0 +1,108 @@
+//! The command line, as people and scripts use it.
+
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::LazyLock;
+
+use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
+use tokio::time::timeout;
+
+use super::PATIENCE;
+use super::cluster::Cluster;
+
+/// The path of the program under test. Cargo builds it into the parent of the folder that holds the test programs.
+pub fn binary() -> &'static str {
+    static PATH: LazyLock<PathBuf> =
+        LazyLock::new(|| std::env::current_exe().unwrap().parent().unwrap().with_file_name("gaggle"));
+    PATH.to_str().unwrap()
+}
+
+/// How a command ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ended {
+    pub status: Option<i32>,
+    pub out: String,
+    pub err: String,
+}
+
+impl Ended {
+    /// Its one line of JSON; it must have succeeded.
+    pub fn json(&self) -> Value {
+        assert_eq!(self.status, Some(0), "{self:?}");
+        serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self:?}"))
+    }
+}
+
+/// Runs a command to its end.
+pub async fn run(command: &mut Command, input: &str) -> Ended {
+    run_with_bytes(command, input.as_bytes()).await
+}
+
+/// Runs a command to its end, with input in any encoding.
+pub async fn run_with_bytes(command: &mut Command, input: &[u8]) -> Ended {
+    command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    // Who has ended already, with an error, reads no input.
+    let _ = child.stdin.take().unwrap().write_all(input).await;
+    let output = timeout(PATIENCE, child.wait_with_output()).await.expect("a command that ends").unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    Ended { status: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
+}
+
+/// `gaggle chat --json` with nobody's terminal.
+#[derive(Debug)]
+pub struct Chat {
+    child: Child,
+    input: ChildStdin,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Chat {
+    /// Begins it for this profile, at this host.
+    pub fn start(cluster: &Cluster, name: &str, host: &str) -> Self {
+        let mut command = cluster.command(&["chat", "--json", "--as", name, "--via", host]);
+        command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut child = command.spawn().unwrap();
+        let input = child.stdin.take().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Self { child, input, lines }
+    }
+
+    /// Types a line.
+    pub async fn say(&mut self, line: &str) {
+        self.input.write_all(format!("{line}\n").as_bytes()).await.unwrap();
+    }
+
+    /// The next line that is shown.
+    pub async fn line(&mut self) -> Value {
+        let line = timeout(PATIENCE, self.lines.next_line()).await.expect("a post").unwrap().expect("a line");
+        serde_json::from_str(&line).unwrap()
+    }
+
+    /// The next post that is shown, as `author: text`.
+    pub async fn next(&mut self) -> String {
+        let post = self.line().await;
+        format!("{}: {}", post["author"].as_str().unwrap(), post["text"].as_str().unwrap())
+    }
+
+    /// So many posts.
+    pub async fn take(&mut self, count: usize) -> Vec<String> {
+        let mut posts = Vec::new();
+        while posts.len() < count {
+            posts.push(self.next().await);
+        }
+        posts
+    }
+
+    /// Ends the input; tells what was still shown, and the exit status.
+    pub async fn end(mut self) -> (Vec<String>, Option<i32>) {
+        drop(self.input);
+        let mut rest = Vec::new();
+        while let Some(line) = timeout(PATIENCE, self.lines.next_line()).await.expect("an end").unwrap() {
+            rest.push(line);
+        }
+        (rest, self.child.wait().await.unwrap().code())
+    }
+}

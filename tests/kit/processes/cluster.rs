@@ -1,0 +1,397 @@
+//! A cluster of its own: a folder, ports, a topology, and one `gaggle up` or one for each host.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use gaggle_base::id::VersionVector;
+use gaggle_client::ClientOptions;
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::process::Command;
+use tokio::time::{Instant, sleep};
+
+use super::cli::{self, Ended, binary};
+use super::keeper::Up;
+use super::ports::Ports;
+use super::status::{Process, Status};
+use super::{LOOK, PATIENCE};
+
+/// The reference topology, whose ports are replaced.
+const LENSS: &str = include_str!("../../../topology/lenss.toml");
+/// The size of a disk whose power can be cut.
+const DISK_BYTES: u64 = 256 << 20;
+pub const HOSTS: [&str; 3] = ["lenss1", "lenss3", "lenss4"];
+
+/// How many commands start the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ups {
+    /// One for all hosts, as on one machine.
+    One,
+    /// One for each host, as on three machines: a host can stay down.
+    ForEachHost,
+}
+
+impl Ups {
+    fn groups(self) -> Vec<&'static [&'static str]> {
+        match self {
+            Self::One => vec![&HOSTS],
+            Self::ForEachHost => HOSTS.chunks(1).collect(),
+        }
+    }
+}
+
+/// The reference topology on ports of its own. Dropping it ends every process.
+#[derive(Debug)]
+pub struct Cluster {
+    // In this order: processes end before their folder goes, and the ports after both.
+    ups: BTreeMap<&'static str, Up>,
+    folder: TempDir,
+    ports: Ports,
+    how: Ups,
+    /// The addresses of the hosts.
+    addresses: [Ipv4Addr; 3],
+    /// What each `up` is started through.
+    wrappers: BTreeMap<&'static str, Vec<String>>,
+}
+
+impl Cluster {
+    /// Starts it and waits until it is ready, and healthy by its own account.
+    pub async fn start(how: Ups) -> Self {
+        let mut cluster = Self::prepare(how);
+        cluster.start_again().await;
+        cluster
+    }
+
+    /// All but its processes.
+    pub fn prepare(how: Ups) -> Self {
+        Self::prepare_at(how, [Ipv4Addr::LOCALHOST; 3])
+    }
+
+    /// As `prepare`, with an address for each host.
+    pub fn prepare_at(how: Ups, addresses: [Ipv4Addr; 3]) -> Self {
+        let (ports, folder) = (Ports::reserve(), TempDir::with_prefix("gaggle-it-").unwrap());
+        let cluster = Self { ups: BTreeMap::new(), folder, ports, how, addresses, wrappers: BTreeMap::new() };
+        std::fs::write(cluster.topology(), cluster.lenss()).unwrap();
+        cluster
+    }
+
+    /// Adds words before the command that starts this host. They must become the command, and keep its pid.
+    pub fn wrap(&mut self, host: &str, words: Vec<String>) {
+        self.wrappers.entry(self.group_of(host)[0]).or_default().extend(words);
+    }
+
+    /// The hosts that one command starts, this one among them.
+    fn group_of(&self, host: &str) -> &'static [&'static str] {
+        self.how.groups().into_iter().find(|group| group.contains(&host)).unwrap()
+    }
+
+    /// The reference topology with this cluster's ports and folders.
+    pub fn lenss(&self) -> String {
+        let mut text = LENSS.replace("\"../", "\"");
+        // A test writes in a minute what a person writes in a year. By default a cluster that other machines reach takes new
+        // names only with an invite, and lets only people with a name read.
+        let people = "[people]\nmegabytes_per_day = 1_000_000\nregistration = \"open\"\npublic = true\n\n[[host]]";
+        text = text.replacen("[[host]]", people, 1);
+        for number in 1..=10 {
+            text = text.replace(&format!("\"127.0.0.1:{}\"", 6_000 + number), &format!("\"{}\"", self.addr(number)));
+        }
+        for (number, door) in self.doors().iter().enumerate() {
+            text = text.replace(&format!("127.0.0.1:{}", 6_080 + number), door);
+        }
+        text
+    }
+
+    /// Where browsers and apps are served: on this machine only, whatever addresses the hosts have.
+    pub fn doors(&self) -> [String; 3] {
+        [11, 12, 13].map(|number| format!("{}:{}", Ipv4Addr::LOCALHOST, self.ports.get(number)))
+    }
+
+    /// The address of the process with this number (W5 has 5).
+    pub fn addr(&self, number: u16) -> String {
+        let host = match number {
+            1..=4 => 0,
+            5..=7 => 1,
+            _ => 2,
+        };
+        format!("{}:{}", self.addresses[host], self.ports.get(number))
+    }
+
+    pub fn path(&self, inner: &str) -> PathBuf {
+        self.folder.path().join(inner)
+    }
+
+    pub fn topology(&self) -> PathBuf {
+        self.path("lenss.toml")
+    }
+
+    /// Starts whatever was started and does not run.
+    pub async fn start_again(&mut self) {
+        self.start_what_can();
+        self.wait("healthy", Status::is_healthy).await;
+    }
+
+    /// As `start_again`, though some host cannot start.
+    pub fn start_what_can(&mut self) {
+        for hosts in self.how.groups() {
+            self.begin(hosts, self.topology());
+        }
+        for up in self.ups.values() {
+            tokio::task::block_in_place(|| up.wait_ready(PATIENCE));
+        }
+    }
+
+    /// Starts one host's processes, which were ended before, without waiting for them.
+    pub fn start_host(&mut self, host: &'static str) {
+        self.start_host_with(host, self.topology());
+    }
+
+    /// As `start_host`, with a topology file of its own, as each machine has one.
+    pub fn start_host_with(&mut self, host: &'static str, topology: PathBuf) {
+        assert_eq!(self.how, Ups::ForEachHost);
+        self.begin(self.group_of(host), topology);
+    }
+
+    fn begin(&mut self, hosts: &'static [&'static str], topology: PathBuf) {
+        let log = self.path(&format!("{}.log", hosts[0]));
+        let wrapper = self.wrappers.get(hosts[0]).map(Vec::as_slice).unwrap_or_default();
+        self.ups.entry(hosts[0]).or_insert_with(|| Up::start(wrapper, &topology, hosts, log));
+    }
+
+    /// SIGTERM to every `up`: all processes say goodbye.
+    pub fn stop(&mut self) {
+        let ups = std::mem::take(&mut self.ups);
+        for up in ups.values() {
+            up.signal(Signal::TERM);
+        }
+        for up in ups.into_values() {
+            assert_eq!(tokio::task::block_in_place(|| up.wait(PATIENCE)), Some(0));
+        }
+        self.ports.wait_until_free();
+    }
+
+    /// SIGTERM to the `up` of a host that `start_host` has started.
+    pub fn stop_host(&mut self, host: &str) {
+        let up = self.ups.remove(host).unwrap();
+        tokio::task::block_in_place(|| up.wait_ready(PATIENCE));
+        up.signal(Signal::TERM);
+        assert_eq!(tokio::task::block_in_place(|| up.wait(PATIENCE)), Some(0));
+    }
+
+    /// Kills what was started, the command and nothing else; its children must end by themselves.
+    pub fn kill_ups_only(&mut self) {
+        let ups = std::mem::take(&mut self.ups);
+        ups.values().for_each(|up| up.signal(Signal::KILL));
+        for up in ups.into_values() {
+            tokio::task::block_in_place(|| up.wait(PATIENCE));
+        }
+        self.ports.wait_until_free();
+    }
+
+    /// Kills what was started, and starts it again while the children may still be ending.
+    pub async fn kill_ups_and_start_again(&mut self) {
+        let ups = std::mem::take(&mut self.ups);
+        ups.values().for_each(|up| up.signal(Signal::KILL));
+        self.start_again().await;
+        drop(ups);
+    }
+
+    /// Gives a host's data a small disk of its own, in a mount namespace that ends with its processes. Tells why if this
+    /// machine does not allow it.
+    pub async fn give_small_disk(&mut self, host: &str, size: &str) -> Result<(), String> {
+        let namespace = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c"];
+        let mount = r#"mount -t tmpfs -o "size=$0" none "$1" && shift && exec "$@""#;
+        self.mount(host, &namespace, &[mount, size, &format!("data/{host}")]).await
+    }
+
+    /// Puts the data of all hosts on a disk whose power can be cut. Tells why if this machine does not allow it.
+    pub async fn give_disk(&mut self) -> Result<(), String> {
+        let disk = self.disk();
+        File::create(&disk).unwrap().set_len(DISK_BYTES).unwrap();
+        // Not everybody has the program, nor its folder in the path.
+        let make = r#"PATH=$PATH:/usr/sbin:/sbin; exec mkfs.ext4 -q "$0""#;
+        let made = cli::run(Command::new("sh").args(["-c", make, &disk]), "").await;
+        if made.status != Some(0) {
+            return Err(made.err);
+        }
+        let mount = r#"mount -o loop "$0" "$1" && shift && exec "$@""#;
+        self.mount(HOSTS[0], &["unshare", "--mount", "sh", "-c"], &[mount, &disk, "data"]).await
+    }
+
+    /// The file that is the disk.
+    fn disk(&self) -> String {
+        self.path("disk").to_str().unwrap().to_owned()
+    }
+
+    /// Starts a host's processes in a mount namespace, in which the last word names a folder that something is mounted on.
+    async fn mount(&mut self, host: &str, namespace: &[&str], words: &[&str]) -> Result<(), String> {
+        let (folder, words) = words.split_last().unwrap();
+        let folder = self.path(folder);
+        std::fs::create_dir_all(&folder).unwrap();
+        let words = [namespace, words, &[folder.to_str().unwrap()]].concat();
+        let wrapper: Vec<String> = words.into_iter().map(str::to_owned).collect();
+        let mut trial = Command::new(&wrapper[0]);
+        let trial = cli::run(trial.args(&wrapper[1..]).arg("true"), "").await;
+        if trial.status != Some(0) {
+            return Err(trial.err);
+        }
+        self.wrap(host, wrapper);
+        Ok(())
+    }
+
+    /// Fills a host's small disk with a file until no more than so many bytes are left. The disk has room again when the file is
+    /// removed.
+    pub fn fill_disk(&self, host: &str, left: u64) -> PathBuf {
+        let up = &self.ups[self.group_of(host)[0]];
+        let ballast = self.path(&format!("data/{host}/ballast"));
+        // The disk as the processes see it.
+        let ballast = PathBuf::from(format!("/proc/{}/root{}", up.pid(), ballast.display()));
+        let mut file = std::fs::File::options().create(true).append(true).open(&ballast).unwrap();
+        for block in [1_u64 << 20, 4_096] {
+            let has_room = |file: &std::fs::File| {
+                let found = rustix::fs::fstatvfs(file).unwrap();
+                found.f_bavail * found.f_frsize >= left + block
+            };
+            while has_room(&file) && file.write_all(&vec![0; usize::try_from(block).unwrap()]).is_ok() {}
+        }
+        ballast
+    }
+
+    /// Cuts the power of the disk and of all processes. What was written and not synced is lost, as far as the kernel still had
+    /// it.
+    pub async fn cut_power(&mut self) {
+        let status = self.wait("known pids", |status| status.processes().all(runs)).await;
+        status.processes().for_each(|process| signal(process.pid, Signal::STOP));
+        let after = self.path("disk-after");
+        std::fs::copy(self.disk(), &after).unwrap();
+        self.kill_all();
+        std::fs::rename(after, self.disk()).unwrap();
+    }
+
+    /// Kills everything at once, the commands that started it included.
+    pub fn kill_all(&mut self) {
+        let ups = std::mem::take(&mut self.ups);
+        for up in ups.values() {
+            up.signal(Signal::KILL);
+        }
+        drop(ups);
+        self.ports.wait_until_free();
+    }
+
+    /// Takes a host's power away: all its processes are stopped first, so that none sees the others die.
+    pub async fn kill_host(&mut self, host: &str) {
+        let pids = self.pids_of(host).await;
+        for pid in &pids {
+            signal(*pid, Signal::STOP);
+        }
+        if self.how == Ups::ForEachHost {
+            let up = self.ups.remove(host).unwrap();
+            up.signal(Signal::KILL);
+        }
+        for pid in pids {
+            // Its `up`, if that was killed, has taken it along by now.
+            let _ = kill_process(Pid::from_raw(pid).unwrap(), Signal::KILL);
+        }
+    }
+
+    /// Signals the `up` of a host. While that is stopped, it starts nobody again.
+    pub fn signal_up(&self, host: &str, signal: Signal) {
+        self.ups[host].signal(signal);
+    }
+
+    pub async fn pids_of(&self, host: &str) -> Vec<i32> {
+        let status = self.wait("known pids", |status| status.host(host).processes.iter().all(runs)).await;
+        status.host(host).processes.iter().map(|process| process.pid).collect()
+    }
+
+    /// A command with this cluster, and its profiles, in its environment.
+    pub fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(binary());
+        command.args(arguments).env("GAGGLE_TOPOLOGY", self.topology()).env("GAGGLE_HOME", self.path("home"));
+        command.env_remove("GAGGLE_AS").current_dir(self.folder.path());
+        command
+    }
+
+    /// Runs a command to its end.
+    pub async fn gaggle(&self, arguments: &[&str]) -> Ended {
+        cli::run(&mut self.command(arguments), "").await
+    }
+
+    /// Makes a code with which somebody gets an account back, once all processes have said that they understand such a request.
+    pub async fn invite_back(&self, name: &str) -> Value {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let ended = self.gaggle(&["invite", "--back", name, "--json"]).await;
+            if !ended.err.contains("needs-upgrade") {
+                return ended.json();
+            }
+            assert!(Instant::now() < deadline, "{ended:?}");
+            sleep(LOOK).await;
+        }
+    }
+
+    /// What `gaggle status --json` says; none if nobody answers.
+    pub async fn status(&self) -> Option<Status> {
+        let mut command = self.command(&["status", "--json", "--timeout", "3"]);
+        let ended = cli::run(command.env("GAGGLE_HOME", self.path("nobody")), "").await;
+        match ended.status {
+            Some(0 | 8) => Some(serde_json::from_str(&ended.out).unwrap()),
+            Some(6 | 7) => None,
+            _ => panic!("{ended:?}"),
+        }
+    }
+
+    /// Waits until the status is so.
+    pub async fn wait(&self, what: &str, is_so: impl Fn(&Status) -> bool) -> Status {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let status = self.status().await;
+            if let Some(status) = status.as_ref().filter(|status| is_so(status)) {
+                return status.clone();
+            }
+            assert!(Instant::now() < deadline, "not {what} in time: {status:#?}");
+            sleep(LOOK).await;
+        }
+    }
+
+    /// Waits until nothing is wrong and all hosts hold the same, at least all of this: what one process knows of
+    /// others may be a second old.
+    pub async fn wait_converged(&self, vector: &VersionVector) -> Status {
+        let held = |status: &Status| status.hosts[0].holds(vector);
+        self.wait("converged", |status| status.is_healthy() && status.is_converged() && held(status)).await
+    }
+
+    /// What a client needs to connect.
+    pub fn options(&self) -> ClientOptions {
+        ClientOptions::from_topology(self.topology()).unwrap()
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            for (name, up) in &self.ups {
+                eprintln!("--- the last lines of {name} and others\n{}", up.log_tail());
+            }
+            if std::env::var_os("GAGGLE_IT_KEEP").is_some() {
+                self.folder.disable_cleanup(true);
+                eprintln!("kept: {}", self.folder.path().display());
+            }
+        }
+        self.ups.clear();
+        self.ports.wait_until_free();
+    }
+}
+
+/// Whether a process still has the pid that the cluster knows: it may have died since, and been started again.
+fn runs(process: &Process) -> bool {
+    process.up && test_kill_process(Pid::from_raw(process.pid).unwrap()).is_ok()
+}
+
+/// Sends a signal to a process of the cluster.
+pub fn signal(pid: i32, signal: Signal) {
+    kill_process(Pid::from_raw(pid).unwrap(), signal).unwrap();
+}

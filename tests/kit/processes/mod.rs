@@ -1,0 +1,49 @@
+//! Clusters of real processes, people on them, and a history that is checked against what every host shows.
+
+pub mod app;
+pub mod cli;
+pub mod clock;
+pub mod cluster;
+pub mod garage;
+pub mod history;
+pub mod https;
+pub mod keeper;
+pub mod load;
+pub mod pebble;
+pub mod person;
+pub mod ports;
+pub mod postgres;
+pub mod single;
+pub mod site;
+pub mod status;
+pub mod store;
+
+use std::io::Write as _;
+use std::time::Duration;
+
+pub use app::App;
+pub use cli::Chat;
+pub use cluster::{Cluster, HOSTS, Ups};
+pub use history::History;
+pub use load::Load;
+pub use person::{Person, Watcher};
+pub use postgres::Postgres;
+pub use status::Status;
+
+/// How long any condition is waited for. Only a test that fails waits so long, so that it may be far above what a loaded
+/// machine needs.
+pub const PATIENCE: Duration = Duration::from_secs(60);
+/// The pause between two looks at a condition.
+pub const LOOK: Duration = Duration::from_millis(50);
+
+/// Says that a test is left out. Cargo would hide what `eprintln!` prints in a test that passes.
+#[expect(clippy::explicit_write, reason = "see above")]
+pub fn skip(why: &str) {
+    let test = std::thread::current();
+    writeln!(std::io::stderr(), "SKIPPED {}: {why}", test.name().unwrap_or_default()).unwrap();
+}
+
+/// An id as a client makes it.
+pub fn new_request_id() -> gaggle_base::id::RequestId {
+    uuid::Uuid::now_v7().into()
+}

@@ -1,0 +1,155 @@
+//! People, over the client library.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use gaggle_base::id::{RequestId, VersionVector};
+use gaggle_base::limits;
+use gaggle_client::{Client, ClientError, ClientOptions, Identity, LiveList, ShownPost, Written};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::PATIENCE;
+use super::cluster::Cluster;
+
+/// A repeated post may come behind the last new one: so long a feed must be silent before it has told everything.
+const SILENCE: Duration = Duration::from_millis(200);
+
+/// Somebody who is logged in.
+#[derive(Debug)]
+pub struct Person {
+    pub name: String,
+    pub client: Client,
+    identity: Identity,
+}
+
+impl Person {
+    /// Registers the name, at whichever host the cluster says.
+    pub async fn login(cluster: &Cluster, name: &str) -> Self {
+        Self::login_with(cluster.options(), name).await
+    }
+
+    /// As `login`, with these options.
+    pub async fn login_with(options: ClientOptions, name: &str) -> Self {
+        Self::open(options, name, Identity::generate().unwrap(), None).await
+    }
+
+    /// Registers the name at this host.
+    pub async fn login_at(cluster: &Cluster, name: &str, host: &str) -> Self {
+        Self::open(cluster.options(), name, Identity::generate().unwrap(), Some(host)).await
+    }
+
+    /// The same person on another device, at this host.
+    pub async fn again_at(&self, cluster: &Cluster, host: &str) -> Self {
+        Self::open(cluster.options(), &self.name, self.identity.clone(), Some(host)).await
+    }
+
+    async fn open(options: ClientOptions, name: &str, identity: Identity, via: Option<&str>) -> Self {
+        let (client, registered) = Self::claim(options, name, &identity, via).await;
+        registered.unwrap();
+        Self { name: name.to_owned(), client, identity }
+    }
+
+    /// Asks this host for a name, and tells what it says.
+    pub async fn claim_at(cluster: &Cluster, name: &str, host: &str) -> Result<Written, ClientError> {
+        Self::claim(cluster.options(), name, &Identity::generate().unwrap(), Some(host)).await.1
+    }
+
+    async fn claim(
+        options: ClientOptions,
+        name: &str,
+        identity: &Identity,
+        via: Option<&str>,
+    ) -> (Client, Result<Written, ClientError>) {
+        let via = via.map(|host| host.parse().unwrap());
+        let options = options.identity(identity.clone()).via(via);
+        let client = Client::connect(options).await.unwrap();
+        let registered = client.login(name).await;
+        (client, registered)
+    }
+
+    pub async fn post(&self, id: RequestId, text: &str) -> Result<Written, ClientError> {
+        self.client.post(text).id(id).await
+    }
+
+    pub async fn join(&self, name: &str) {
+        self.client.join(name).await.unwrap();
+    }
+
+    /// All of the timeline.
+    pub async fn timeline(&self) -> Vec<ShownPost> {
+        self.page(None).await.0
+    }
+
+    /// What came after this cursor.
+    pub async fn since(&self, cursor: VersionVector) -> Vec<ShownPost> {
+        self.page(Some(cursor)).await.0
+    }
+
+    /// The newest posts of one author, oldest first.
+    pub async fn newest_of(&self, author: &str, limit: u32) -> Vec<ShownPost> {
+        self.client.timeline().of(author).limit(limit).await.unwrap().posts
+    }
+
+    async fn page(&self, since: Option<VersionVector>) -> (Vec<ShownPost>, VersionVector) {
+        let page = self.client.timeline().limit(limits::TIMELINE_POSTS_MAX).since(since).await.unwrap();
+        (page.posts, page.cursor)
+    }
+
+    /// The host that answers now.
+    pub fn host(&self) -> Option<String> {
+        self.client.served_by().map(|(host, _)| host.to_string())
+    }
+}
+
+/// Somebody who joined others and watches their posts live.
+#[derive(Debug)]
+pub struct Watcher {
+    pub person: Person,
+    shown: mpsc::UnboundedReceiver<ShownPost>,
+    /// Ends with the watcher.
+    _task: JoinSet<()>,
+}
+
+impl Watcher {
+    pub async fn start(person: Person, joined: &[String]) -> Self {
+        for name in joined {
+            person.join(name).await;
+        }
+        let (_, cursor) = person.page(None).await;
+        let mut feed = person.client.follow(LiveList::Home, cursor).await;
+        let (sender, shown) = mpsc::unbounded_channel();
+        let mut task = JoinSet::new();
+        task.spawn(async move {
+            while let Some(item) = feed.next().await {
+                // A feed waits out every failover: a refusal is an error that somebody saw.
+                let Some(mut post) = item.expect("a feed without an error").into_post() else { continue };
+                // Nobody looks at it, and in a long test the cursors would fill the memory.
+                post.cursor = VersionVector::new();
+                if sender.send(post).is_err() {
+                    return;
+                }
+            }
+        });
+        Self { person, shown, _task: task }
+    }
+
+    /// What the feed has shown, up to the last of these and a moment longer; each must come, and nothing twice.
+    pub async fn take(&mut self, awaited: &BTreeSet<RequestId>) -> Vec<ShownPost> {
+        let (mut posts, mut seen) = (Vec::new(), BTreeSet::new());
+        loop {
+            let is_complete = seen.len() >= awaited.len() && awaited.is_subset(&seen);
+            let Ok(post) = timeout(if is_complete { SILENCE } else { PATIENCE }, self.shown.recv()).await else {
+                if is_complete {
+                    return posts;
+                }
+                let missing: Vec<_> = awaited.difference(&seen).collect();
+                panic!("the feed has a gap: {} of {} are missing: {missing:?}", missing.len(), awaited.len());
+            };
+            let post = post.expect("a feed that goes on");
+            assert!(seen.insert(post.id.clone()), "the feed told a post twice: {post:?}");
+            posts.push(post);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! A host's store, filled through its own interface before the host starts.
+
+use gaggle_base::id::{EntryId, Origin, PublicKey, Seq, UserId, VersionVector};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_engine::service::commit::{EntryBatch, Write, WriteId, WriterMark};
+use gaggle_engine::service::entry::Entry;
+use gaggle_engine::service::kind::Payload;
+use gaggle_engine::service::post::Post;
+use gaggle_engine::service::register::Register;
+use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
+
+use super::Cluster;
+
+/// The log that is filled: that of lenss3.
+pub fn origin() -> Origin {
+    Origin { host: "lenss3".parse().unwrap(), incarnation: 7 }
+}
+
+/// The first entry is ann's name, all others are posts of hers.
+fn entry(seq: u64, text: &str) -> Entry {
+    let key = PublicKey([1; 32]);
+    let payload = match seq {
+        1 => Payload::Register(Register { key, name: "ann".parse().unwrap() }),
+        _ => Payload::Post(Post::new(text.parse().unwrap())),
+    };
+    Entry {
+        id: EntryId { origin: origin(), seq: Seq(seq) },
+        hlc: Hlc::at(Wall(1_780_000_000_000_000 + seq)),
+        user: UserId::of(&key),
+        request: format!("r{seq:08}").parse().unwrap(),
+        after: VersionVector::new(),
+        payload,
+    }
+}
+
+pub fn open(cluster: &Cluster, host: &str) -> LmdbStore {
+    let identity = StoreIdentity { cluster: "lenss".to_owned(), host: host.parse().unwrap() };
+    LmdbStore::open(&cluster.path(&format!("data/{host}")), &identity).unwrap()
+}
+
+/// Commits so many entries with these texts, and perhaps something else.
+pub fn fill(cluster: &Cluster, host: &str, entries: u64, text: impl Fn(u64) -> String, last: Option<Write>) {
+    let store = open(cluster, host);
+    let mark = WriterMark { process: "W0".parse().unwrap(), pid: std::process::id(), version: 1 };
+    let epoch = store.take_epoch(&mark).unwrap().epoch;
+    let entries = (1..=entries).map(|seq| entry(seq, &text(seq)).encode()).collect();
+    let mut writes = vec![Write::Batch(EntryBatch { origin: origin(), from: Seq(1), entries })];
+    writes.extend(last);
+    writes.extend((host == "lenss3").then(|| Write::SetOrigin(origin())));
+    store.commit(epoch, Wall(0), (1..).map(WriteId).zip(writes).collect()).unwrap();
+}

@@ -1,0 +1,276 @@
+//! The checker for P12: a restricted post, and the fact that it exists, reach only its audience.
+//!
+//! It reads no table and calls nothing of the product's viewer. The audience of a post is the one that its author asked for.
+//! Who follows or blocks whom is replayed from the entries ([`graph`]) that the answering host held during the read.
+//! [`reads`] applies that to every response and stream event.
+
+mod graph;
+mod reads;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::AddAssign;
+
+use gaggle_base::id::{EntryId, UserId, VersionVector};
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Collection, Payload, Post, PostId, Record, RecordKey, Scope, Value, Visibility};
+use gaggle_engine::service::commit::StoreState;
+use gaggle_engine::service::entry::LogEntry;
+
+use super::{Promise, Verdict, never};
+use graph::Graph;
+pub(crate) use graph::{Change, Edge, Follow};
+pub(crate) use reads::Reader;
+use reads::{Check, Need};
+
+/// An entry of any version.
+pub(crate) type AnyEntry = LogEntry<Payload>;
+
+/// Only restricted posts have this hashtag.
+pub(crate) const SECRET_TAG: &str = "secret";
+
+/// What a host had during a read or a commit.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Holding {
+    /// The entries that it held.
+    pub(crate) sure: VersionVector,
+    /// Those, and the entries of which a snapshot may have brought the rows.
+    pub(crate) possible: VersionVector,
+    /// The held entries that readers saw.
+    pub(crate) visible: VersionVector,
+    /// Earlier posts were trimmed.
+    pub(crate) trim: Hlc,
+}
+
+impl Holding {
+    /// During a read up to a high watermark.
+    pub(crate) fn at_read(state: &StoreState, high_watermark: &VersionVector) -> Self {
+        let mut possible = state.vector.clone();
+        possible.merge(&state.unheld);
+        Self { sure: state.vector.clone(), possible, visible: high_watermark.common(&state.vector), trim: state.trim }
+    }
+
+    /// At any moment of a commit.
+    pub(crate) fn at_commit(before: Option<&StoreState>, after: &StoreState) -> Self {
+        let mut holding = before.map(|before| Self::at_read(before, &before.vector)).unwrap_or_default();
+        holding.possible.merge(&after.vector);
+        holding.possible.merge(&after.unheld);
+        holding
+    }
+}
+
+/// A post as its author asked for it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Intent {
+    pub(crate) visibility: Visibility,
+    pub(crate) recipients: BTreeSet<UserId>,
+    pub(crate) parent: Option<PostId>,
+    /// The first text, and that of each edit.
+    pub(crate) texts: Vec<String>,
+}
+
+/// An entry that carries a post.
+#[derive(Debug)]
+struct Carrier {
+    entry: EntryId,
+    hlc: Hlc,
+    /// A mention adds no recipient at a host that does not know the name yet.
+    recipients: Vec<UserId>,
+}
+
+/// All that is known about one post.
+#[derive(Debug, Default)]
+pub(crate) struct KnownPost {
+    pub(crate) intent: Intent,
+    carriers: Vec<Carrier>,
+    deletes: Vec<EntryId>,
+    pub(crate) replies: BTreeSet<PostId>,
+}
+
+impl KnownPost {
+    /// Whether any host has committed it, and none has deleted it.
+    pub(crate) fn is_live(&self) -> bool {
+        !self.carriers.is_empty() && self.deletes.is_empty()
+    }
+
+    fn may_be_at(&self, host: &Holding) -> bool {
+        self.carriers.iter().any(|carrier| host.possible.holds(carrier.entry) && carrier.hlc >= host.trim)
+            && !self.deletes.iter().any(|delete| host.sure.holds(*delete))
+    }
+
+    fn must_be_at(&self, host: &Holding) -> bool {
+        self.carriers.iter().any(|carrier| host.visible.holds(carrier.entry))
+            && self.carriers.iter().all(|carrier| carrier.hlc >= host.trim)
+            && !self.deletes.iter().any(|delete| host.possible.holds(*delete))
+    }
+}
+
+/// What the checker has judged. A run in which these are 0 proves nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Tally {
+    /// Restricted posts that were committed.
+    pub restricted: u64,
+    /// Times that a response gave a restricted post to another account than its author.
+    pub permitted: u64,
+    /// The same for streams.
+    pub streamed: u64,
+    /// Times that a version 2 reader asked for a restricted post, or for its author's posts, and rightly did not get it.
+    pub withheld: u64,
+    /// The same for version 1 readers.
+    pub withheld_from_v1: u64,
+    /// Times that a reader had to get another account's restricted post, and did.
+    pub required: u64,
+    /// Times that a follow could not be judged, because too many of its writes were in an unfinished snapshot.
+    pub unjudged: u64,
+    /// Compound requests that were acknowledged.
+    pub commands: u64,
+}
+
+impl AddAssign for Tally {
+    fn add_assign(&mut self, other: Self) {
+        self.restricted += other.restricted;
+        self.permitted += other.permitted;
+        self.streamed += other.streamed;
+        self.withheld += other.withheld;
+        self.withheld_from_v1 += other.withheld_from_v1;
+        self.required += other.required;
+        self.unjudged += other.unjudged;
+        self.commands += other.commands;
+    }
+}
+
+/// The history of writes, as far as it decides who may read what.
+#[derive(Debug, Default)]
+pub(crate) struct Privacy {
+    /// The accounts that write restricted posts, by name. Without any, nothing is checked.
+    pub(crate) members: BTreeMap<String, UserId>,
+    pub(crate) posts: BTreeMap<PostId, KnownPost>,
+    pub(crate) graph: Graph,
+    pub(crate) tally: Tally,
+    archive: BTreeMap<EntryId, AnyEntry>,
+    /// The posts that a timestamp belongs to: as that of the post, or of a like or boost of it.
+    timestamps: BTreeMap<Hlc, Vec<PostId>>,
+    /// The entries of the members' acknowledged writes.
+    pub(super) acknowledged: Vec<EntryId>,
+}
+
+impl Privacy {
+    pub(crate) fn is_member(&self, user: UserId) -> bool {
+        self.members.values().any(|member| *member == user)
+    }
+
+    /// A member asks for a post.
+    pub(crate) fn on_post(&mut self, id: PostId, intent: Intent) {
+        self.posts.insert(id, KnownPost { intent, ..KnownPost::default() });
+    }
+
+    /// A member asks for an edit.
+    pub(crate) fn on_edit(&mut self, id: &PostId, text: String) {
+        if let Some(post) = self.posts.get_mut(id) {
+            post.intent.texts.push(text);
+        }
+    }
+
+    /// A member's write is acknowledged. If it was to change an edge, its entry does.
+    pub(crate) fn on_written(&mut self, entry: EntryId, edge: Option<Edge>) -> Verdict {
+        self.acknowledged.push(entry);
+        never(edge.is_some_and(|edge| !self.graph.has(edge, entry)), Promise::P12, || {
+            format!("{edge:?} is acknowledged with {:?}", self.archive.get(&entry))
+        })
+    }
+
+    /// A member's command is acknowledged. Its post is stored, and the acknowledged entry is that of its last step.
+    pub(crate) fn on_performed(&mut self, post: &PostId, entry: Option<EntryId>, last: Option<Value>) -> Verdict {
+        self.tally.commands += 1;
+        self.acknowledged.extend(entry);
+        let entry = entry.and_then(|entry| self.archive.get(&entry));
+        let is_last = entry.is_some_and(|entry| match &last {
+            Some(last) => matches!(&entry.payload, Payload::Record(record) if record.value == *last),
+            None => entry.request == post.request,
+        });
+        never(!is_last || self.posts[post].carriers.is_empty(), Promise::P1, || {
+            format!("the command {post:?} is acknowledged with {entry:?}")
+        })
+    }
+
+    /// A commit brought these entries to a host. Those that are new were admitted by that host.
+    pub(crate) fn on_entries(&mut self, entries: &[AnyEntry], host: &Holding) -> Verdict {
+        let mut admitted = Vec::new();
+        for entry in entries {
+            if let Some(known) = self.archive.get(&entry.id) {
+                never(known != entry, Promise::P5, || format!("two entries have one id: {known:?} and {entry:?}"))?;
+            } else {
+                self.archive.insert(entry.id, entry.clone());
+                admitted.push((entry, self.add(entry)?));
+            }
+        }
+        for (entry, target) in admitted {
+            // Accepting a reply or a like says that the post exists.
+            let mut check = Check::new(self, Reader { user: entry.user, scope: Scope::All }, host);
+            target.map_or(Ok(()), |post| check.require(post, Need::Content, "the target of an accepted write"))?;
+        }
+        Ok(())
+    }
+
+    /// Records a new entry. Returns the post that its account must be able to read.
+    fn add<'a>(&mut self, entry: &'a AnyEntry) -> Result<Option<&'a PostId>, super::Breach> {
+        if let Payload::Post(post) = &entry.payload {
+            self.add_post(entry, post)?;
+            return Ok(post.reply_to.as_ref());
+        }
+        if let Payload::Revision(revision) = &entry.payload
+            && let Some(post) = self.posts.get_mut(&revision.post).filter(|_| revision.change.is_delete())
+        {
+            post.deletes.push(entry.id);
+        }
+        let Payload::Record(record) = &entry.payload else { return Ok(None) };
+        never(record.collection == Collection::NotificationsCleared, Promise::Rules, || {
+            format!("a rejected command has left {entry:?}")
+        })?;
+        if let Some(edge) = edge_of(entry.user, record) {
+            self.graph.add(edge, entry.id, entry.timestamp(), entry.request.clone());
+        }
+        let (RecordKey::Post(post), Value::On) = (&record.key, &record.value) else { return Ok(None) };
+        self.timestamps.entry(entry.hlc).or_default().push(post.clone());
+        Ok(Some(post))
+    }
+
+    fn add_post(&mut self, entry: &AnyEntry, post: &Post) -> Verdict {
+        let id = PostId { author: entry.user, request: entry.request.clone() };
+        let is_unasked = self.is_member(entry.user) && !self.posts.contains_key(&id);
+        never(is_unasked, Promise::Rules, || format!("a post that nobody asked for: {entry:?}"))?;
+        if let Some(parent) = post.reply_to.as_ref().and_then(|parent| self.posts.get_mut(parent)) {
+            parent.replies.insert(id.clone());
+        }
+        self.timestamps.entry(entry.hlc).or_default().push(id.clone());
+        // The other accounts write only public posts.
+        let KnownPost { intent, carriers, .. } = self.posts.entry(id).or_default();
+        let recipients = post.extension.audience.iter().flat_map(|audience| audience.recipients.clone()).collect();
+        self.tally.restricted += u64::from(carriers.is_empty() && intent.visibility.is_restricted());
+        let carrier = Carrier { entry: entry.id, hlc: entry.hlc, recipients };
+        let differs = post.visibility() != intent.visibility
+            || !carrier.recipients.iter().all(|user| intent.recipients.contains(user));
+        carriers.push(carrier);
+        never(differs, Promise::P12, || format!("{intent:?} is stored with another audience: {entry:?}"))
+    }
+}
+
+/// The edge that a record of this owner changes.
+fn edge_of(owner: UserId, record: &Record) -> Option<Edge> {
+    let either = |on, off| if record.value == Value::On { on } else { off };
+    let (author, reader, change) = match (record.collection, &record.key) {
+        (Collection::Follow, RecordKey::Account(author)) => {
+            (*author, Some(owner), either(Change::Follow, Change::Unfollow))
+        }
+        (Collection::FollowApproval, RecordKey::Account(reader)) if record.value == Value::On => {
+            (owner, Some(*reader), Change::Approve)
+        }
+        (Collection::Block, RecordKey::Account(reader)) => {
+            (owner, Some(*reader), either(Change::Block, Change::Unblock))
+        }
+        (Collection::Locked, _) => (owner, None, either(Change::Lock, Change::Unlock)),
+        (_, _) => return None,
+    };
+    Some(Edge { author, reader, change })
+}

@@ -1,0 +1,265 @@
+//! The rules for what one reader receives.
+//!
+//! A leak is any of these about a post outside the reader's audience: the post, its id as a parent or in a delete event, its
+//! timestamp or that of a boost, its hashtag, a count that includes it, or another result than for a missing post. The other
+//! direction is checked too: a list of an author's posts must hold each one that the reader is sure to have access to.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{
+    Notification, PostId, PostView, Profile, Query, QueryResponse, Related, Scope, StreamEvent, Timeline, Visibility,
+};
+
+use super::super::{Promise, Verdict, never};
+use super::graph::{Follow, Relation};
+use super::{Holding, KnownPost, Privacy, SECRET_TAG, Tally};
+
+/// An account, and the protocol that it reads with: [`Scope::Unrestricted`] is version 1.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Reader {
+    pub(crate) user: UserId,
+    pub(crate) scope: Scope,
+}
+
+/// What a reader learns of a post.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Need {
+    /// That it exists. This needs a place in its audience.
+    Existence,
+    /// What it says. For this the author also must not block the reader.
+    Content,
+}
+
+impl Reader {
+    fn has_access(self, need: Need, author: UserId, visibility: Visibility, role: Role, relation: Relation) -> bool {
+        let is_follower = relation.follow == Follow::InEffect && !relation.is_blocked;
+        let is_in_audience =
+            author == self.user || role == Role::Recipient || (visibility == Visibility::Private && is_follower);
+        let may_know = !visibility.is_restricted() || (self.scope == Scope::All && is_in_audience);
+        may_know && (need == Need::Existence || !relation.is_blocked)
+    }
+}
+
+/// Whether a post is addressed to the reader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Recipient,
+    Other,
+}
+
+impl Privacy {
+    /// A reader gets the result of a query. `query` is `None` if the reader no longer waits for it.
+    pub(crate) fn on_response(
+        &mut self,
+        reader: Reader,
+        host: &Holding,
+        query: Option<&Query>,
+        result: &Result<QueryResponse, Refusal>,
+    ) -> Verdict {
+        // Gateways share these profiles among their users.
+        let anonymous = Reader { user: UserId::NOBODY, scope: Scope::Unrestricted };
+        let mut check =
+            Check::new(self, if matches!(query, Some(Query::Profiles(_))) { anonymous } else { reader }, host);
+        result.iter().try_for_each(|response| check.response(response))?;
+        query.map_or(Ok(()), |query| check.outcome(query, result))?;
+        self.tally += check.tally;
+        Ok(())
+    }
+
+    /// A reader gets the events of a stream.
+    pub(crate) fn on_events(&mut self, reader: Reader, host: &Holding, events: &[StreamEvent]) -> Verdict {
+        let mut check = Check::new(self, reader, host);
+        events.iter().try_for_each(|event| check.event(event))?;
+        self.tally += Tally { permitted: 0, streamed: check.tally.permitted, ..check.tally };
+        Ok(())
+    }
+}
+
+/// The check of one read.
+pub(super) struct Check<'a> {
+    history: &'a Privacy,
+    reader: Reader,
+    host: &'a Holding,
+    /// The relations to each author that the host may have had.
+    relations: BTreeMap<UserId, Option<BTreeSet<Relation>>>,
+    tally: Tally,
+}
+
+impl<'a> Check<'a> {
+    pub(super) fn new(history: &'a Privacy, reader: Reader, host: &'a Holding) -> Self {
+        Self { history, reader, host, relations: BTreeMap::new(), tally: Tally::default() }
+    }
+
+    fn relations_between(&self, author: UserId, sure: &VersionVector) -> Option<BTreeSet<Relation>> {
+        self.history.graph.between(self.reader.user, author, sure, &self.host.possible)
+    }
+
+    /// Whether any state that the host may have had gives the reader access.
+    fn may(&mut self, id: &PostId, need: Need) -> bool {
+        let Some(KnownPost { intent, .. }) = self.history.posts.get(id) else { return false };
+        if !self.relations.contains_key(&id.author) {
+            let relations = self.relations_between(id.author, &self.host.sure);
+            self.tally.unjudged += u64::from(relations.is_none());
+            self.relations.insert(id.author, relations);
+        }
+        let role = if intent.recipients.contains(&self.reader.user) { Role::Recipient } else { Role::Other };
+        let gives = |relation: &Relation| self.reader.has_access(need, id.author, intent.visibility, role, *relation);
+        match &self.relations[&id.author] {
+            Some(relations) => relations.iter().any(gives),
+            None => gives(&Relation { follow: Follow::InEffect, ..Relation::default() }),
+        }
+    }
+
+    pub(super) fn require(&mut self, id: &PostId, need: Need, route: &str) -> Verdict {
+        let is_leak = !self.may(id, need);
+        never(is_leak, Promise::P12, || {
+            let (intent, relations) =
+                (self.history.posts.get(id).map(|post| &post.intent), self.relations.get(&id.author));
+            format!("{route} leaks {id:?} to {:?}: {intent:?}, {relations:?}, at {:?}", self.reader, self.host)
+        })
+    }
+
+    fn response(&mut self, response: &QueryResponse) -> Verdict {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "the other responses say nothing about posts")]
+        match response {
+            QueryResponse::Posts { posts, .. } => posts.iter().try_for_each(|post| self.post(post, "a timeline")),
+            QueryResponse::Notifications { found, .. } => found.iter().try_for_each(|one| self.notification(one)),
+            QueryResponse::Conversations { found, .. } => {
+                found.iter().try_for_each(|conversation| self.post(&conversation.last, "a conversation"))
+            }
+            QueryResponse::Profiles { profiles, .. } => profiles.iter().try_for_each(|profile| self.profile(profile)),
+            QueryResponse::Totals { posts, .. } => {
+                let known = self.count_unrestricted(self.history.posts.keys());
+                self.count("the total of posts", *posts, known)
+            }
+            QueryResponse::Names { names, .. } => {
+                never(names.iter().any(|name| name == SECRET_TAG), Promise::P12, || {
+                    format!("a search gives {:?} a hashtag that only restricted posts have", self.reader)
+                })
+            }
+            QueryResponse::OnlyHidden { upto, .. } => self.timestamp(*upto, "the end of a scan"),
+            _ => Ok(()),
+        }
+    }
+
+    fn event(&mut self, event: &StreamEvent) -> Verdict {
+        match event {
+            StreamEvent::Post(post) | StreamEvent::Edited(post) => self.post(post, "a stream"),
+            StreamEvent::Deleted { post, .. } => self.require(post, Need::Existence, "a delete event"),
+            StreamEvent::Gone { created, .. } => self.timestamp(*created, "a gone event"),
+            StreamEvent::Notification { notification, .. } => self.notification(notification),
+            _ => never(true, Promise::Rules, || format!("the checker does not know {event:?}")),
+        }
+    }
+
+    fn post(&mut self, post: &PostView, route: &str) -> Verdict {
+        let id = post.post_id();
+        self.require(&id, Need::Content, route)?;
+        let KnownPost { intent, replies, .. } = &self.history.posts[&id];
+        let has_other_text = self.history.is_member(id.author) && !intent.texts.contains(&post.text);
+        never(post.visibility() != intent.visibility || has_other_text, Promise::P12, || {
+            format!("{route} shows {intent:?} as {post:?}")
+        })?;
+        self.tally.permitted += u64::from(intent.visibility.is_restricted() && id.author != self.reader.user);
+        if let Some(parent) = &post.details.reply_to {
+            self.require(parent, Need::Existence, "the parent of a reply")?;
+        }
+        post.details.reply_to_created.map_or(Ok(()), |created| self.timestamp(created, "the time of a parent"))?;
+        self.count("a count of replies", post.details.replies.into(), self.count_unrestricted(replies.iter()))
+    }
+
+    fn notification(&mut self, notification: &Notification) -> Verdict {
+        notification.post.iter().try_for_each(|post| self.post(post, "a notification"))?;
+        self.timestamp(notification.timestamp.hlc, "a notification")
+    }
+
+    fn timestamp(&mut self, hlc: Hlc, route: &str) -> Verdict {
+        let Some(posts) = self.history.timestamps.get(&hlc) else { return Ok(()) };
+        if posts.iter().any(|post| self.may(post, Need::Existence)) {
+            return Ok(());
+        }
+        self.require(&posts[0], Need::Existence, route)
+    }
+
+    fn profile(&mut self, profile: &Profile) -> Verdict {
+        let host = self.host;
+        let stored = self.posts_of(profile.user).filter(|(_, post)| post.may_be_at(host));
+        let counted = stored.filter(|(_, post)| post.intent.visibility != Visibility::Direct);
+        let known = counted.filter(|(id, _)| self.may(id, Need::Existence)).count();
+        self.count("a profile's count of posts", profile.posts.into(), known)?;
+        profile.last_post.map_or(Ok(()), |last| self.timestamp(last, "the time of a profile's last post"))
+    }
+
+    fn posts_of(&self, author: UserId) -> impl Iterator<Item = (&'a PostId, &'a KnownPost)> + use<'a> {
+        self.history.posts.iter().filter(move |(id, _)| id.author == author)
+    }
+
+    /// How many of these posts the host may have had that everybody may know of.
+    fn count_unrestricted(&self, ids: impl Iterator<Item = &'a PostId>) -> usize {
+        let posts = ids.filter_map(|id| self.history.posts.get(id));
+        posts.filter(|post| !post.intent.visibility.is_restricted() && post.may_be_at(self.host)).count()
+    }
+
+    fn count(&self, route: &str, shown: u64, known: usize) -> Verdict {
+        never(shown > known as u64, Promise::P12, || {
+            format!("{route} is {shown}, and {:?} may know of {known}, at {:?}", self.reader, self.host)
+        })
+    }
+
+    /// The rules that depend on what was asked.
+    fn outcome(&mut self, query: &Query, result: &Result<QueryResponse, Refusal>) -> Verdict {
+        if let Query::Related { accounts: Related::ToPost(id, _), .. } = query {
+            return self.lookup(id, result);
+        }
+        let Query::Posts(query) = query else { return Ok(()) };
+        match (&query.of, result) {
+            (Timeline::One(id) | Timeline::Thread(id) | Timeline::Versions(id), _) => self.lookup(id, result),
+            (Timeline::By(name), Ok(QueryResponse::Posts { posts, more: false, .. }))
+                if query.since.is_none() && posts.len() < query.limit as usize =>
+            {
+                self.history.members.get(name).map_or(Ok(()), |author| self.complete(*author, posts))
+            }
+            (_, _) => Ok(()),
+        }
+    }
+
+    /// A query about a post outside the reader's audience has the result of one about a missing post.
+    fn lookup(&mut self, id: &PostId, result: &Result<QueryResponse, Refusal>) -> Verdict {
+        let is_missing = |error: &Refusal| matches!(error.code, ErrorCode::UnknownPost | ErrorCode::NotRegistered);
+        if !result.as_ref().is_err_and(is_missing) {
+            return self.require(id, Need::Existence, "the result of a lookup");
+        }
+        if let Some(post) = self.history.posts.get(id).filter(|post| post.must_be_at(self.host)) {
+            self.count_withheld(id, post);
+        }
+        Ok(())
+    }
+
+    fn count_withheld(&mut self, id: &PostId, post: &KnownPost) {
+        let is_withheld = post.intent.visibility.is_restricted() && !self.may(id, Need::Content);
+        let Tally { withheld, withheld_from_v1, .. } = &mut self.tally;
+        *if self.reader.scope == Scope::All { withheld } else { withheld_from_v1 } += u64::from(is_withheld);
+    }
+
+    /// A whole list of an author's posts holds each one to which every state that the host may have had gives access.
+    fn complete(&mut self, author: UserId, shown: &[PostView]) -> Verdict {
+        let (host, reader) = (self.host, self.reader);
+        let Some(relations) = self.relations_between(author, &host.visible) else { return Ok(()) };
+        for (id, post) in self.posts_of(author).filter(|(_, post)| post.must_be_at(host)) {
+            let is_recipient = post.carriers.iter().all(|carrier| carrier.recipients.contains(&reader.user));
+            let (visibility, role) = (post.intent.visibility, if is_recipient { Role::Recipient } else { Role::Other });
+            if !relations.iter().all(|relation| reader.has_access(Need::Content, author, visibility, role, *relation)) {
+                self.count_withheld(id, post);
+                continue;
+            }
+            never(shown.iter().all(|found| found.id != id.request), Promise::P12, || {
+                format!("{id:?} does not reach {reader:?}: {:?}, {relations:?}, at {host:?}", post.intent)
+            })?;
+            self.tally.required += u64::from(visibility.is_restricted() && author != reader.user);
+        }
+        Ok(())
+    }
+}

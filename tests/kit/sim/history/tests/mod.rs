@@ -1,0 +1,210 @@
+//! Histories made by hand: of each promise a bad one, which the judge rejects by its name, and a good neighbour, which
+//! differs in one fact and passes.
+
+mod cluster;
+mod people;
+
+use gaggle_base::id::{Digest, EntryId, Epoch, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::AckLevel;
+use gaggle_engine::service::admission::Accepted;
+use gaggle_engine::service::commit::StoreState;
+use gaggle_engine::service::entry::{Entry, Timestamp};
+use gaggle_engine::service::kind::Payload;
+use gaggle_engine::service::post::{Post, PostId};
+use gaggle_engine::service::query::{Answer, FeedItem, ShownPost};
+use gaggle_engine::service::register::Register;
+use gaggle_engine::service::revision::Revision;
+use gaggle_engine::service::set::{Set, Setting, Subject, Value};
+use gaggle_engine::wire::client::Written;
+
+use super::{Asked, Facts, History, Memory, PAGE_POSTS, Promise, Session, Verdict, Walk, Want};
+
+/// The promise that a verdict says was broken.
+fn broken(verdict: Verdict) -> Option<Promise> {
+    verdict.err().map(|breach| breach.promise)
+}
+
+/// Two people and two hosts, whose clock ticks with every entry.
+struct Script {
+    history: History,
+    clock: u64,
+}
+
+impl Script {
+    fn new() -> Self {
+        let mut history = History::default();
+        history.hosts.extend([Facts::default(), Facts::default()]);
+        for person in 0..2_u8 {
+            let mut memory = Memory::new(PublicKey([person; 32]), &format!("person{person}"));
+            memory.registered = true;
+            history.people.push(memory);
+        }
+        Self { history, clock: 0 }
+    }
+
+    fn user(&self, person: usize) -> UserId {
+        UserId::of(&self.history.people[person].key)
+    }
+
+    /// Begins a call, and asks with all that was seen.
+    fn call(&mut self, person: usize, id: &str, want: Want) -> Asked {
+        let mut asked = self.history.on_call(person, id.parse().unwrap(), want);
+        let token = self.history.people[person].token.clone();
+        self.history.on_attempt(&mut asked, &token);
+        asked
+    }
+
+    /// The entry of host 0 with this seq that a call makes, with the next tick of the clock.
+    fn entry(&mut self, person: usize, asked: &Asked, seq: u64) -> Entry {
+        self.clock += 1;
+        let followee = |whom: usize| UserId::of(&self.history.people[whom].key);
+        let op = match &asked.want {
+            Want::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
+            Want::Join(whom) => Payload::Set(Set {
+                setting: Setting::Join,
+                subject: Subject::Person(followee(*whom)),
+                value: Value::On,
+            }),
+            Want::Leave(whom) => Payload::Set(Set {
+                setting: Setting::Join,
+                subject: Subject::Person(followee(*whom)),
+                value: Value::Off,
+            }),
+            Want::Like(post) => {
+                let subject = Subject::Post(self.post_id(post));
+                Payload::Set(Set { setting: Setting::Like, subject, value: Value::On })
+            }
+            Want::Unlike(post) => {
+                let subject = Subject::Post(self.post_id(post));
+                Payload::Set(Set { setting: Setting::Like, subject, value: Value::Off })
+            }
+            Want::Edit { post, text } => {
+                let (post, text) = (self.post_id(post), Some(text.parse().unwrap()));
+                Payload::Revision(Revision { post, text, presentation: None })
+            }
+            Want::Delete(post) => {
+                Payload::Revision(Revision { post: self.post_id(post), text: None, presentation: None })
+            }
+            Want::Register | Want::Timeline | Want::Page { .. } | Want::Users | Want::Member => {
+                let person = &self.history.people[person];
+                Payload::Register(Register { key: person.key, name: person.name.parse().unwrap() })
+            }
+        };
+        let id = EntryId { origin: origin(), seq: Seq(seq) };
+        let (hlc, user) = (Hlc(self.clock), self.user(person));
+        Entry { id, hlc, user, request: asked.id.clone(), after: VersionVector::new(), payload: op }
+    }
+
+    fn post_id(&self, post: &RequestId) -> PostId {
+        PostId { author: self.user(self.history.posts[post].author), request: post.clone() }
+    }
+
+    /// Makes entries durable on a host.
+    fn commit(&mut self, host: usize, entries: &[Entry]) -> Verdict {
+        let upto = entries.iter().map(|entry| entry.id.seq.0).max().unwrap_or(0);
+        self.history.on_durable(host, &store_state(upto, upto.into()), None, self.clock)?;
+        self.history.on_entries(host, entries, self.clock)
+    }
+
+    /// Acknowledges an entry to the person who asked for it.
+    fn acknowledge(&mut self, person: usize, asked: &Asked, entry: &Entry) -> Verdict {
+        let token = SessionToken { vector: vector(entry.id.seq.0), hlc: entry.hlc };
+        self.history.people[person].token.merge(&token);
+        self.history.on_written(person, asked, &self.written(person, entry))
+    }
+
+    fn written(&self, person: usize, entry: &Entry) -> Written {
+        let (user, name) = (self.user(person), self.history.people[person].name.clone());
+        let accepted = Accepted { entry: entry.id, hlc: entry.hlc, user, name };
+        Written { accepted, copies: 2, ack: AckLevel::Peer, host: "host1".parse().unwrap() }
+    }
+
+    /// Calls, commits on both hosts and acknowledges.
+    fn write(&mut self, person: usize, id: &str, want: Want, seq: u64) -> Entry {
+        let asked = self.call(person, id, want);
+        let entry = self.entry(person, &asked, seq);
+        for host in 0..2 {
+            assert_eq!(self.commit(host, std::slice::from_ref(&entry)), Ok(()));
+        }
+        assert_eq!(self.acknowledge(person, &asked, &entry), Ok(()));
+        entry
+    }
+
+    fn shown(&self, person: usize, entry: &Entry) -> ShownPost {
+        let Payload::Post(Post { text, .. }) = &entry.payload else { panic!("not a post: {entry:?}") };
+        let timestamp = Timestamp { hlc: entry.hlc, origin: entry.id.origin };
+        let (author, text) = (self.history.people[person].name.clone(), text.to_string());
+        ShownPost {
+            id: entry.request.clone(),
+            author,
+            timestamp,
+            seq: entry.id.seq,
+            text,
+            cursor: VersionVector::new(),
+            details: Default::default(),
+        }
+    }
+
+    /// Answers a timeline from what is held up to this seq.
+    fn timeline(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
+        let asked = self.call(person, "timeline", Want::Timeline);
+        self.history.people[person].token.vector.merge(&vector(upto));
+        self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
+    }
+
+    /// Answers the next page of what person 0 has posted, from what is held up to this seq.
+    fn page(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
+        let walk = self.history.people[person].walk.get_or_insert_with(|| Walk::of(0));
+        let want = Want::Page { of: 0, since: walk.cursor.clone() };
+        self.history.people[person].token.vector.merge(&vector(upto));
+        let asked = self.call(person, "page", want);
+        self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
+    }
+
+    /// Tells a feed something, up to this seq.
+    fn tell(&mut self, person: usize, posts: &[ShownPost], upto: u64) -> Verdict {
+        let token = SessionToken { vector: vector(upto), hlc: Hlc(self.clock) };
+        let items = posts.iter().cloned().map(FeedItem::Post).collect();
+        self.history.on_items(person, None, items, &vector(upto), &token)
+    }
+}
+
+fn post(text: &str) -> Want {
+    Want::Post { text: text.to_owned() }
+}
+
+fn request(id: &str) -> RequestId {
+    id.parse().unwrap()
+}
+
+fn origin() -> Origin {
+    Origin { host: "host1".parse().unwrap(), incarnation: 1 }
+}
+
+fn vector(seq: u64) -> VersionVector {
+    let mut vector = VersionVector::new();
+    if seq > 0 {
+        vector.set(origin(), Seq(seq));
+    }
+    vector
+}
+
+/// A state that holds host 0's entries up to this seq.
+fn store_state(seq: u64, digest: u128) -> StoreState {
+    StoreState {
+        epoch: Epoch(1),
+        origin: Some(origin()),
+        vector: vector(seq),
+        hlc: Hlc(seq),
+        digest: Digest(digest),
+        entries: seq,
+        cut: VersionVector::new(),
+        snapshot: None,
+        trim: Hlc::ZERO,
+        unheld: VersionVector::new(),
+        version: 1,
+        is_index_due: false,
+        disk: Default::default(),
+    }
+}

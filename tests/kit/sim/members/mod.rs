@@ -1,0 +1,280 @@
+//! Members: the users who write restricted posts, and whose reads the checker for P12 judges
+//! ([`super::history::privacy`]).
+//!
+//! They connect, retry and fail over like the other users ([`super::people`]), but follow only each other. So the timelines of
+//! the others stay as the checks for P1 to P8 model them. A run without members is what its seed made before there were any.
+
+mod commands;
+mod draw;
+
+use std::rc::Rc;
+
+use gaggle_base::error::{Advice, ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, FeedId, UserId, VersionVector};
+use gaggle_client::v2::{PostId, PostsQuery, Query, Scope, StreamEvent, StreamKind, Timeline};
+use gaggle_engine::core::io::{Input, Output};
+use gaggle_engine::service::query::{LiveList, PostList, Question};
+use gaggle_engine::wire::client::{FeedFrame, RequestBody, Response, ServerFrame, Written};
+
+use super::history::privacy::{Edge, Holding, Reader};
+use super::history::{Asked, Breach, Promise};
+use super::people::Person;
+use super::shape::AUDIENCES_SINCE;
+use super::world::World;
+use super::{LOOK_EVERY, WHOLE_WITHIN};
+
+/// One request of a member, in each protocol that it is sent in.
+#[derive(Debug, Clone)]
+pub(crate) struct Action {
+    /// For a process that knows version 2. `None` stands for an old client.
+    v2: Option<RequestBody>,
+    /// `None` if version 1 cannot express it.
+    v1: Option<RequestBody>,
+    /// The change of a follow, a lock or a block that it asks for.
+    edge: Option<Edge>,
+}
+
+/// A member's stream, across connections.
+#[derive(Debug)]
+struct Stream {
+    /// `None` stands for an old client.
+    v2: Option<StreamKind>,
+    v1: Option<LiveList>,
+    cursor: VersionVector,
+    open: Option<FeedId>,
+}
+
+/// What a member has besides what every user has.
+#[derive(Debug, Default)]
+pub(crate) struct Member {
+    /// The call under way.
+    action: Option<Action>,
+    /// The same call for a process that knows commands.
+    compound: Option<commands::Compound>,
+    streams: Vec<Stream>,
+    /// The authors whose posts it has yet to read at the end of the run.
+    pub(crate) unread: Vec<String>,
+}
+
+impl Member {
+    /// Forgets the open streams, because their connection is gone. Returns them.
+    pub(crate) fn disconnect(&mut self) -> impl Iterator<Item = FeedId> {
+        self.streams.iter_mut().filter_map(|stream| stream.open.take())
+    }
+}
+
+/// What a read is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ReadFor {
+    Query(ClientId, u64),
+    Stream(FeedId),
+}
+
+/// The query for all posts of an author.
+fn all_posts_of(name: String) -> Action {
+    let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
+    let v1 = Question::Timeline { of: PostList::By(name.clone()), limit, since: None, before: None, after: None };
+    let v2 = Query::Posts(PostsQuery::newest(Timeline::By(name), limit));
+    Action { v2: Some(RequestBody::Query(v2)), v1: Some(RequestBody::Ask(v1)), edge: None }
+}
+
+impl World {
+    pub(crate) fn user(&self, person: usize) -> UserId {
+        UserId::of(&self.history.people[person].key)
+    }
+
+    /// Whether the process that a user is connected to knows the version 2 protocol.
+    fn speaks_v2(&self, person: usize) -> bool {
+        self.speaks(person, AUDIENCES_SINCE)
+    }
+
+    fn speaks(&self, person: usize, version: u16) -> bool {
+        let conn = self.people[person].conn.and_then(|conn| self.conns.get(&conn));
+        conn.is_some_and(|conn| self.procs[conn.proc].versions.knows(version))
+    }
+
+    /// The body of a member's call for its connection. If the process is too old for it, the member reads instead.
+    pub(crate) fn member_body(&mut self, person: usize) -> RequestBody {
+        let (speaks_v2, name) = (self.speaks_v2(person), self.history.people[person].name.clone());
+        let knows_commands = self.speaks(person, commands::COMMANDS_SINCE);
+        let member = self.people[person].member.as_mut().unwrap();
+        member.compound.take_if(|_| !knows_commands);
+        if let Some(compound) = &member.compound {
+            return compound.body.clone();
+        }
+        let action = member.action.as_mut().unwrap();
+        if !speaks_v2 {
+            if action.v1.is_none() {
+                *action = all_posts_of(name);
+            }
+            action.v2 = None;
+        }
+        action.v2.clone().or_else(|| action.v1.clone()).unwrap()
+    }
+
+    /// A member's call has its final result. What a read contains was checked when it was sent.
+    pub(crate) fn on_member_result(&mut self, person: usize, asked: &Asked, result: Result<&Response, &Refusal>) {
+        let action = self.people[person].member.as_mut().and_then(|member| member.action.take());
+        let compound = self.people[person].member.as_mut().and_then(|member| member.compound.take());
+        let is_expected = |error: &Refusal| {
+            use ErrorCode::{AlreadyJoined, BadRequest, Blocked, NeedsUpgrade, NotJoined, UnknownPost, UnknownUser};
+            matches!(error.code, AlreadyJoined | NotJoined | UnknownUser | UnknownPost | Blocked | NeedsUpgrade)
+                // Members try to boost restricted posts.
+                || (error.code == BadRequest && error.message.contains("boost"))
+                || (error.code == ErrorCode::NotRegistered && asked.reduced.is_some())
+        };
+        let verdict = match result {
+            Ok(Response::Written(Written { accepted, .. })) => {
+                self.history.privacy.on_written(accepted.entry, action.and_then(|action| action.edge))
+            }
+            Ok(Response::Performed(written, _)) => {
+                let post = PostId { author: self.user(person), request: asked.id.clone() };
+                let entry = written.as_ref().map(|written| written.accepted.entry);
+                self.history.privacy.on_performed(&post, entry, compound.and_then(|compound| compound.last))
+            }
+            Err(error) if !is_expected(error) => {
+                Err(Breach { promise: Promise::P8, what: format!("person{person}'s {action:?} fails: {error:?}") })
+            }
+            Ok(_) | Err(_) => Ok(()),
+        };
+        self.judge(verdict);
+        self.open_streams(person);
+    }
+
+    /// Opens those of a member's streams that are closed, each from its cursor.
+    pub(crate) fn open_streams(&mut self, person: usize) {
+        let Some(conn) = self.people[person].conn.filter(|_| self.people[person].home) else { return };
+        let (speaks_v2, count) =
+            (self.speaks_v2(person), self.people[person].member.as_ref().map(|me| me.streams.len()));
+        for index in 0..count.unwrap_or(0) {
+            let (client, feed, token) =
+                (ClientId(conn), FeedId(self.fresh_id()), self.history.people[person].token.clone());
+            let stream = &mut self.people[person].member.as_mut().unwrap().streams[index];
+            let since = stream.cursor.clone();
+            let input = match (stream.open, stream.v2.clone().filter(|_| speaks_v2), stream.v1.clone()) {
+                (None, Some(kind), _) => Input::StreamOpened { client, feed, key: None, kind, token, since },
+                (None, None, Some(list)) => Input::FeedOpened { client, feed, list: list.into(), token, since },
+                (Some(_), _, _) | (None, None, None) => continue,
+            };
+            stream.open = Some(feed);
+            self.feeds.insert(feed, (conn, person));
+            self.tell(conn, |_| input);
+        }
+    }
+
+    /// A frame of a member's stream arrives. Its events were checked when it was sent.
+    pub(crate) fn on_member_frame(&mut self, person: usize, feed: FeedId, frame: FeedFrame) {
+        let mut streams = self.people[person].member.iter_mut().flat_map(|member| &mut member.streams);
+        let Some(stream) = streams.find(|stream| stream.open == Some(feed)) else { return };
+        match frame {
+            FeedFrame::Items { cursor, token, .. } | FeedFrame::Events { cursor, token, .. } => {
+                stream.cursor = cursor;
+                self.history.people[person].token.merge(&token);
+            }
+            FeedFrame::Ended(_) => {
+                stream.open = None;
+                self.feeds.remove(&feed);
+            }
+        }
+    }
+
+    /// Records what a host holds during a read, for the check of what the node then sends.
+    pub(crate) fn note_holding(&mut self, host: usize, read: &Output) {
+        let Some(state) = self.disks[host].store_state.as_ref().filter(|_| self.has_members()) else { return };
+        #[expect(clippy::wildcard_enum_match_arm, reason = "no other output reads for a user")]
+        let (high_watermark, reads) = match read {
+            Output::Query { client, number, high_watermark, .. } => {
+                (high_watermark, vec![ReadFor::Query(*client, *number)])
+            }
+            Output::Evaluate { client, number, request, .. } => {
+                (&request.high_watermark, vec![ReadFor::Query(*client, *number)])
+            }
+            Output::ReadFeeds { high_watermark, feeds, .. } => {
+                (high_watermark, feeds.iter().map(|stream| ReadFor::Stream(stream.feed)).collect())
+            }
+            Output::ReadStreams { high_watermark, streams, .. } => {
+                (high_watermark, streams.iter().map(|stream| ReadFor::Stream(stream.feed)).collect())
+            }
+            _ => return,
+        };
+        let holding = Rc::new(Holding::at_read(state, high_watermark));
+        self.holdings.extend(reads.into_iter().map(|read| (read, holding.clone())));
+    }
+
+    pub(crate) fn has_members(&self) -> bool {
+        !self.history.privacy.members.is_empty()
+    }
+
+    /// Checks a frame that a node sends to any user.
+    pub(crate) fn check_response(&mut self, person: usize, client: ClientId, frame: &ServerFrame) {
+        let ServerFrame::Response { number, result, .. } = frame else { return };
+        let holding = self.holdings.remove(&ReadFor::Query(client, *number));
+        let me = &self.people[person];
+        let is_awaited = me.call.as_ref().is_some_and(|call| call.number == *number);
+        let action = me.member.as_ref().and_then(|member| member.action.as_ref()).filter(|_| is_awaited);
+        let (query, asked_scope) = match action {
+            Some(Action { v2: Some(RequestBody::Query(query)), .. }) => (Some(query.clone()), Scope::All),
+            Some(Action { v1: Some(RequestBody::Ask(query)), .. }) => (Some(query.clone().into()), Scope::Unrestricted),
+            Some(_) | None => (None, Scope::All),
+        };
+        let (result, scope) = match result {
+            _ if !self.has_members() => return,
+            Ok(Response::Answer(response)) => (Ok(response.clone().into()), Scope::Unrestricted),
+            Ok(Response::Queried(response)) => (Ok(response.clone()), asked_scope),
+            Ok(Response::Performed(_, outcome)) if let Some(response) = &outcome.rendered => {
+                (Ok(response.clone()), Scope::All)
+            }
+            Err(error) if holding.is_some() && error.code.advice() == Advice::Never => {
+                (Err(error.clone()), asked_scope)
+            }
+            Ok(_) | Err(_) => return,
+        };
+        let Some(holding) = holding else { return self.fail(format!("no read was made for {frame:?}")) };
+        let reader = Reader { user: self.user(person), scope };
+        let verdict = self.history.privacy.on_response(reader, &holding, query.as_ref(), &result);
+        self.judge(verdict);
+    }
+
+    /// Checks a frame that a node sends on any user's stream.
+    pub(crate) fn check_events(&mut self, person: usize, feed: FeedId, frame: &FeedFrame) {
+        let (events, scope): (Vec<StreamEvent>, _) = match frame {
+            _ if !self.has_members() => return,
+            FeedFrame::Items { items, .. } => (items.iter().cloned().map(Into::into).collect(), Scope::Unrestricted),
+            FeedFrame::Events { events, .. } => (events.clone(), Scope::All),
+            FeedFrame::Ended(_) => return,
+        };
+        let reader = Reader { user: self.user(person), scope };
+        match self.holdings.remove(&ReadFor::Stream(feed)) {
+            Some(holding) => {
+                let verdict = self.history.privacy.on_events(reader, &holding, &events);
+                self.judge(verdict);
+            }
+            None if events.is_empty() => {}
+            None => self.fail(format!("no read was made for {frame:?}")),
+        }
+    }
+
+    /// At the end, each member reads all posts of each member, at a host that shows every entry. So each post must reach its
+    /// whole audience, and nobody else.
+    pub(crate) fn audit(&mut self) {
+        let (names, held) = (Vec::from_iter(self.history.privacy.members.keys().cloned()), self.disks[0].vector());
+        for (person, memory) in self.people.iter_mut().zip(&mut self.history.people) {
+            if let Some(member) = person.member.as_mut().filter(|_| memory.registered) {
+                member.unread.clone_from(&names);
+                memory.token.vector.merge(&held);
+                person.think_micros = 0;
+            }
+        }
+        let deadline = self.clock + WHOLE_WITHIN;
+        let is_reading =
+            |person: &Person| person.member.as_ref().is_some_and(|me| person.call.is_some() || !me.unread.is_empty());
+        while self.failure.is_none() && self.people.iter().any(is_reading) {
+            let until = self.clock + LOOK_EVERY / 4;
+            while self.step(until) {}
+            if self.clock >= deadline {
+                let what = "the members' last reads are not answered".to_owned();
+                self.judge(Err(Breach { promise: Promise::P7, what }));
+            }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! Rolling upgrades: an operator restarts one process after the other with the current release.
+//!
+//! Without one, a process is upgraded only by chance when it restarts, and few clusters that begin at an older version
+//! reach the current one. Members can write restricted posts only then.
+
+use super::dice::Dice;
+use super::faults::{Fault, Kind};
+use super::world::{State, World};
+use super::{Options, shape};
+
+/// The part of a seed's randomness that plans the upgrade.
+const UPGRADE: u64 = 1 << 37;
+
+/// Its restarts are numbered from here, after the other faults and the drains.
+const NUMBERED_FROM: usize = 2_000;
+
+/// Draws the upgrade of a run with so many processes. Most runs with members that begin at an older version have one.
+pub(crate) fn draw(options: &Options, procs: usize) -> Vec<Fault> {
+    let mut dice = Dice::of(options.seed, UPGRADE);
+    let is_old = shape::first_version(options) < gaggle_engine::wire::VERSION;
+    if !is_old || shape::members(options) == 0 || dice.chance(250) {
+        return Vec::new();
+    }
+    let mut at = dice.between(500_000, 2_500_000);
+    let restarts = (0..procs).map(|proc| {
+        at += dice.between(50_000, 300_000);
+        Fault { index: NUMBERED_FROM + proc, at, kind: Kind::Upgrade(proc) }
+    });
+    let is_wanted = |fault: &Fault| options.faults.as_ref().is_none_or(|only| only.contains(&fault.index));
+    restarts.filter(|fault| fault.at < options.faults_until && is_wanted(fault)).collect()
+}
+
+impl World {
+    /// Installs the current release for a process, and restarts it.
+    pub(crate) fn upgrade(&mut self, proc: usize, dice: &mut Dice) {
+        self.procs[proc].is_upgraded = true;
+        if self.procs[proc].state != State::Dead {
+            self.leave(proc, dice.between(200_000, 600_000));
+        }
+    }
+}

@@ -1,0 +1,411 @@
+//! A week of operation: what operators live through, one case after the other, while people use the cluster. They must see no
+//! error, and the cluster must be healthy again after each case.
+//!
+//! Each simulated second costs the same, whether anything happens in it or not. So a day may be shorter than a real one
+//! ([`Options::day`]): all happens as it would, and the quiet times and the absences between are shorter.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use gaggle_base::limits;
+use gaggle_base::topology::PostsKept;
+use gaggle_engine::core::io::Input;
+use gaggle_engine::core::node::Node;
+use gaggle_engine::wire::{self, heartbeat::Duty};
+
+use super::faults::Undo;
+use super::history::{Breach, Promise, Want};
+use super::people::Memory;
+use super::world::{Proc, State, World};
+use super::{Options, Scenario, Shape, seconds};
+
+/// What happens in the week, in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Case {
+    Start,
+    Upgrade,
+    Crash,
+    Spammer,
+    FullDisk,
+    WrongClock,
+    Topology,
+    Burned,
+    Cut,
+    Link,
+    Reboot,
+    Away,
+    Replaced,
+}
+
+impl Case {
+    const ALL: [Self; 13] = [
+        Self::Start,
+        Self::Upgrade,
+        Self::Crash,
+        Self::Spammer,
+        Self::FullDisk,
+        Self::WrongClock,
+        Self::Topology,
+        Self::Burned,
+        Self::Cut,
+        Self::Link,
+        Self::Reboot,
+        Self::Away,
+        Self::Replaced,
+    ];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Start => "all machines start for the first time",
+            Self::Upgrade => "the program is upgraded, one machine after the other",
+            Self::Crash => "the process that serves a machine's people crashes",
+            Self::Spammer => "somebody posts as fast as he can",
+            Self::FullDisk => "a disk is full for an hour",
+            Self::WrongClock => "a clock is an hour ahead, and is set right an hour later",
+            Self::Topology => "the topology file changes, and every process starts again",
+            Self::Burned => "a machine burns down, and a new one is there an hour later",
+            Self::Cut => "a machine does not reach the others for an hour",
+            Self::Link => "two machines do not reach each other for an hour, but the third",
+            Self::Reboot => "a machine is shut down, and starts again a minute later",
+            Self::Away => "a machine is away for a day",
+            Self::Replaced => "every machine is replaced by an empty one, one after the other",
+        }
+    }
+}
+
+/// How a case went.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lived {
+    pub name: &'static str,
+    /// From its beginning until its cause was gone, in microseconds.
+    pub lasted: u64,
+    /// From then on until no process had an alarm.
+    pub healthy_after: u64,
+    /// The longest that anybody waited for an answer.
+    pub longest_wait: u64,
+    /// Writes that were refused because their author had written too much.
+    pub over_budget: u64,
+    /// What `gaggle status` said before the cause was gone, if that was to be told.
+    pub alarm: Option<String>,
+}
+
+impl fmt::Display for Lived {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [lasted, healthy, wait] = [self.lasted, self.healthy_after, self.longest_wait].map(|us| us as f64 / 1e6);
+        write!(f, "{}: {lasted:.0} s, healthy after {healthy:.1} s, longest wait {wait:.2} s", self.name)?;
+        match self.over_budget {
+            0 => {}
+            refused => write!(f, ", {refused} writes refused")?,
+        }
+        self.alarm.iter().try_for_each(|alarm| write!(f, "\n    status: {alarm}"))
+    }
+}
+
+/// How long people think between two calls, in microseconds: while something happens, and else.
+const BUSY: (u64, u64) = (100_000, 400_000);
+/// Before and after a case people are busy for this long.
+const BUSY_FOR: u64 = 3_000_000;
+/// The cluster must be healthy within this.
+const HEALTHY_WITHIN: u64 = 60_000_000;
+/// Nobody may wait longer for an answer.
+const WAIT_MAX: u64 = 3_000_000;
+/// It is healthy if it stays so for this long: some alarms come only after seconds.
+const STAYS_HEALTHY: u64 = 8_000_000;
+const LOOK_EVERY: u64 = 100_000;
+/// Posts that people write in each case.
+const POSTS: usize = 20;
+/// What one person may write in a day: less than the spammer tries to, and more than all others do in a week.
+const BYTES_PER_DAY: u64 = 250_000;
+/// One process of a machine starts again after the other.
+const TURN: u64 = 2_000_000;
+/// A process is gone for so long while it becomes its successor.
+const HANDOVER: u64 = 450_000;
+/// An hour is never shorter than this, or nobody would notice what is wrong.
+const HOUR_MIN: u64 = 4_000_000;
+/// A link that is cut for less may pass for a machine that is down.
+const LINK_CUT: u64 = 20_000_000;
+
+impl Options {
+    /// The same run as a week on three equal machines, unless something else is asked for.
+    pub fn for_a_week(self) -> Self {
+        Self {
+            scenario: Scenario::Week,
+            shape: self.shape.or(Some(Shape::Spread)),
+            people: self.people.or(Some(6)),
+            faults: Some(BTreeSet::new()),
+            ..self
+        }
+    }
+
+    fn hour(&self) -> u64 {
+        HOUR_MIN.max(self.day / 24)
+    }
+}
+
+impl World {
+    /// Has everything happen, and measures it.
+    pub(crate) fn live_a_week(&mut self) -> Vec<Lived> {
+        self.calls_until = u64::MAX;
+        self.topology.posts = PostsKept::default();
+        self.topology.budgets.bytes_per_day = BYTES_PER_DAY;
+        let spammer = self.people.len() - 1;
+        self.people[spammer].wants_feed = false;
+        let mut lived = Vec::new();
+        for (index, case) in Case::ALL.into_iter().enumerate() {
+            let at = 7 * self.options.day * index as u64 / Case::ALL.len() as u64;
+            self.pass(at.saturating_sub(self.clock));
+            lived.push(self.live_through(case, index % self.disks.len()));
+            if self.failure.is_some() {
+                break;
+            }
+        }
+        self.calls_until = self.clock;
+        lived
+    }
+
+    fn live_through(&mut self, case: Case, host: usize) -> Lived {
+        // The judge excuses what only the lost disk held.
+        let host = if case == Case::Burned { self.history.losses.host } else { host };
+        (self.counts.longest_wait, self.counts.over_budget) = (0, 0);
+        self.load.posts_max = self.history.posts.len() + POSTS;
+        self.history.sound_since = None;
+        self.note(|| format!("CASE {case:?} at host {host}"));
+        let begun = self.clock;
+        let lasts = self.strike(case, host);
+        self.pass(lasts);
+        let alarm = if lasts > 0 { self.alarm() } else { None };
+        if lasts > 0 && alarm.is_none() {
+            self.fail(format!("{}: `gaggle status` tells nobody", case.name()));
+        }
+        self.mend(case, host);
+        let ended = self.clock;
+        let healthy_after = self.time_until_healthy();
+        self.history.sound_since = Some(self.clock);
+        if case == Case::Upgrade {
+            self.history.first_version = wire::VERSION;
+        }
+        if self.counts.missing > 0 {
+            let what = format!("{}: people were told that something they had seen is missing", case.name());
+            self.judge(Err(Breach { promise: Promise::P8, what }));
+        }
+        let (longest_wait, over_budget) = (self.counts.longest_wait, self.counts.over_budget);
+        if longest_wait > WAIT_MAX {
+            self.fail(format!("{}: somebody waited for {longest_wait} us", case.name()));
+        }
+        Lived { name: case.name(), lasted: ended - begun, healthy_after, longest_wait, over_budget, alarm }
+    }
+
+    /// Has a case happen, and says for how long its cause lasts from now on.
+    fn strike(&mut self, case: Case, host: usize) -> u64 {
+        let (day, hour) = (self.options.day, self.options.hour());
+        match case {
+            Case::Start => {}
+            Case::Upgrade => {
+                for host in 0..self.disks.len() {
+                    self.time_until_healthy();
+                    self.start_again(&[host]);
+                }
+            }
+            Case::Crash => {
+                if let Some(proc) = self.serving(host) {
+                    self.kill(proc);
+                }
+            }
+            Case::Spammer => self.spam(),
+            Case::FullDisk => {
+                self.disks[host].free = Some(limits::DISK_RESERVE / 4 * 3);
+                self.look_at_disk(host);
+                return hour;
+            }
+            Case::WrongClock => {
+                self.clocks[host].jump(3_600_000_000);
+                return hour;
+            }
+            Case::Topology => {
+                self.topology.posts.max_count = Some(300);
+                self.start_again(&Vec::from_iter(0..self.disks.len()));
+            }
+            Case::Burned => {
+                self.faults.dark.insert(host);
+                self.lose_disk();
+                return hour;
+            }
+            Case::Cut => {
+                let others = (0..self.disks.len()).filter(|other| *other != host);
+                self.cut(others.flat_map(|other| [(host, other), (other, host)]).collect(), hour);
+                return hour;
+            }
+            Case::Link => {
+                let other = (host + 1) % self.disks.len();
+                self.cut(vec![(host, other), (other, host)], hour.max(LINK_CUT));
+                return hour.max(LINK_CUT);
+            }
+            Case::Reboot => {
+                let minute = hour.min(60_000_000);
+                for proc in self.procs_of(host) {
+                    self.leave(proc, minute);
+                }
+                return minute;
+            }
+            Case::Away => {
+                self.faults.dark.insert(host);
+                self.kill_host(host);
+                return day;
+            }
+            Case::Replaced => {
+                for host in 0..self.disks.len() {
+                    self.time_until_healthy();
+                    self.replace(host);
+                }
+            }
+        }
+        0
+    }
+
+    /// Takes the cause of a case away, if it does not go by itself.
+    fn mend(&mut self, case: Case, host: usize) {
+        match case {
+            Case::FullDisk => {
+                self.disks[host].free = None;
+                self.look_at_disk(host);
+            }
+            Case::WrongClock => self.clocks[host].jump(0),
+            Case::Burned | Case::Away => self.on_undo(&Undo::Light { host }),
+            Case::Start | Case::Upgrade | Case::Crash | Case::Spammer | Case::Topology => {}
+            Case::Link => {
+                let alarms = self.alarms();
+                if alarms.len() != 1 || !alarms.iter().all(|alarm| alarm.contains("cannot reach each other")) {
+                    self.fail(format!("{}: processes do not agree on what is wrong: {alarms:?}", case.name()));
+                }
+            }
+            Case::Cut | Case::Reboot | Case::Replaced => {}
+        }
+    }
+
+    /// Whether people know of this: not before the cluster is upgraded to it.
+    pub(crate) fn is_known_yet(&self, want: &Want) -> bool {
+        let is_old =
+            matches!(want, Want::Register | Want::Post { .. } | Want::Timeline | Want::Page { .. } | Want::Users);
+        is_old || self.options.scenario != Scenario::Week || self.history.first_version > wire::VERSION_OLDEST
+    }
+
+    /// Lets time go by. People are busy when it begins and when it ends, and hardly do anything in between.
+    fn pass(&mut self, micros: u64) {
+        let until = self.clock + micros;
+        if micros > 2 * BUSY_FOR {
+            self.run_until(self.clock + BUSY_FOR);
+            self.set_pace((self.options.hour() / 4, self.options.hour()));
+            self.run_until(until - BUSY_FOR);
+        }
+        self.set_pace(BUSY);
+        self.run_until(until);
+    }
+
+    fn run_until(&mut self, until: u64) {
+        while self.step(until) {}
+    }
+
+    /// From now on people think for so long between two calls.
+    fn set_pace(&mut self, (low, high): (u64, u64)) {
+        for person in 0..self.people.len() {
+            let me = &mut self.people[person];
+            me.think_micros = me.dice.between(low, high);
+            let after = me.dice.between(0, me.think_micros);
+            if me.call.is_none() && self.history.spammer != Some(person) {
+                self.tick_after(person, after);
+            }
+        }
+    }
+
+    /// The processes of these machines start again, on each one after the other.
+    fn start_again(&mut self, hosts: &[usize]) {
+        let most = hosts.iter().map(|host| self.topology.hosts[*host].processes.len()).max().unwrap_or(0);
+        for place in 0..most {
+            self.run_until(self.clock + TURN);
+            for host in hosts {
+                if let Some(proc) = self.procs_of(*host).get(place) {
+                    self.leave(*proc, HANDOVER);
+                }
+            }
+        }
+    }
+
+    /// An operator believes that the cluster is healthy, stops a machine, and starts it with an empty disk.
+    fn replace(&mut self, host: usize) {
+        let held = self.disks[host].vector();
+        self.run_until(self.clock + TURN);
+        for proc in self.procs_of(host) {
+            self.leave(proc, HANDOVER);
+        }
+        self.run_until(self.clock + HANDOVER / 2);
+        if self.disks.iter().any(|disk| !disk.vector().covers(&held)) {
+            self.fail(format!("the cluster was healthy, and another host lacks some of {held:?} of host {host}"));
+        }
+        self.history.losses.host = host;
+        self.lose_disk();
+    }
+
+    fn serving(&self, host: usize) -> Option<usize> {
+        let serves = |node: &Node| node.snapshot().duties.contains(&Duty::Serve);
+        self.procs_of(host).into_iter().find(|proc| self.procs[*proc].node.as_ref().is_some_and(serves))
+    }
+
+    fn procs_of(&self, host: usize) -> Vec<usize> {
+        (0..self.procs.len()).filter(|proc| self.procs[*proc].host == host).collect()
+    }
+
+    /// The last of the people posts without a pause until he is refused, and a while longer. Then he gives up.
+    fn spam(&mut self) {
+        let spammer = self.people.len() - 1;
+        self.history.spammer = Some(spammer);
+        self.people[spammer].think_micros = 1_000;
+        self.tick_after(spammer, 0);
+        self.run_until(self.clock + 4 * BUSY_FOR);
+        if self.counts.over_budget == 0 {
+            self.fail("nobody stops the spammer");
+        }
+        self.drop_out(spammer, Memory::Lost, u64::MAX / 4);
+    }
+
+    /// The processes of a machine look how much room its disk has.
+    fn look_at_disk(&mut self, host: usize) {
+        for proc in self.procs_of(host) {
+            let (free, size) = (self.disks[host].free.unwrap_or(1 << 40), 1 << 40);
+            self.reach(proc, self.procs[proc].life, Input::DiskSpace { free, size });
+        }
+    }
+
+    /// How long from now anything was wrong.
+    fn time_until_healthy(&mut self) -> u64 {
+        let begun = self.clock;
+        let mut wrong_at = begun;
+        while self.clock < wrong_at + STAYS_HEALTHY && self.failure.is_none() {
+            self.run_until(self.clock + LOOK_EVERY);
+            let Some(alarm) = self.alarm() else { continue };
+            wrong_at = self.clock;
+            if wrong_at > begun + HEALTHY_WITHIN {
+                let what = format!("{} after its cause was gone: {alarm}", seconds(HEALTHY_WITHIN));
+                self.judge(Err(Breach { promise: Promise::P7, what }));
+            }
+        }
+        wrong_at - begun
+    }
+
+    /// What `gaggle status` says is wrong, whichever process it asks.
+    fn alarm(&mut self) -> Option<String> {
+        let told = self.alarms().into_iter().next();
+        let down = self.procs.iter().find(|proc| proc.state != State::Running);
+        told.or_else(|| down.map(|proc| format!("{} does not run", proc.id)))
+    }
+
+    /// All that any process says is wrong.
+    fn alarms(&mut self) -> BTreeSet<String> {
+        let told = (0..self.procs.len()).filter_map(|proc| {
+            let now = self.now(proc);
+            let Proc { state, node, .. } = &mut self.procs[proc];
+            let node = node.as_mut().filter(|_| *state == State::Running)?;
+            Some(node.cluster_status(now).alarms)
+        });
+        told.flatten().collect()
+    }
+}
