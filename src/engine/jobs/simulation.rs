@@ -61,7 +61,7 @@ struct Host {
 }
 
 /// What the user did with a post, whose text is its index.
-struct Wish {
+struct Intent {
     key: UserId,
     /// The earliest time that it ever had.
     earliest: Wall,
@@ -74,7 +74,7 @@ struct World {
     hosts: Vec<Host>,
     sides: [usize; HOSTS],
     dead: Option<usize>,
-    wishes: Vec<Wish>,
+    intents: Vec<Intent>,
     now: Wall,
     requests: u32,
     random: ChaCha8Rng,
@@ -129,7 +129,7 @@ impl World {
             hosts: (0..HOSTS).map(Host::new).collect(),
             sides: [0; HOSTS],
             dead: None,
-            wishes: Vec::new(),
+            intents: Vec::new(),
             now: Wall(1_800_000_000 * SECOND),
             requests: 0,
             random: ChaCha8Rng::seed_from_u64(seed),
@@ -199,19 +199,19 @@ impl World {
     /// The user schedules a post, moves one, or cancels one.
     fn act(&mut self, host: usize) {
         let at = Wall(self.clock(host).0 + SECOND * self.below(30) as u64);
-        let (roll, count) = (self.below(6), self.wishes.len());
+        let (roll, count) = (self.below(6), self.intents.len());
         let Some(index) = count.checked_sub(1 + self.below(3)).filter(|_| roll > 2) else {
             let (key, post) = (key_of(count.to_string()), NewPost::new(count.to_string().parse().unwrap()));
             let value = ScheduledPost { at, post, media: Vec::new(), created: None, failure: None };
             self.request(host, KEY, None, set(key, Value::of(&value))).unwrap();
-            return self.wishes.push(Wish { key, earliest: at, is_cancelled: false, entries: BTreeSet::new() });
+            return self.intents.push(Intent { key, earliest: at, is_cancelled: false, entries: BTreeSet::new() });
         };
-        let key = self.wishes[index].key;
+        let key = self.intents[index].key;
         let Some(before) = self.hosts[host].scheduled(key).flatten() else { return };
         let value = if roll == 5 { Value::Off } else { Value::of(&ScheduledPost { at, ..before }) };
         if self.request(host, KEY, None, set(key, value)).is_ok() {
-            let wish = &mut self.wishes[index];
-            (wish.earliest, wish.is_cancelled) = (wish.earliest.min(at), wish.is_cancelled || roll == 5);
+            let intent = &mut self.intents[index];
+            (intent.earliest, intent.is_cancelled) = (intent.earliest.min(at), intent.is_cancelled || roll == 5);
         }
     }
 
@@ -241,7 +241,7 @@ impl World {
                 if result.is_ok() || self.mutant == Some(Mutant::RemovesAfterRejection) {
                     self.hosts[host].steps.push_back(Step::Remove(key));
                 }
-                self.wishes.iter_mut().find(|wish| wish.key == key).unwrap().entries.extend(result);
+                self.intents.iter_mut().find(|intent| intent.key == key).unwrap().entries.extend(result);
             }
             Some(Step::Remove(key)) => drop(self.request(host, job_key(owner()), None, set(key, Value::Off))),
             None => {}
@@ -277,7 +277,7 @@ impl World {
         for (number, host) in self.hosts.iter().enumerate() {
             let mut seen = BTreeSet::new();
             for index in host.published() {
-                if !seen.insert(index) || self.wishes[index].earliest > self.clock(HOSTS) {
+                if !seen.insert(index) || self.intents[index].earliest > self.clock(HOSTS) {
                     return Err(format!("h{number} has post {index} twice, or early"));
                 }
             }
@@ -300,9 +300,9 @@ impl World {
         self.converge();
         let host = &self.hosts[self.living()[0]];
         let published = host.published();
-        for (index, wish) in self.wishes.iter().enumerate() {
-            let Some(pending) = host.scheduled(wish.key) else { continue };
-            if pending.is_some() || !(wish.is_cancelled || published.contains(&index)) {
+        for (index, intent) in self.intents.iter().enumerate() {
+            let Some(pending) = host.scheduled(intent.key) else { continue };
+            if pending.is_some() || !(intent.is_cancelled || published.contains(&index)) {
                 return Err(format!("post {index} is lost, or still pending"));
             }
         }
@@ -324,7 +324,7 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
     }
     let digest = |host: &Host| commit::store_state(&host.rows).digest;
     assert!(world.hosts.iter().all(|host| digest(host) == digest(&world.hosts[0])), "seed {seed}: the hosts differ");
-    Ok(world.wishes.iter().filter(|wish| wish.entries.len() > 1).count())
+    Ok(world.intents.iter().filter(|intent| intent.entries.len() > 1).count())
 }
 
 #[test]

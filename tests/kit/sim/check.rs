@@ -11,19 +11,19 @@ use gaggle_engine::service::query::{Answer, Query, Question};
 use gaggle_engine::wire::heartbeat::Duty;
 
 use super::Mutant;
-use super::history::end::{Moment, Shown};
-use super::history::{Breach, Promise, Verdict};
+use super::history::end::{ClusterState, Shown};
+use super::history::{Guarantee, Verdict, Violation};
 use super::world::{Proc, State, World};
 
 impl World {
     /// How the cluster is now.
-    pub(crate) fn moment(&self) -> Moment {
+    pub(crate) fn moment(&self) -> ClusterState {
         let down = self.procs.iter().filter(|proc| proc.state != State::Running);
         let waiting = self.people.iter().enumerate();
         let store_states = self.disks.iter().map(|disk| disk.store_state.as_ref());
         let held = store_states
             .map(|store_state| store_state.map(|store_state| (store_state.vector.clone(), store_state.digest)));
-        Moment {
+        ClusterState {
             down: down.map(|proc| (proc.id, format!("{:?}", proc.state))).collect(),
             unwilling: self.unwilling(),
             duties: self.duties(),
@@ -97,7 +97,7 @@ impl World {
             return Ok(());
         }
         let what = format!("the logs of host {host} and of {with} differ in the blocks up to {differing:?}");
-        Err(Breach { promise: Promise::P5, what })
+        Err(Violation { promise: Guarantee::P5, what })
     }
 
     /// In the end the logs of all hosts are compared, whether nodes told each other of those blocks or not.

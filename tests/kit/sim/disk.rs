@@ -20,9 +20,9 @@ use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::snapshot;
 use gaggle_engine::service::tables::{Changes, Tables, Transaction};
 
-use super::history::privacy::{AnyEntry, Holding};
-use super::history::{Breach, Promise, SnapshotRows, Verdict};
-use super::mutants::{Mutant, Seen};
+use super::history::privacy::{AnyEntry, HostState};
+use super::history::{Guarantee, SnapshotRows, Verdict, Violation};
+use super::mutants::{Mutant, MutatedRows};
 use super::shape::{AUDIENCES_SINCE, first_version};
 use super::world::{Event, State, World};
 
@@ -236,7 +236,7 @@ impl World {
         self.judge(verdict);
         let wall = self.procs[proc].clock_bounds.wall(self.now(proc));
         let mut rows = Transaction::new(&mut self.disks[host].tables);
-        let mut seen = Seen::new(&mut rows, self.options.mutant, self.topology.hosts[host].id);
+        let mut seen = MutatedRows::new(&mut rows, self.options.mutant, self.topology.hosts[host].id);
         let mut result = commit::commit_in_blocks(&mut seen, fence, wall, &writes, LOG_BLOCK);
         let changes = rows.undo();
         if let Ok(committed) = &mut result {
@@ -277,7 +277,7 @@ impl World {
         match writes.iter().find(|(_, write)| is_unread(write)) {
             Some((_, write)) => {
                 let what = format!("{} of version {known} is handed {write:?}", self.procs[proc].id);
-                Err(Breach { promise: Promise::Rules, what })
+                Err(Violation { promise: Guarantee::Rules, what })
             }
             None => Ok(()),
         }
@@ -368,7 +368,7 @@ impl World {
         self.counts.snapshots += u64::from(running.snapshot == Some(SnapshotRows::Last));
         let disk = &mut self.disks[host];
         disk.tables.redo(running.changes);
-        let holding = Holding::at_commit(disk.store_state.as_ref(), &store_state);
+        let holding = HostState::at_commit(disk.store_state.as_ref(), &store_state);
         let (before, trim) = disk
             .store_state
             .replace(store_state.clone())
@@ -386,7 +386,7 @@ impl World {
     }
 
     /// Reads what a commit brought.
-    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &VersionVector, holding: &Holding) {
+    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &VersionVector, holding: &HostState) {
         let places = after.iter().map(|(origin, seq)| (origin, before.get(origin), seq));
         let places = places.filter(|(_, held, seq)| held < seq).map(|(origin, held, _)| (origin, held));
         // One origin at a time: a read of several is bounded in its turns.
@@ -412,8 +412,8 @@ impl World {
     }
 
     /// What a host's processes read.
-    pub(crate) fn seen_rows(&self, host: usize) -> Seen<&Tables> {
-        Seen::new(&self.disks[host].tables, self.options.mutant, self.topology.hosts[host].id)
+    pub(crate) fn seen_rows(&self, host: usize) -> MutatedRows<&Tables> {
+        MutatedRows::new(&self.disks[host].tables, self.options.mutant, self.topology.hosts[host].id)
     }
 
     /// Answers a read from what is durable now.

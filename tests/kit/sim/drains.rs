@@ -15,7 +15,7 @@ use gaggle_engine::wire::client::{Request, RequestBody};
 use gaggle_engine::wire::heartbeat::Duty;
 
 use super::Options;
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::faults::{Fault, Kind, Undo};
 use super::world::{Event, State, World};
 
@@ -44,7 +44,7 @@ pub(crate) enum End {
 
 /// Draws the drains of a run, and their kinds.
 pub(crate) fn draw(options: &Options) -> (Vec<Kind>, Vec<Fault>) {
-    let mut dice = Dice::of(options.seed, DRAINS);
+    let mut dice = SeededRng::of(options.seed, DRAINS);
     let needed = options.mutant.is_some_and(|mutant| mutant.needs().iter().any(|kind| KINDS.contains(kind)));
     // In runs of a mutant only if it needs them.
     let share = match options.mutant {
@@ -75,7 +75,7 @@ pub(crate) fn draw(options: &Options) -> (Vec<Kind>, Vec<Fault>) {
 
 impl World {
     /// Drains a process after a while, and plans its end.
-    pub(crate) fn drain(&mut self, proc: usize, after: u64, dice: &mut Dice) {
+    pub(crate) fn drain(&mut self, proc: usize, after: u64, dice: &mut SeededRng) {
         let life = self.procs[proc].life;
         self.after(after, Event::Drain { proc, life });
         let longest = if dice.chance(300) { 200_000 } else { 5_000_000 };
@@ -90,7 +90,7 @@ impl World {
     }
 
     /// Drains two processes of one host, the second while the first one's duties move, or when they have.
-    pub(crate) fn drain_two(&mut self, host: usize, dice: &mut Dice) {
+    pub(crate) fn drain_two(&mut self, host: usize, dice: &mut SeededRng) {
         let running = |proc: &usize| self.procs[*proc].host == host && self.procs[*proc].state == State::Running;
         let mut running: Vec<usize> = (0..self.procs.len()).filter(running).collect();
         let soon = if dice.chance(500) { 5_000 } else { 1_500_000 };

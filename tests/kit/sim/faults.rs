@@ -14,7 +14,7 @@ use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::Node;
 use gaggle_engine::wire::heartbeat::Duty;
 
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::drains::{self, End};
 use super::people::Memory;
 use super::world::{Event, State, World, micros};
@@ -150,7 +150,7 @@ impl Faults {
     /// Draws the faults of a run; those that a mutant needs to show itself are always among them.
     pub(crate) fn draw(options: &Options, topology: &Topology) -> Self {
         let hosts = topology.hosts.len();
-        let mut dice = Dice::of(options.seed, PLAN);
+        let mut dice = SeededRng::of(options.seed, PLAN);
         let needed = options.mutant.map_or(&[] as &[Kind], Mutant::needs);
         // Few others beside those that are needed, so that these come often.
         let share = if needed.is_empty() { dice.between(100, 700) } else { 100 };
@@ -198,7 +198,7 @@ const DISTANCE: u64 = (1 << 32) + 1;
 
 /// In some runs, the hosts are on different continents.
 fn draw_distance(options: &Options) -> u64 {
-    let mut dice = Dice::of(options.seed, DISTANCE);
+    let mut dice = SeededRng::of(options.seed, DISTANCE);
     let is_far = options.mutant.is_none() && options.scenario == Scenario::Drawn && dice.chance(100);
     if is_far { dice.between(20_000, 150_000) } else { 0 }
 }
@@ -225,12 +225,12 @@ impl World {
         let Fault { index, kind, .. } = fault;
         self.note(|| format!("FAULT {index}: {kind:?}"));
         if self.clock >= self.faults.quiet_until {
-            self.inflict(kind, &mut Dice::of(self.options.seed, PLAN + 1 + index as u64));
+            self.inflict(kind, &mut SeededRng::of(self.options.seed, PLAN + 1 + index as u64));
         }
         self.await_fault();
     }
 
-    fn inflict(&mut self, kind: Kind, dice: &mut Dice) {
+    fn inflict(&mut self, kind: Kind, dice: &mut SeededRng) {
         let host = dice.index(self.disks.len());
         let any = dice.index(self.procs.len());
         match kind {
@@ -296,7 +296,7 @@ impl World {
     }
 
     /// A running process with this duty, by chance.
-    fn holder(&mut self, duty: Duty, dice: &mut Dice) -> Option<usize> {
+    fn holder(&mut self, duty: Duty, dice: &mut SeededRng) -> Option<usize> {
         let holds = |node: &Node| node.snapshot().duties.contains(&duty);
         let holders: Vec<usize> = (0..self.procs.len())
             .filter(|proc| {
@@ -307,7 +307,7 @@ impl World {
     }
 
     /// Clocks of computers are off by up to 500 ppm; those of virtual machines by some percent, for a while.
-    fn drift(&mut self, host: usize, dice: &mut Dice) {
+    fn drift(&mut self, host: usize, dice: &mut SeededRng) {
         let most = if dice.chance(500) { 500 } else { 50_000 };
         let rate = i64::try_from(dice.between(0, 2 * most + 1)).unwrap_or(0) - i64::try_from(most).unwrap_or(0);
         self.clocks[host].run_at(rate, self.clock);
@@ -319,7 +319,7 @@ impl World {
         }
     }
 
-    fn vanish(&mut self, dice: &mut Dice) {
+    fn vanish(&mut self, dice: &mut SeededRng) {
         let person = dice.index(self.people.len());
         let memory = if dice.chance(300) { Memory::Lost } else { Memory::Kept };
         self.drop_out(person, memory, dice.between(50_000, 4_000_000));
@@ -335,7 +335,7 @@ impl World {
         self.judge(verdict);
     }
 
-    fn stop_for_a_while(&mut self, proc: usize, dice: &mut Dice) {
+    fn stop_for_a_while(&mut self, proc: usize, dice: &mut SeededRng) {
         self.stop(proc);
         self.undo_after(dice.between(60_000, 6_000_000), Undo::Continue { proc });
     }
@@ -348,7 +348,7 @@ impl World {
         self.undo_after(returns_after, Undo::Return { proc });
     }
 
-    fn cut_in_two(&mut self, dice: &mut Dice) {
+    fn cut_in_two(&mut self, dice: &mut SeededRng) {
         let hosts = self.disks.len();
         let side: Vec<bool> = (0..hosts).map(|_| dice.chance(500)).collect();
         let pairs = (0..hosts).flat_map(|from| (0..hosts).map(move |to| (from, to)));
@@ -369,7 +369,7 @@ impl World {
         self.faults.cut.contains(&(from, to)) || self.faults.cut.contains(&(to, from))
     }
 
-    fn change_weather(&mut self, dice: &mut Dice) {
+    fn change_weather(&mut self, dice: &mut SeededRng) {
         let high = dice.between(300, 20_000);
         self.faults.delay = (high / 4, high);
         self.faults.lost = dice.between(0, 300);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gaggle_engine::wire::client::HostStatus;
 
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::world::World;
 use super::{Options, Shape};
 
@@ -21,7 +21,7 @@ fn detection_ms(seed: u64, lost: u64) -> u64 {
     let (shape, faults) = (Some(Shape::Spread), Some(BTreeSet::new()));
     let mut world = World::new(Options { shape, faults, people: Some(3), members: false, ..Options::new(seed) });
     (world.faults.distance, world.faults.lost) = (0, lost);
-    let lost_at = Dice::new(seed).between(4_000_000, 5_000_000);
+    let lost_at = SeededRng::new(seed).between(4_000_000, 5_000_000);
     while world.step(lost_at) {}
     let hosts = hosts_seen_by(&mut world, 0).unwrap();
     let (victim, _) = hosts.iter().enumerate().max_by_key(|(_, host)| host.sessions).unwrap();

@@ -5,7 +5,7 @@
 //! are judged while people go on calling. All of it has chance of its own: a calm run of a seed is what the seed made
 //! before there were busy ones.
 
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::world::World;
 use super::{LOOK_EVERY, Options, Scenario, WHOLE_WITHIN, seconds};
 
@@ -57,7 +57,7 @@ impl Load {
         Self { pace: Pace::Calm, streams: Streams::Smooth, commit: (200, 1_000), goes_on: 0, posts_max: 400 };
 
     pub(crate) fn draw(options: &Options) -> Self {
-        let mut dice = Dice::of(options.seed, LOAD);
+        let mut dice = SeededRng::of(options.seed, LOAD);
         if options.scenario == Scenario::Week {
             return Self::CALM;
         }

@@ -10,7 +10,7 @@ use gaggle_engine::service::commit;
 use super::Mutant;
 use super::disk::Disk;
 use super::faults::Undo;
-use super::history::{Breach, Facts, Promise};
+use super::history::{Facts, Guarantee, Violation};
 use super::world::{Proc, State, World};
 
 /// No other fault comes before the host is back and the others have answered it, in microseconds.
@@ -70,7 +70,7 @@ impl World {
         let is_seen = held.iter().any(|(one, state)| held.iter().any(|(other, found)| one == other && state != found));
         if self.compare_logs().is_err() && self.alarmed.is_empty() && !is_seen {
             let what = "logs differ, and no host has found it".to_owned();
-            self.judge(Err(Breach { promise: Promise::P7, what }));
+            self.judge(Err(Violation { promise: Guarantee::P7, what }));
         }
         self.clock - begun
     }

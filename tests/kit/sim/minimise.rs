@@ -9,23 +9,23 @@ use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 
 use super::faults::{Fault, Kind};
-use super::history::Promise;
+use super::history::Guarantee;
 use super::world::World;
 use super::{Options, run};
 
 /// How a run failed, as far as two runs are compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Manner {
-    Broke(Promise),
+pub enum FailureKind {
+    Broke(Guarantee),
     /// A broken belief of the node itself; only a build that unwinds lives on to tell.
     Panicked,
 }
 
 /// How a run fails; none if it does not.
-pub fn manner(options: &Options) -> Option<Manner> {
+pub fn manner(options: &Options) -> Option<FailureKind> {
     match std::panic::catch_unwind(AssertUnwindSafe(|| run(options.clone()))) {
-        Ok(outcome) => outcome.failure.map(|failure| Manner::Broke(failure.breach.promise)),
-        Err(_) => Some(Manner::Panicked),
+        Ok(outcome) => outcome.failure.map(|failure| FailureKind::Broke(failure.breach.promise)),
+        Err(_) => Some(FailureKind::Panicked),
     }
 }
 
@@ -41,7 +41,7 @@ pub fn plan(options: &Options) -> (Vec<Fault>, Vec<usize>) {
 #[derive(Debug)]
 pub struct Minimised {
     pub options: Options,
-    pub manner: Manner,
+    pub manner: FailureKind,
     /// How many runs it took.
     pub runs: usize,
 }

@@ -36,11 +36,11 @@ mod upgrades;
 mod week;
 mod world;
 
-use history::Breach;
+use history::Violation;
 pub use history::privacy::Tally;
 pub use mutants::Mutant;
 pub use shape::Shape;
-use week::Lived;
+use week::IncidentReport;
 use world::{Counts, World};
 pub use world::{Failure, seconds};
 
@@ -156,7 +156,7 @@ pub struct Outcome {
     pub broken: BTreeSet<String>,
     pub trace: Vec<String>,
     /// How each case of a week went.
-    pub lived: Vec<Lived>,
+    pub lived: Vec<IncidentReport>,
 }
 
 /// Runs one simulation.
@@ -206,9 +206,9 @@ fn settle(world: &mut World) -> u64 {
         }
         match world.history.on_moment(&world.moment()) {
             Ok(()) => return world.clock - begun,
-            Err(Breach { promise, what }) if world.clock >= deadline => {
+            Err(Violation { promise, what }) if world.clock >= deadline => {
                 let what = format!("{} after the faults: {what}", seconds(WHOLE_WITHIN));
-                world.judge(Err(Breach { promise, what }));
+                world.judge(Err(Violation { promise, what }));
                 return 0;
             }
             Err(_) => {}

@@ -283,13 +283,13 @@ fn undeleted((kind, subject, entries, _, _): RequestRow) -> Vec<u8> {
 }
 
 /// Rows as a mutant's process sees them.
-pub(crate) struct Seen<R> {
+pub(crate) struct MutatedRows<R> {
     rows: R,
     mutant: Option<Mutant>,
     host: HostId,
 }
 
-impl<R> Seen<R> {
+impl<R> MutatedRows<R> {
     pub(crate) fn new(rows: R, mutant: Option<Mutant>, host: HostId) -> Self {
         Self { rows, mutant, host }
     }
@@ -307,7 +307,7 @@ impl<R> Seen<R> {
     }
 }
 
-impl<R: Deref<Target: Rows>> Rows for Seen<R> {
+impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
     fn count(&self, table: Table) -> u64 {
         self.rows.count(table)
     }
@@ -344,7 +344,7 @@ impl<R: Deref<Target: Rows>> Rows for Seen<R> {
     }
 }
 
-impl<R: DerefMut<Target: RowsMut>> RowsMut for Seen<R> {
+impl<R: DerefMut<Target: RowsMut>> RowsMut for MutatedRows<R> {
     fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
         let key = self.turned(table, key);
         self.rows.put(table, &key, value);

@@ -6,8 +6,8 @@
 use gaggle_engine::service::query::Question;
 use gaggle_engine::wire::client::RequestBody;
 
-use super::dice::Dice;
-use super::history::{PAGE_POSTS, Walk, Want};
+use super::dice::SeededRng;
+use super::history::{PAGE_POSTS, UserRequest, Walk};
 use super::world::World;
 use super::{Mutant, Options};
 
@@ -15,34 +15,35 @@ use super::{Mutant, Options};
 const PAGES: u64 = 1 << 35;
 
 /// The chance of one person to page, and whether anybody does in this run.
-pub(crate) fn dice_of(options: &Options, person: u64) -> Option<Dice> {
+pub(crate) fn dice_of(options: &Options, person: u64) -> Option<SeededRng> {
     let share = match options.mutant {
         None => 500,
         Some(Mutant::PassesOver) => 1_000,
         Some(_) => 0,
     };
-    Dice::of(options.seed, PAGES).chance(share).then(|| Dice::of(options.seed, PAGES + 1 + person))
+    SeededRng::of(options.seed, PAGES).chance(share).then(|| SeededRng::of(options.seed, PAGES + 1 + person))
 }
 
 impl World {
     /// A page instead of a timeline, perhaps: the next one, or the first one of somebody else.
-    pub(crate) fn draw_page(&mut self, person: usize) -> Want {
+    pub(crate) fn draw_page(&mut self, person: usize) -> UserRequest {
         if self.people[person].pages.is_none() {
-            return Want::Timeline;
+            return UserRequest::Timeline;
         }
         let joined = self.history.people[person].joined.keys().copied();
         let named = joined.chain([person]).filter(|author| !self.history.shares_name(*author));
         let authors: Vec<usize> = named.collect();
-        let Some(dice) = &mut self.people[person].pages else { return Want::Timeline };
+        let Some(dice) = &mut self.people[person].pages else { return UserRequest::Timeline };
         if authors.is_empty() || dice.chance(400) {
-            return Want::Timeline;
+            return UserRequest::Timeline;
         }
         let other = authors[dice.index(authors.len())];
         let walk = &mut self.history.people[person].walk;
         if dice.chance(200) || walk.as_ref().is_none_or(|walk| !authors.contains(&walk.of)) {
             *walk = Some(Walk::of(other));
         }
-        walk.as_ref().map_or(Want::Timeline, |walk| Want::Page { of: walk.of, since: walk.cursor.clone() })
+        walk.as_ref()
+            .map_or(UserRequest::Timeline, |walk| UserRequest::Page { of: walk.of, since: walk.cursor.clone() })
     }
 }
 

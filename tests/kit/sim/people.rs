@@ -12,8 +12,8 @@ use gaggle_engine::service::query::{ListPart, LiveList, Question};
 use gaggle_engine::service::set::{Setting, Value};
 use gaggle_engine::wire::client::{FeedFrame, Request, RequestBody, ServerFrame};
 
-use super::dice::Dice;
-use super::history::{self, Asked, Want};
+use super::dice::SeededRng;
+use super::history::{self, CallFacts, UserRequest};
 use super::members::Member;
 use super::world::{Event, State, World, micros};
 use super::{Mutant, pages, shape};
@@ -32,7 +32,7 @@ pub(crate) struct Conn {
 /// A call under way.
 #[derive(Debug, Clone)]
 pub(crate) struct Call {
-    pub(crate) asked: Asked,
+    pub(crate) asked: CallFacts,
     pub(crate) begun_at: u64,
     pub(crate) ack: Option<AckLevel>,
     /// The number of the last attempt, and when it was sent.
@@ -54,7 +54,7 @@ const EDITS_MAX: usize = 5;
 
 /// How a connection ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Farewell {
+enum Disconnect {
     Closing,
     /// The process finds out by itself.
     Silence,
@@ -79,9 +79,9 @@ pub(crate) struct Person {
     pub(crate) wants_feed: bool,
     pub(crate) think_micros: u64,
     /// The chance to read in pages, where people do.
-    pub(crate) pages: Option<Dice>,
+    pub(crate) pages: Option<SeededRng>,
     /// What it does next is its own choice: other people and faults do not move it.
-    pub(crate) dice: Dice,
+    pub(crate) dice: SeededRng,
     pub(crate) tick_token: u64,
     /// Set for the users who write restricted posts. They come after all others.
     pub(crate) member: Option<Member>,
@@ -94,7 +94,7 @@ impl World {
         for person in 0..count + shape::members(&self.options) {
             let is_member = person >= count;
             // Part 0 is the world's.
-            let mut dice = Dice::of(self.options.seed, 1 + person);
+            let mut dice = SeededRng::of(self.options.seed, 1 + person);
             let mut key = [0; 32];
             key[..8].copy_from_slice(&dice.number().to_le_bytes());
             let think_micros = dice.between(20_000, if is_member { 200_000 } else { 400_000 });
@@ -131,7 +131,7 @@ impl World {
             return;
         }
         self.note(|| format!("person{person} vanishes, its memory {memory:?}"));
-        self.close(person, Farewell::Silence);
+        self.close(person, Disconnect::Silence);
         if memory == Memory::Lost
             && let Some(call) = self.people[person].call.take()
         {
@@ -201,8 +201,8 @@ impl World {
         if self.clock >= self.calls_until && !has_unread {
             return;
         }
-        let want = if self.history.people[person].registered { self.draw_want(person) } else { Want::Register };
-        let want = if self.is_known_yet(&want) { want } else { Want::Timeline };
+        let want = if self.history.people[person].registered { self.draw_want(person) } else { UserRequest::Register };
+        let want = if self.is_known_yet(&want) { want } else { UserRequest::Timeline };
         let millis = self.now_of_person() / 1_000;
         let mut random = [0; 10];
         random[..8].copy_from_slice(&self.people[person].dice.number().to_le_bytes());
@@ -213,7 +213,7 @@ impl World {
             _ => None,
         };
         self.note(|| format!("person{person} wants {want:?} as {id:?}"));
-        if want == Want::Member {
+        if want == UserRequest::Member {
             self.draw_action(person, id.clone(), ack);
         }
         let asked = self.history.on_call(person, id, want);
@@ -224,12 +224,12 @@ impl World {
         self.wall().0
     }
 
-    fn draw_want(&mut self, person: usize) -> Want {
+    fn draw_want(&mut self, person: usize) -> UserRequest {
         if self.history.spammer == Some(person) {
-            return Want::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
+            return UserRequest::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
         }
         if self.people[person].member.is_some() {
-            return Want::Member;
+            return UserRequest::Member;
         }
         let count = self.people.len() - self.history.privacy.members.len();
         let full = self.history.posts.len() >= self.load.posts_max;
@@ -241,47 +241,47 @@ impl World {
             0..85 if busy => self.draw_post(person),
             0..35 if !full => self.draw_post(person),
             // Whoever shares a name may be anybody.
-            35..57 if self.history.shares_name(other) => Want::Users,
-            35..50 if other != person => Want::Join(other),
-            50..57 if other != person => Want::Leave(other),
-            57..62 => Want::Users,
+            35..57 if self.history.shares_name(other) => UserRequest::Users,
+            35..50 if other != person => UserRequest::Join(other),
+            50..57 if other != person => UserRequest::Leave(other),
+            57..62 => UserRequest::Users,
             62..70 => self.draw_change(person),
             _ => self.draw_page(person),
         }
     }
 
     /// Likes somebody's post or no longer does, edits or deletes an own one, of those that were seen.
-    fn draw_change(&mut self, person: usize) -> Want {
+    fn draw_change(&mut self, person: usize) -> UserRequest {
         let unique = self.fresh_id();
         let (me, dice) = (&self.history.people[person], &mut self.people[person].dice);
         if !me.liked.is_empty() && dice.chance(200) {
             let liked: Vec<_> = me.liked.iter().collect();
-            return Want::Unlike(liked[dice.index(liked.len())].clone());
+            return UserRequest::Unlike(liked[dice.index(liked.len())].clone());
         }
         let posts: Vec<_> = me.seen.iter().filter(|(id, _)| !self.history.deleted.contains(*id)).collect();
-        let Some(newest) = posts.len().checked_sub(1) else { return Want::Timeline };
+        let Some(newest) = posts.len().checked_sub(1) else { return UserRequest::Timeline };
         // Most is said about what is new.
         let (id, (author, _)) = posts[if dice.chance(500) { newest } else { dice.index(posts.len()) }];
         let id = id.clone();
         match *author == person {
             true if self.history.posts[&id].texts.len() <= EDITS_MAX && dice.chance(600) => {
-                Want::Edit { post: id, text: format!("{unique}") }
+                UserRequest::Edit { post: id, text: format!("{unique}") }
             }
-            true => Want::Delete(id),
-            false if me.liked.contains(&id) => Want::Unlike(id),
-            false => Want::Like(id),
+            true => UserRequest::Delete(id),
+            false if me.liked.contains(&id) => UserRequest::Unlike(id),
+            false => UserRequest::Like(id),
         }
     }
 
-    fn draw_post(&mut self, person: usize) -> Want {
+    fn draw_post(&mut self, person: usize) -> UserRequest {
         let unique = self.fresh_id();
         let seen: Vec<&RequestId> = self.history.people[person].seen.keys().collect();
         let dice = &mut self.people[person].dice;
         if seen.is_empty() || dice.chance(500) {
-            return Want::Post { text: format!("{unique}") };
+            return UserRequest::Post { text: format!("{unique}") };
         }
         let parent = seen[dice.index(seen.len())];
-        Want::Post { text: format!("{unique} re:{parent}") }
+        UserRequest::Post { text: format!("{unique} re:{parent}") }
     }
 
     /// Asks some process the way.
@@ -316,11 +316,11 @@ impl World {
     }
 
     pub(crate) fn hang_up(&mut self, person: usize) {
-        let farewell = if self.dice.chance(800) { Farewell::Closing } else { Farewell::Silence };
+        let farewell = if self.dice.chance(800) { Disconnect::Closing } else { Disconnect::Silence };
         self.close(person, farewell);
     }
 
-    fn close(&mut self, person: usize, farewell: Farewell) {
+    fn close(&mut self, person: usize, farewell: Disconnect) {
         let Some(conn) = self.people[person].conn.take() else { return };
         self.people[person].home = false;
         if let Some(open) = self.people[person].feed_open.take() {
@@ -333,8 +333,8 @@ impl World {
             call.tried_at = None;
         }
         match farewell {
-            Farewell::Closing => self.tell(conn, |client| Input::ClientClosed { client }),
-            Farewell::Silence => {
+            Disconnect::Closing => self.tell(conn, |client| Input::ClientClosed { client }),
+            Disconnect::Silence => {
                 if let Some(found) = self.conns.get(&conn) {
                     let (proc, life) = (found.proc, found.life);
                     let input = Box::new(Input::ClientClosed { client: ClientId(conn) });
@@ -375,23 +375,23 @@ impl World {
         PostId { author: self.user(self.history.posts[post].author), request: post.clone() }
     }
 
-    fn body(&mut self, person: usize, want: Want, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
+    fn body(&mut self, person: usize, want: UserRequest, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
         let name = |person: usize| self.history.people[person].name.clone();
         let op = match want {
-            Want::Register => WriteOp::register(name(person).parse().unwrap()),
-            Want::Post { text } => {
+            UserRequest::Register => WriteOp::register(name(person).parse().unwrap()),
+            UserRequest::Post { text } => {
                 // To oneself, so that all who see the one see the other; what answers others says so in its text only.
                 let parent = history::parent_of(&text).map(|parent| self.post_id(&parent));
                 let reply_to = parent.filter(|parent| parent.author == self.user(person));
                 WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None })
             }
-            Want::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
-            Want::Unlike(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::Off),
-            Want::Edit { post, text } => WriteOp::edit(self.post_id(&post), text.parse().unwrap()),
-            Want::Delete(post) => WriteOp::delete(self.post_id(&post)),
-            Want::Join(whom) => WriteOp::join(name(whom)),
-            Want::Leave(whom) => WriteOp::leave(name(whom)),
-            Want::Timeline => {
+            UserRequest::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
+            UserRequest::Unlike(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::Off),
+            UserRequest::Edit { post, text } => WriteOp::edit(self.post_id(&post), text.parse().unwrap()),
+            UserRequest::Delete(post) => WriteOp::delete(self.post_id(&post)),
+            UserRequest::Join(whom) => WriteOp::join(name(whom)),
+            UserRequest::Leave(whom) => WriteOp::leave(name(whom)),
+            UserRequest::Timeline => {
                 let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
                 return RequestBody::Ask(Question::Timeline {
                     of: None.into(),
@@ -401,9 +401,11 @@ impl World {
                     after: None,
                 });
             }
-            Want::Member => return self.member_body(person),
-            Want::Page { of, since } => return pages::request(name(of), since),
-            Want::Users => return RequestBody::Ask(Question::List { part: ListPart::Users, after: String::new() }),
+            UserRequest::Member => return self.member_body(person),
+            UserRequest::Page { of, since } => return pages::request(name(of), since),
+            UserRequest::Users => {
+                return RequestBody::Ask(Question::List { part: ListPart::Users, after: String::new() });
+            }
         };
         RequestBody::Write { id, op, ack }
     }

@@ -9,7 +9,7 @@ use gaggle_base::topology::{
 };
 use gaggle_engine::wire::Versions;
 
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::{Mutant, Options, Scenario, named};
 
 const M: Role = Role::Master;
@@ -82,7 +82,7 @@ pub(crate) enum Posts {
 }
 
 /// A topology drawn by chance, unless one is asked for; the reference shapes come up most often.
-pub(crate) fn topology(dice: &mut Dice, logs: Logs, asked: Option<Shape>) -> Topology {
+pub(crate) fn topology(dice: &mut SeededRng, logs: Logs, asked: Option<Shape>) -> Topology {
     let among = if dice.chance(600) { &Shape::ALL[..2] } else { &Shape::ALL[..] };
     let drawn = among[dice.index(among.len())];
     let mut topology = build(asked.unwrap_or(drawn).hosts());
@@ -96,9 +96,9 @@ pub(crate) fn topology(dice: &mut Dice, logs: Logs, asked: Option<Shape>) -> Top
 
 /// How many posts are kept, drawn apart: in most runs all.
 pub(crate) fn posts(seed: u64, posts: Posts) -> PostsKept {
-    let mut dice = Dice::of(seed, POSTS);
-    let age = |dice: &mut Dice| Some(Duration::from_millis(dice.between(500, 6_000)));
-    let count = |dice: &mut Dice| Some(dice.between(1, 40));
+    let mut dice = SeededRng::of(seed, POSTS);
+    let age = |dice: &mut SeededRng| Some(Duration::from_millis(dice.between(500, 6_000)));
+    let count = |dice: &mut SeededRng| Some(dice.between(1, 40));
     let sides = if posts == Posts::Few { 3 } else { 12 };
     match dice.between(0, sides) {
         0 => PostsKept { max_age: age(&mut dice), max_count: None },
@@ -113,7 +113,7 @@ const MEMBERS: u64 = 1 << 36;
 
 /// How many members a run has. Some have none, so that quiet clusters are tested too.
 pub(crate) fn members(options: &Options) -> u64 {
-    let mut dice = Dice::of(options.seed, MEMBERS);
+    let mut dice = SeededRng::of(options.seed, MEMBERS);
     let share = match options.mutant {
         None if options.members && options.scenario == Scenario::Drawn => 800,
         Some(Mutant::Leak(_)) => 1_000,
@@ -130,7 +130,7 @@ const WIRES: u64 = u64::MAX - 1;
 
 /// The version in which the cluster of a run began.
 pub(crate) fn first_version(options: &Options) -> u16 {
-    let mut dice = Dice::of(options.seed, WIRES);
+    let mut dice = SeededRng::of(options.seed, WIRES);
     let is_upgraded = dice.chance(300);
     if is_upgraded && members(options) > 0 && dice.chance(500) {
         return AUDIENCES_SINCE - 1;
@@ -150,7 +150,7 @@ pub(crate) fn versions(options: &Options, proc: usize, life: u32) -> Versions {
             return life == 2;
         }
         let place = (proc as u64) << 32 | u64::from(life);
-        Dice::of(options.seed ^ WIRES, place).chance(500)
+        SeededRng::of(options.seed ^ WIRES, place).chance(500)
     };
     if (1..=life).any(is_upgraded_at) { Versions::OURS } else { Versions::upto(first) }
 }

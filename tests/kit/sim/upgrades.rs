@@ -3,7 +3,7 @@
 //! Without one, a process is upgraded only by chance when it restarts, and few clusters that begin at an older version
 //! reach the current one. Members can write restricted posts only then.
 
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::faults::{Fault, Kind};
 use super::world::{State, World};
 use super::{Options, shape};
@@ -16,7 +16,7 @@ const NUMBERED_FROM: usize = 2_000;
 
 /// Draws the upgrade of a run with so many processes. Most runs with members that begin at an older version have one.
 pub(crate) fn draw(options: &Options, procs: usize) -> Vec<Fault> {
-    let mut dice = Dice::of(options.seed, UPGRADE);
+    let mut dice = SeededRng::of(options.seed, UPGRADE);
     let is_old = shape::first_version(options) < gaggle_engine::wire::VERSION;
     if !is_old || shape::members(options) == 0 || dice.chance(250) {
         return Vec::new();
@@ -32,7 +32,7 @@ pub(crate) fn draw(options: &Options, procs: usize) -> Vec<Fault> {
 
 impl World {
     /// Installs the current release for a process, and restarts it.
-    pub(crate) fn upgrade(&mut self, proc: usize, dice: &mut Dice) {
+    pub(crate) fn upgrade(&mut self, proc: usize, dice: &mut SeededRng) {
         self.procs[proc].is_upgraded = true;
         if self.procs[proc].state != State::Dead {
             self.leave(proc, dice.between(200_000, 600_000));

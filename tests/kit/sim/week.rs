@@ -14,7 +14,7 @@ use gaggle_engine::core::node::Node;
 use gaggle_engine::wire::{self, heartbeat::Duty};
 
 use super::faults::Undo;
-use super::history::{Breach, Promise, Want};
+use super::history::{Guarantee, UserRequest, Violation};
 use super::people::Memory;
 use super::world::{Proc, State, World};
 use super::{Options, Scenario, Shape, seconds};
@@ -75,7 +75,7 @@ impl Case {
 
 /// How a case went.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lived {
+pub struct IncidentReport {
     pub name: &'static str,
     /// From its beginning until its cause was gone, in microseconds.
     pub lasted: u64,
@@ -89,7 +89,7 @@ pub struct Lived {
     pub alarm: Option<String>,
 }
 
-impl fmt::Display for Lived {
+impl fmt::Display for IncidentReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [lasted, healthy, wait] = [self.lasted, self.healthy_after, self.longest_wait].map(|us| us as f64 / 1e6);
         write!(f, "{}: {lasted:.0} s, healthy after {healthy:.1} s, longest wait {wait:.2} s", self.name)?;
@@ -144,7 +144,7 @@ impl Options {
 
 impl World {
     /// Has everything happen, and measures it.
-    pub(crate) fn live_a_week(&mut self) -> Vec<Lived> {
+    pub(crate) fn live_a_week(&mut self) -> Vec<IncidentReport> {
         self.calls_until = u64::MAX;
         self.topology.posts = PostsKept::default();
         self.topology.budgets.bytes_per_day = BYTES_PER_DAY;
@@ -163,7 +163,7 @@ impl World {
         lived
     }
 
-    fn live_through(&mut self, case: Case, host: usize) -> Lived {
+    fn live_through(&mut self, case: Case, host: usize) -> IncidentReport {
         // The judge excuses what only the lost disk held.
         let host = if case == Case::Burned { self.history.losses.host } else { host };
         (self.counts.longest_wait, self.counts.over_budget) = (0, 0);
@@ -186,13 +186,13 @@ impl World {
         }
         if self.counts.missing > 0 {
             let what = format!("{}: people were told that something they had seen is missing", case.name());
-            self.judge(Err(Breach { promise: Promise::P8, what }));
+            self.judge(Err(Violation { promise: Guarantee::P8, what }));
         }
         let (longest_wait, over_budget) = (self.counts.longest_wait, self.counts.over_budget);
         if longest_wait > WAIT_MAX {
             self.fail(format!("{}: somebody waited for {longest_wait} us", case.name()));
         }
-        Lived { name: case.name(), lasted: ended - begun, healthy_after, longest_wait, over_budget, alarm }
+        IncidentReport { name: case.name(), lasted: ended - begun, healthy_after, longest_wait, over_budget, alarm }
     }
 
     /// Has a case happen, and says for how long its cause lasts from now on.
@@ -283,9 +283,15 @@ impl World {
     }
 
     /// Whether people know of this: not before the cluster is upgraded to it.
-    pub(crate) fn is_known_yet(&self, want: &Want) -> bool {
-        let is_old =
-            matches!(want, Want::Register | Want::Post { .. } | Want::Timeline | Want::Page { .. } | Want::Users);
+    pub(crate) fn is_known_yet(&self, want: &UserRequest) -> bool {
+        let is_old = matches!(
+            want,
+            UserRequest::Register
+                | UserRequest::Post { .. }
+                | UserRequest::Timeline
+                | UserRequest::Page { .. }
+                | UserRequest::Users
+        );
         is_old || self.options.scenario != Scenario::Week || self.history.first_version > wire::VERSION_OLDEST
     }
 
@@ -385,7 +391,7 @@ impl World {
             wrong_at = self.clock;
             if wrong_at > begun + HEALTHY_WITHIN {
                 let what = format!("{} after its cause was gone: {alarm}", seconds(HEALTHY_WITHIN));
-                self.judge(Err(Breach { promise: Promise::P7, what }));
+                self.judge(Err(Violation { promise: Guarantee::P7, what }));
             }
         }
         wrong_at - begun

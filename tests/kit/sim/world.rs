@@ -16,11 +16,11 @@ use gaggle_engine::wire::client::{FeedFrame, ServerFrame};
 use gaggle_engine::wire::peer::PeerMessage;
 
 use super::clock::Clocks;
-use super::dice::Dice;
+use super::dice::SeededRng;
 use super::disk::{Disk, Job};
 use super::faults::{Faults, Undo};
-use super::history::privacy::Holding;
-use super::history::{Breach, Facts, History, Promise, Verdict};
+use super::history::privacy::HostState;
+use super::history::{Facts, Guarantee, History, Verdict, Violation};
 use super::load::Load;
 use super::losses::Backup;
 use super::members::ReadFor;
@@ -161,7 +161,7 @@ impl Proc {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub at: u64,
-    pub breach: Breach,
+    pub breach: Violation,
 }
 
 impl fmt::Display for Failure {
@@ -197,7 +197,7 @@ pub(crate) struct World {
     queue: Queue,
     /// Nothing, and the room for what a node wants done: asked for anew at each event it cost a tenth of all time.
     outputs: Outputs,
-    pub(crate) dice: Dice,
+    pub(crate) dice: SeededRng,
     pub(crate) topology: Topology,
     pub(crate) procs: Vec<Proc>,
     pub(crate) disks: Vec<Disk>,
@@ -208,7 +208,7 @@ pub(crate) struct World {
     pub(crate) conns: BTreeMap<u64, Conn>,
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
     /// What the host held during the last read for each query and stream, until the node sends the result.
-    pub(crate) holdings: BTreeMap<ReadFor, Rc<Holding>>,
+    pub(crate) holdings: BTreeMap<ReadFor, Rc<HostState>>,
     pub(crate) history: History,
     pub(crate) backup: Option<Backup>,
     pub(crate) faults: Faults,
@@ -231,7 +231,7 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn new(options: Options) -> Self {
-        let mut dice = Dice::new(options.seed);
+        let mut dice = SeededRng::new(options.seed);
         let logs = options.mutant.map_or(Logs::Any, Mutant::logs);
         let posts = super::shape::posts(options.seed, options.mutant.map_or(Posts::Any, Mutant::posts));
         let topology = Topology { posts, ..super::shape::topology(&mut dice, logs, options.shape) };
@@ -298,13 +298,13 @@ impl World {
 
     /// Records the first thing that went wrong; the loop ends.
     pub(crate) fn fail(&mut self, what: impl Into<String>) {
-        self.judge(Err(Breach { promise: Promise::Rules, what: what.into() }));
+        self.judge(Err(Violation { promise: Guarantee::Rules, what: what.into() }));
     }
 
     /// Records what the judge found, if it is the first.
     pub(crate) fn judge(&mut self, verdict: Verdict) {
         if let (Err(breach), Scenario::PutBackAlone) = (&verdict, self.options.scenario)
-            && !matches!(breach.promise, Promise::P6 | Promise::P7)
+            && !matches!(breach.promise, Guarantee::P6 | Guarantee::P7)
         {
             self.note(|| format!("BROKEN {breach}"));
             self.broken.insert(breach.promise.to_string());
@@ -358,7 +358,7 @@ impl World {
         }
         let circles = |events: u64, within: &str| {
             let what = format!("more than {events} events {within}: something goes round in circles");
-            Err(Breach { promise: Promise::P7, what })
+            Err(Violation { promise: Guarantee::P7, what })
         };
         if *count > EVENTS_PER_RUSH_MAX {
             self.judge(circles(EVENTS_PER_RUSH_MAX, &format!("in {} s", seconds(RUSH))));

@@ -250,17 +250,17 @@ fn what_all_feeds_are_told_at_once_has_a_limit() {
     assert_eq!(told(&reached).0, feeds.len(), "the other delete");
 }
 
-/// A deed of one of three people, at one of two hosts, about one of the last posts.
-type Deed = (u8, u8, u8, prop::sample::Index);
+/// A action of one of three people, at one of two hosts, about one of the last posts.
+type UserAction = (u8, u8, u8, prop::sample::Index);
 
-fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, deed, about): &Deed) {
+fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, action, about): &UserAction) {
     let other = who % 3 + 1;
     let name = ["ann", "bob", "carl"][usize::from(other - 1)];
     let about = (!posts.is_empty()).then(|| about.get(posts).clone());
     let post =
         |text: String, reply_to| WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None });
     let set = |setting, value| about.clone().map(|post| WriteOp::set_post(setting, post, value));
-    let op = match deed {
+    let op = match action {
         0 => Some(post(format!("{at} #news"), None)),
         1 => Some(post(format!("{at} for @{name}"), None)),
         2 => Some(post(format!("{at} answers"), about.clone())),
@@ -271,17 +271,17 @@ fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, de
         7 => set(Setting::Boost, Value::Off),
         8 => set(Setting::Bookmark, Value::On),
         10 | 11 => {
-            let (value, subject) = (if *deed == 10 { Value::On } else { Value::Off }, "news".parse().unwrap());
+            let (value, subject) = (if *action == 10 { Value::On } else { Value::Off }, "news".parse().unwrap());
             Some(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(subject), value }))
         }
         9 => about.clone().map(|post| WriteOp::edit(post, format!("{at} #news @{name}").parse().unwrap())),
         _ => about.clone().map(WriteOp::delete),
     };
-    let id = format!("deed{at}");
-    // Some deeds are refused: somebody else's post, or done already.
+    let id = format!("action{at}");
+    // Some actions are refused: somebody else's post, or done already.
     if let Some(op) = op
         && hosts[usize::from(*host)].try_ask(*who, &id, op).is_ok()
-        && *deed < 3
+        && *action < 3
     {
         posts.push(PostId { author: user(*who), request: id.parse().unwrap() });
     }
@@ -292,7 +292,7 @@ proptest! {
 
     #[test]
     fn every_list_is_told_the_same_from_a_truncated_log(
-        deeds in prop::collection::vec((0..2_u8, 1..4_u8, 0..13_u8, any::<prop::sample::Index>()), 0..40),
+        actions in prop::collection::vec((0..2_u8, 1..4_u8, 0..13_u8, any::<prop::sample::Index>()), 0..40),
         meet in 0..40_usize,
         seen in prop::array::uniform2(0..20_u64),
         step in 1..9_usize,
@@ -302,13 +302,13 @@ proptest! {
         other.pull(&one);
         let start = one.store_state().vector;
         let (mut hosts, mut posts) = ([one, other], Vec::new());
-        for (at, deed) in deeds.iter().enumerate() {
+        for (at, action) in actions.iter().enumerate() {
             if at == meet {
                 let [one, other] = &mut hosts;
                 one.pull(other);
                 other.pull(one);
             }
-            act(&mut hosts, &mut posts, at, deed);
+            act(&mut hosts, &mut posts, at, action);
         }
         let [mut one, other] = hosts;
         one.pull(&other);

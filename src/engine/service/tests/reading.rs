@@ -381,18 +381,18 @@ fn shown_but(host: &Host, hidden: u64) -> VersionVector {
 }
 
 /// What is done at a host: a post, whose request may repeat an earlier one; or user 1 joins or leaves.
-type Deed = (u8, u8, Option<u8>, u8);
+type UserAction = (u8, u8, Option<u8>, u8);
 
-fn turns() -> impl Strategy<Value = Vec<Deed>> {
+fn turns() -> impl Strategy<Value = Vec<UserAction>> {
     prop::collection::vec((0..3_u8, 1..5_u8, prop::option::weighted(0.3, 0..20_u8), 0..6_u8), 0..30)
 }
 
-/// The logs of these deeds. Those of the last kinds are a join and a leave of whoever would have posted.
-fn turned(deeds: &[Deed]) -> Vec<Vec<Entry>> {
-    let recipes: Vec<Recipe> = deeds.iter().map(|(host, who, repeats, _)| (*host, *who, *repeats)).collect();
+/// The logs of these actions. Those of the last kinds are a join and a leave of whoever would have posted.
+fn turned(actions: &[UserAction]) -> Vec<Vec<Entry>> {
+    let recipes: Vec<Recipe> = actions.iter().map(|(host, who, repeats, _)| (*host, *who, *repeats)).collect();
     let mut logs = logs(&recipes);
     let kinds: BTreeMap<String, u8> =
-        deeds.iter().enumerate().map(|(at, (.., kind))| (format!("post{at}"), *kind)).collect();
+        actions.iter().enumerate().map(|(at, (.., kind))| (format!("post{at}"), *kind)).collect();
     for entry in logs.iter_mut().flatten().filter(|entry| matches!(entry.payload, Payload::Post(_))) {
         let followee = entry.user;
         match kinds[entry.request.as_str()] {

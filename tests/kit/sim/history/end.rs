@@ -15,7 +15,7 @@ use gaggle_engine::service::set::{Set, Setting, Subject, Value};
 use gaggle_engine::service::trim::Trim;
 use gaggle_engine::wire::heartbeat::Duty;
 
-use super::{Breach, History, Promise, Verdict, never};
+use super::{Guarantee, History, Verdict, Violation, never};
 
 /// What all entries together say.
 #[derive(Debug, Default)]
@@ -119,7 +119,7 @@ impl Model {
 
 /// One moment of the cluster, once the faults have ended.
 #[derive(Debug, Default)]
-pub(crate) struct Moment {
+pub(crate) struct ClusterState {
     /// Processes that do not run, and how they are.
     pub(crate) down: Vec<(ProcessId, String)>,
     /// Groups of which one is to hold a duty, and who does.
@@ -140,11 +140,11 @@ pub(crate) struct Mark {
     waiting: BTreeSet<RequestId>,
 }
 
-fn unrest(what: String) -> Breach {
-    Breach { promise: Promise::P7, what }
+fn unrest(what: String) -> Violation {
+    Violation { promise: Guarantee::P7, what }
 }
 
-impl Moment {
+impl ClusterState {
     /// Whether all processes run, and each duty has one holder.
     pub(crate) fn is_manned(&self) -> Verdict {
         if let Some((proc, state)) = self.down.first() {
@@ -196,7 +196,7 @@ pub(crate) struct Shown {
 
 impl History {
     /// What keeps the cluster from being whole.
-    pub(crate) fn on_moment(&self, moment: &Moment) -> Verdict {
+    pub(crate) fn on_moment(&self, moment: &ClusterState) -> Verdict {
         moment.is_manned()?;
         if let Some((person, _, call)) = moment.waiting.first() {
             return Err(unrest(format!("person{person} waits for {call}")));
@@ -205,11 +205,11 @@ impl History {
         let differs = |(vector, digest): &(VersionVector, Digest)| {
             held.iter().any(|(other, found)| other == vector && found != digest)
         };
-        never(held.iter().any(|one| differs(one)), Promise::P5, || {
+        never(held.iter().any(|one| differs(one)), Guarantee::P5, || {
             format!("hosts differ in state: {:#?}", moment.held)
         })?;
         let same = moment.held.windows(2).all(|pair| pair[0] == pair[1]) && held.len() == moment.held.len();
-        never(!same, Promise::P7, || format!("hosts differ: {:#?}", moment.held))?;
+        never(!same, Guarantee::P7, || format!("hosts differ: {:#?}", moment.held))?;
         self.check_feeds()
     }
 
@@ -221,7 +221,7 @@ impl History {
             let timeline = model.timeline(UserId::of(&person.key));
             let untold: Vec<_> =
                 timeline.into_iter().filter(|id| !state.before.contains(id) && !state.told.contains(id)).collect();
-            never(!untold.is_empty(), Promise::P8, || {
+            never(!untold.is_empty(), Guarantee::P8, || {
                 format!("person{index}'s feed at {:?} was not told {untold:?}", state.cursor)
             })?;
         }
@@ -245,12 +245,12 @@ impl History {
                 .filter(|(_, entry)| !self.is_gone(**entry))
                 .find(|(id, entry)| !held.contains(entry) || !self.carries(**entry, user, id));
             if let Some(lost) = lost {
-                never(true, Promise::P1, || format!("person{index}'s acknowledged {lost:?} is lost"))?;
+                never(true, Guarantee::P1, || format!("person{index}'s acknowledged {lost:?} is lost"))?;
             }
         }
         let is_lost = |entry: &&EntryId| !self.hosts[0].holds(**entry) && !self.is_gone(**entry);
         if let Some(lost) = self.privacy.acknowledged.iter().find(is_lost) {
-            never(true, Promise::P1, || format!("a member's acknowledged {lost:?} is lost"))?;
+            never(true, Guarantee::P1, || format!("a member's acknowledged {lost:?} is lost"))?;
         }
         let model = Model::of(&entries);
         for shown in shown {
@@ -259,11 +259,11 @@ impl History {
             }
             for (post, (text, likes)) in &shown.posts {
                 let said = model.posts.get(&(post.author, post.request.clone())).map(|(_, text)| text.as_str());
-                never(said != Some(text.as_str()), Promise::P5, || {
+                never(said != Some(text.as_str()), Guarantee::P5, || {
                     format!("host {} says that {post:?} is {text:?}, and it is {said:?}", shown.host)
                 })?;
                 let expected = model.likes.get(post).copied().unwrap_or(0);
-                never(*likes != expected, Promise::P5, || {
+                never(*likes != expected, Guarantee::P5, || {
                     format!("host {} says that {likes} people like {post:?}, and it is {expected}", shown.host)
                 })?;
             }
@@ -287,7 +287,7 @@ impl History {
         let user = UserId::of(&self.people[person].key);
         let owner = model.owners.get(folded);
         let owns = owner.is_some_and(|(_, owner)| *owner == user);
-        never(owns == name.contains('~'), Promise::P5, || {
+        never(owns == name.contains('~'), Guarantee::P5, || {
             format!("host {host} shows person{person} ({user}) as {name}, whose owner is {owner:?}")
         })
     }
@@ -303,7 +303,7 @@ impl History {
             Ok(found) => found,
             Err(_) if !self.people[person].registered => return Ok(()),
             Err(refusal) => {
-                return never(true, Promise::P8, || {
+                return never(true, Guarantee::P8, || {
                     format!("host {host} refuses person{person} a timeline: {refusal:?}")
                 });
             }
@@ -311,7 +311,7 @@ impl History {
         let expected = model.timeline(UserId::of(&self.people[person].key));
         let newest = &expected[expected.len().saturating_sub(found.len().max(1))..];
         let whole = expected.len() <= usize::try_from(gaggle_base::limits::ANSWER_POSTS_MAX).unwrap_or(usize::MAX);
-        never(found != newest || (whole && found.len() != expected.len()), Promise::P2, || {
+        never(found != newest || (whole && found.len() != expected.len()), Guarantee::P2, || {
             format!("host {host} shows person{person} {found:?}, and the entries say {expected:?}")
         })
     }

@@ -12,7 +12,7 @@ use gaggle_engine::service::trim::Trim;
 use gaggle_engine::wire::client::{Response, ServerFrame};
 
 use super::privacy::AnyEntry;
-use super::{History, Promise, Session, Verdict, never};
+use super::{Guarantee, History, Session, Verdict, never};
 
 /// So long after a chunk of a snapshot a host's vector does not tell what it holds, in microseconds.
 const FUZZY: u64 = 3_000_000;
@@ -94,7 +94,7 @@ impl History {
     /// An epoch was taken, durably.
     pub(crate) fn on_taken(&mut self, host: usize, writer: Writer, epoch: Epoch) -> Verdict {
         let taker = *self.hosts[host].takers.entry(epoch).or_insert(writer);
-        never(taker != writer, Promise::P6, || {
+        never(taker != writer, Guarantee::P6, || {
             format!("host {host}: {writer:?} takes {epoch:?}, which {taker:?} had taken")
         })
     }
@@ -119,11 +119,11 @@ impl History {
     pub(crate) fn on_commit(&mut self, host: usize, writer: Writer, epoch: Epoch) -> Verdict {
         let takers = &self.hosts[host].takers;
         let taker = takers.get(&epoch).copied();
-        never(taker != Some(writer), Promise::P6, || {
+        never(taker != Some(writer), Guarantee::P6, || {
             format!("host {host}: {writer:?} commits under {epoch:?}, which {taker:?} took")
         })?;
         let newest = takers.last_key_value().map(|(newest, _)| *newest);
-        never(newest != Some(epoch), Promise::P6, || {
+        never(newest != Some(epoch), Guarantee::P6, || {
             format!("host {host}: {writer:?} commits under {epoch:?}, deposed by {newest:?}")
         })
     }
@@ -144,7 +144,7 @@ impl History {
             let falls = store_state.epoch < before.epoch
                 || store_state.hlc < before.hlc
                 || store_state.entries < before.entries;
-            never(falls || !store_state.vector.covers(&before.vector), Promise::Rules, || {
+            never(falls || !store_state.vector.covers(&before.vector), Guarantee::Rules, || {
                 format!("host {host}: the state falls from {before:?} to {store_state:?}")
             })?;
         }
@@ -165,7 +165,7 @@ impl History {
             .find(|(_, other)| other.vector == store_state.vector && other.digest != store_state.digest)
             .map(|(other, found)| (other, found.digest));
         let Some((other, digest)) = differing else { return Ok(()) };
-        never(true, Promise::P5, || {
+        never(true, Guarantee::P5, || {
             let StoreState { vector, digest: ours, .. } = store_state;
             format!("hosts {host} and {other} hold {vector:?}, with digests {ours:?} and {digest:?}")
         })
@@ -186,7 +186,7 @@ impl History {
             let known = self.archive.entry(entry.id).or_insert_with(|| entry.clone());
             self.losses.made_at.entry(entry.id).or_insert(clock);
             let same = (&known.request, &known.payload, known.hlc) == (&entry.request, &entry.payload, entry.hlc);
-            never(!same, Promise::P5, || format!("two entries have one name: {known:?} and {entry:?}"))?;
+            never(!same, Guarantee::P5, || format!("two entries have one name: {known:?} and {entry:?}"))?;
             if let Payload::Trim(Trim { before }) = entry.payload {
                 self.trim = self.trim.max(before);
             }
@@ -196,7 +196,7 @@ impl History {
             posts.push(entry);
             self.hosts[host].held_posts.insert(entry.request.clone());
             let Some(facts) = self.posts.get_mut(&entry.request) else {
-                return never(true, Promise::Rules, || format!("host {host}: a post that nobody made: {entry:?}"));
+                return never(true, Guarantee::Rules, || format!("host {host}: a post that nobody made: {entry:?}"));
             };
             facts.entries.insert(entry.id, entry.timestamp());
         }
@@ -213,11 +213,13 @@ impl History {
             cause.as_ref().filter(|cause| !self.hosts[host].held_posts.contains(*cause)).cloned()
         };
         if let Some(parent) = lacks(&facts.parent) {
-            never(true, Promise::P4, || format!("host {host} holds {entry:?}, and not {parent:?}, which it answers"))?;
+            never(true, Guarantee::P4, || {
+                format!("host {host} holds {entry:?}, and not {parent:?}, which it answers")
+            })?;
         }
         if let Some(previous) = lacks(&facts.previous) {
             let what = || format!("host {host} holds {entry:?}, and not {previous:?}, which its author posted before");
-            never(true, Promise::P3(Session::MonotonicWrites), what)?;
+            never(true, Guarantee::P3(Session::MonotonicWrites), what)?;
         }
         Ok(())
     }
@@ -237,14 +239,14 @@ impl History {
             self.losses.thin.insert(written.accepted.entry.origin);
         }
         let too_few = written.copies == 0 || copies < usize::try_from(written.copies).unwrap_or(usize::MAX);
-        never(too_few, Promise::P1, || format!("{written:?} is acknowledged while {copies} hosts hold it durably"))?;
+        never(too_few, Guarantee::P1, || format!("{written:?} is acknowledged while {copies} hosts hold it durably"))?;
         let hosts = u32::try_from(self.hosts.len()).unwrap_or(u32::MAX);
         let level = match written.ack {
             AckLevel::Host => 1,
             AckLevel::Peer => hosts.min(2),
             AckLevel::All => hosts,
         };
-        never(written.copies < level && self.is_sound(clock), Promise::P1, || {
+        never(written.copies < level && self.is_sound(clock), Guarantee::P1, || {
             format!("{written:?} is acknowledged with too few copies while every host can be had")
         })
     }
@@ -301,7 +303,7 @@ impl History {
         let blamed = alone.iter().filter(|entry| !self.losses.thin.contains(&entry.origin));
         let blamed = blamed.filter(|entry| self.losses.made_at.get(entry).copied() > unconfirmed);
         match blamed.copied().find_map(|entry| Some(entry).zip(seen(entry))) {
-            Some((entry, person)) => never(true, Promise::P3(Session::MonotonicReads), || {
+            Some((entry, person)) => never(true, Guarantee::P3(Session::MonotonicReads), || {
                 format!("person{person} has seen {entry:?}, and the {whose} that had the only copy")
             }),
             None => Ok(()),

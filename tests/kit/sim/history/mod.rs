@@ -35,7 +35,7 @@ pub enum Session {
 
 /// What was broken: a guarantee of `docs/design/guarantees.md`, or what goes without saying.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Promise {
+pub enum Guarantee {
     P1,
     P2,
     P3(Session),
@@ -49,7 +49,7 @@ pub enum Promise {
     Rules,
 }
 
-impl fmt::Display for Promise {
+impl fmt::Display for Guarantee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::P3(Session::ReadYourWrites) => f.write_str("P3 (read your writes)"),
@@ -79,29 +79,29 @@ impl Extent {
 
 /// A promise that was not kept, and how.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Breach {
-    pub promise: Promise,
+pub struct Violation {
+    pub promise: Guarantee,
     pub what: String,
 }
 
-impl fmt::Display for Breach {
+impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.promise, self.what)
     }
 }
 
 /// Whether a happening may be.
-pub(crate) type Verdict = Result<(), Breach>;
+pub(crate) type Verdict = Result<(), Violation>;
 
 /// Fails if something is so that must not be.
 #[expect(clippy::fn_params_excessive_bools, reason = "an assertion: what must not be comes first")]
-fn never(so: bool, promise: Promise, what: impl FnOnce() -> String) -> Verdict {
-    if so { Err(Breach { promise, what: what() }) } else { Ok(()) }
+fn never(so: bool, promise: Guarantee, what: impl FnOnce() -> String) -> Verdict {
+    if so { Err(Violation { promise, what: what() }) } else { Ok(()) }
 }
 
 /// What a person wants.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Want {
+pub(crate) enum UserRequest {
     Register,
     Post {
         text: String,
@@ -131,8 +131,8 @@ pub(crate) enum Want {
 
 /// What a call was asked with.
 #[derive(Debug, Clone)]
-pub(crate) struct Asked {
-    pub(crate) want: Want,
+pub(crate) struct CallFacts {
+    pub(crate) want: UserRequest,
     pub(crate) id: RequestId,
     /// Stamps of what the person had written, and had seen, when it began: each is below the timestamp of what it writes.
     pub(crate) wrote: Hlc,
@@ -146,7 +146,7 @@ pub(crate) struct Asked {
 
 /// What a feed has told, across connections.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct StreamFacts {
     pub(crate) cursor: VersionVector,
     /// Shown before the feed began.
     pub(crate) before: BTreeSet<RequestId>,
@@ -181,7 +181,7 @@ pub(crate) struct Memory {
     /// The highest timestamps that were acknowledged, and seen.
     wrote: Hlc,
     saw: Hlc,
-    pub(crate) feed: Option<Told>,
+    pub(crate) feed: Option<StreamFacts>,
     /// Pages that are being read.
     pub(crate) walk: Option<Walk>,
     /// Once something seen could not be had, joins, leaves and likes may have gone elsewhere.
@@ -250,9 +250,9 @@ pub(crate) struct History {
 
 impl History {
     /// A person begins a call.
-    pub(crate) fn on_call(&mut self, person: usize, id: RequestId, want: Want) -> Asked {
+    pub(crate) fn on_call(&mut self, person: usize, id: RequestId, want: UserRequest) -> CallFacts {
         let me = &self.people[person];
-        if let Want::Post { text } = &want {
+        if let UserRequest::Post { text } = &want {
             let facts = PostFacts {
                 author: person,
                 texts: vec![text.clone()],
@@ -264,19 +264,19 @@ impl History {
             self.posts.insert(id.clone(), facts);
         }
         let (wrote, saw) = (me.wrote, me.saw);
-        if let Want::Delete(post) = &want {
+        if let UserRequest::Delete(post) = &want {
             self.deleted.insert(post.clone());
         }
-        if let Want::Edit { post, text } = &want
+        if let UserRequest::Edit { post, text } = &want
             && let Some(facts) = self.posts.get_mut(post)
         {
             facts.texts.push(text.clone());
         }
-        Asked { want, id, wrote, saw, attempts: 0, token: SessionToken::default(), reduced: None }
+        CallFacts { want, id, wrote, saw, attempts: 0, token: SessionToken::default(), reduced: None }
     }
 
     /// A person asks, for the first time or again, with what it has seen or with the part that can be had.
-    pub(crate) fn on_attempt(&mut self, asked: &mut Asked, token: &SessionToken) {
+    pub(crate) fn on_attempt(&mut self, asked: &mut CallFacts, token: &SessionToken) {
         asked.attempts += 1;
         asked.token.clone_from(token);
         if asked.reduced.is_some()
@@ -287,8 +287,11 @@ impl History {
     }
 
     /// A person forgets a call: it may have been taken, or will be.
-    pub(crate) fn on_forgotten(&mut self, person: usize, asked: &Asked) {
-        if matches!(asked.want, Want::Join(_) | Want::Leave(_) | Want::Like(_) | Want::Unlike(_)) {
+    pub(crate) fn on_forgotten(&mut self, person: usize, asked: &CallFacts) {
+        if matches!(
+            asked.want,
+            UserRequest::Join(_) | UserRequest::Leave(_) | UserRequest::Like(_) | UserRequest::Unlike(_)
+        ) {
             self.people[person].edges_certain = false;
         }
     }
@@ -328,7 +331,7 @@ impl History {
                     && self.goes_by(&post.author, facts.author)
                     && facts.entries.get(&entry_of(post)) == Some(&post.timestamp)
             });
-            never(!fine, Promise::Rules, || format!("person{person} is shown {post:?}, where {facts:?} was posted"))?;
+            never(!fine, Guarantee::Rules, || format!("person{person} is shown {post:?}, where {facts:?} was posted"))?;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gaggle_base::id::{RequestId, VersionVector};
 use gaggle_engine::service::query::ShownPost;
 
-use super::{Asked, Extent, History, PostFacts, Promise, Verdict, never};
+use super::{CallFacts, Extent, Guarantee, History, PostFacts, Verdict, never};
 
 /// Posts that a page may hold.
 pub(crate) const PAGE_POSTS: usize = 3;
@@ -30,7 +30,7 @@ impl History {
     pub(super) fn on_page(
         &mut self,
         person: usize,
-        asked: &Asked,
+        asked: &CallFacts,
         of: usize,
         posts: &[ShownPost],
         cursor: &VersionVector,
@@ -40,12 +40,12 @@ impl History {
         let Some(walk) = self.people[person].walk.as_ref().filter(|walk| walk.of == of) else { return Ok(()) };
         for post in posts {
             let Some(facts) = self.posts.get(&post.id) else { continue };
-            never(facts.author != of, Promise::Rules, || {
+            never(facts.author != of, Guarantee::Rules, || {
                 format!("person{person} pages through person{of}, and is shown {post:?}")
             })?;
             // Until the entry is shown that gives a post its place, no cursor can hold it.
             let twice = walk.told.contains(&post.id) && facts.entries.len() == 1;
-            never(twice, Promise::P8, || {
+            never(twice, Guarantee::P8, || {
                 format!("a page of person{person} from {:?} has {post:?} again", walk.cursor)
             })?;
         }
@@ -60,7 +60,7 @@ impl History {
             let what = || {
                 format!("person{person} comes to the end of person{of}'s posts without {id:?}, asked with {token:?}")
             };
-            never(true, Promise::P8, what)?;
+            never(true, Guarantee::P8, what)?;
         }
         self.go_on(person, posts, cursor);
         Ok(())

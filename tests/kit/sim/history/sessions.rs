@@ -7,12 +7,14 @@ use gaggle_base::id::{EntryId, RequestId, Seq, VersionVector};
 use gaggle_engine::service::query::{Answer, ShownPost};
 use gaggle_engine::wire::client::Written;
 
-use super::{Asked, Breach, Extent, History, Memory, Promise, Session, Verdict, Want, entry_of, never, parent_of};
+use super::{
+    CallFacts, Extent, Guarantee, History, Memory, Session, UserRequest, Verdict, Violation, entry_of, never, parent_of,
+};
 
-const READ_YOUR_WRITES: Promise = Promise::P3(Session::ReadYourWrites);
-const MONOTONIC_READS: Promise = Promise::P3(Session::MonotonicReads);
-const MONOTONIC_WRITES: Promise = Promise::P3(Session::MonotonicWrites);
-const WRITES_FOLLOW_READS: Promise = Promise::P3(Session::WritesFollowReads);
+const READ_YOUR_WRITES: Guarantee = Guarantee::P3(Session::ReadYourWrites);
+const MONOTONIC_READS: Guarantee = Guarantee::P3(Session::MonotonicReads);
+const MONOTONIC_WRITES: Guarantee = Guarantee::P3(Session::MonotonicWrites);
+const WRITES_FOLLOW_READS: Guarantee = Guarantee::P3(Session::WritesFollowReads);
 
 impl History {
     /// Disks survive all faults but one's loss: what is missing is on a disk that is not in reach, or was lost; and while
@@ -20,12 +22,12 @@ impl History {
     pub(crate) fn on_missing(
         &mut self,
         person: usize,
-        asked: &Asked,
+        asked: &CallFacts,
         gaps: &[(EntryId, EntryId)],
         clock: u64,
     ) -> Verdict {
         self.people[person].edges_certain = false;
-        never(gaps.is_empty(), Promise::Rules, || {
+        never(gaps.is_empty(), Guarantee::Rules, || {
             format!("person{person} is told that something is missing, and not what: {asked:?}")
         })?;
         for (first, last) in gaps {
@@ -34,7 +36,7 @@ impl History {
             let nowhere = |seq: &u64| self.copies(entry(seq)) == 0 && !self.is_gone(entry(seq));
             if let Some(seq) = seqs.clone().find(nowhere) {
                 let what = || format!("person{person} has seen {}#{seq}, which no disk holds", first.origin);
-                never(true, Promise::P1, what)?;
+                never(true, Guarantee::P1, what)?;
             }
             if let Some(seq) = seqs.find(|seq| !self.is_gone(entry(seq))).filter(|_| self.is_sound(clock)) {
                 let what = || {
@@ -50,14 +52,14 @@ impl History {
     }
 
     /// A write is acknowledged.
-    pub(crate) fn on_written(&mut self, person: usize, asked: &Asked, written: &Written) -> Verdict {
+    pub(crate) fn on_written(&mut self, person: usize, asked: &CallFacts, written: &Written) -> Verdict {
         let (entry, hlc) = (written.accepted.entry, written.accepted.hlc);
         never(!self.people[person].token.vector.holds(entry), READ_YOUR_WRITES, || {
             format!("person{person}'s token lacks its own acknowledged {entry:?}")
         })?;
         // A host without what was seen may be behind in time as well.
         let whole = asked.reduced.is_none();
-        let behind = |promise: Promise, what: &str| {
+        let behind = |promise: Guarantee, what: &str| {
             never(true, promise, || {
                 format!("person{person}'s {asked:?} got {hlc:?}, before what it had {what} by then")
             })
@@ -72,46 +74,46 @@ impl History {
         me.acknowledged.insert(asked.id.clone(), entry);
         me.wrote = me.wrote.max(hlc);
         match &asked.want {
-            Want::Register => me.registered = true,
-            Want::Post { .. } => {
+            UserRequest::Register => me.registered = true,
+            UserRequest::Post { .. } => {
                 me.seen.insert(asked.id.clone(), (person, entry));
                 me.newest_post = Some(asked.id.clone());
             }
-            Want::Join(whom) => {
+            UserRequest::Join(whom) => {
                 let before = me.joined.insert(*whom, hlc);
                 never(before.is_some() && me.edges_certain, READ_YOUR_WRITES, || {
                     format!("person{person} joined person{whom} twice: {written:?}")
                 })?;
             }
-            Want::Leave(whom) => {
+            UserRequest::Leave(whom) => {
                 let before = me.joined.remove(whom);
                 never(before.is_none() && me.edges_certain, READ_YOUR_WRITES, || {
                     format!("person{person} left person{whom}, not joined: {written:?}")
                 })?;
                 me.seen.retain(|_, (author, _)| author != whom);
             }
-            Want::Like(post) => drop(me.liked.insert(post.clone())),
-            Want::Unlike(post) => drop(me.liked.remove(post)),
-            Want::Edit { .. } => {}
-            Want::Delete(post) => {
+            UserRequest::Like(post) => drop(me.liked.insert(post.clone())),
+            UserRequest::Unlike(post) => drop(me.liked.remove(post)),
+            UserRequest::Edit { .. } => {}
+            UserRequest::Delete(post) => {
                 me.seen.remove(post);
                 me.removed.insert(post.clone());
             }
-            Want::Timeline | Want::Page { .. } | Want::Users | Want::Member => {
-                never(true, Promise::Rules, || format!("{asked:?} is answered by {written:?}"))?;
+            UserRequest::Timeline | UserRequest::Page { .. } | UserRequest::Users | UserRequest::Member => {
+                never(true, Guarantee::Rules, || format!("{asked:?} is answered by {written:?}"))?;
             }
         }
         Ok(())
     }
 
     /// A person is told that asking again changes nothing.
-    pub(crate) fn on_refused(&mut self, person: usize, asked: &Asked, refusal: &Refusal) -> Verdict {
-        if asked.want == Want::Register && refusal.code == ErrorCode::NameTaken && self.shares_name(person) {
+    pub(crate) fn on_refused(&mut self, person: usize, asked: &CallFacts, refusal: &Refusal) -> Verdict {
+        if asked.want == UserRequest::Register && refusal.code == ErrorCode::NameTaken && self.shares_name(person) {
             self.people[person].name = format!("person{person}");
             return Ok(());
         }
         let me = &mut self.people[person];
-        if asked.want == Want::Register && refusal.code == ErrorCode::OtherName {
+        if asked.want == UserRequest::Register && refusal.code == ErrorCode::OtherName {
             // It had got the name that it was refused elsewhere.
             let Memory { name, wanted, .. } = me;
             let known = name != wanted;
@@ -141,54 +143,66 @@ impl History {
             !known || self.trimmed(post)
         };
         let expected = match (&asked.want, refusal.code) {
-            (Want::Like(post) | Want::Delete(post) | Want::Edit { post, .. }, ErrorCode::UnknownPost) => is_gone(post),
-            (Want::Like(post), ErrorCode::AlreadyJoined) => me.liked.contains(post) || !me.edges_certain,
+            (
+                UserRequest::Like(post) | UserRequest::Delete(post) | UserRequest::Edit { post, .. },
+                ErrorCode::UnknownPost,
+            ) => is_gone(post),
+            (UserRequest::Like(post), ErrorCode::AlreadyJoined) => me.liked.contains(post) || !me.edges_certain,
             // Likes leave with their post.
-            (Want::Unlike(post), ErrorCode::NotJoined) => {
+            (UserRequest::Unlike(post), ErrorCode::NotJoined) => {
                 !me.liked.contains(post) || !me.edges_certain || is_gone(post)
             }
-            (Want::Post { text }, ErrorCode::UnknownPost) => parent_of(text).is_some_and(|parent| is_gone(&parent)),
-            (Want::Join(whom), ErrorCode::AlreadyJoined) => me.joined.contains_key(whom) || !me.edges_certain,
-            (Want::Leave(whom), ErrorCode::NotJoined) => !me.joined.contains_key(whom) || !me.edges_certain,
-            (Want::Post { .. }, ErrorCode::OverBudget) => self.spammer == Some(person),
+            (UserRequest::Post { text }, ErrorCode::UnknownPost) => {
+                parent_of(text).is_some_and(|parent| is_gone(&parent))
+            }
+            (UserRequest::Join(whom), ErrorCode::AlreadyJoined) => me.joined.contains_key(whom) || !me.edges_certain,
+            (UserRequest::Leave(whom), ErrorCode::NotJoined) => !me.joined.contains_key(whom) || !me.edges_certain,
+            (UserRequest::Post { .. }, ErrorCode::OverBudget) => self.spammer == Some(person),
             // The cluster is not upgraded yet.
             (
-                Want::Join(_) | Want::Leave(_) | Want::Like(_) | Want::Unlike(_) | Want::Edit { .. } | Want::Delete(_),
+                UserRequest::Join(_)
+                | UserRequest::Leave(_)
+                | UserRequest::Like(_)
+                | UserRequest::Unlike(_)
+                | UserRequest::Edit { .. }
+                | UserRequest::Delete(_),
                 ErrorCode::NeedsUpgrade,
             ) => self.first_version == 0,
             // Somebody who has not come yet.
-            (Want::Join(whom) | Want::Leave(whom), ErrorCode::UnknownUser) => !me.joined.contains_key(whom),
+            (UserRequest::Join(whom) | UserRequest::Leave(whom), ErrorCode::UnknownUser) => {
+                !me.joined.contains_key(whom)
+            }
             _ => false,
         };
         // Without its whole token, a host may not know this person yet.
         let expected = expected || (of_the_service && asked.reduced.is_some());
-        let promise = if of_the_service { READ_YOUR_WRITES } else { Promise::P8 };
+        let promise = if of_the_service { READ_YOUR_WRITES } else { Guarantee::P8 };
         never(!expected, promise, || format!("person{person} is refused {asked:?}: {refusal:?}"))
     }
 
     /// A read is answered.
-    pub(crate) fn on_answer(&mut self, person: usize, asked: &Asked, answer: &Answer) -> Verdict {
+    pub(crate) fn on_answer(&mut self, person: usize, asked: &CallFacts, answer: &Answer) -> Verdict {
         match (&asked.want, answer) {
-            (Want::Timeline, Answer::Posts { posts, cursor, .. }) => {
+            (UserRequest::Timeline, Answer::Posts { posts, cursor, .. }) => {
                 self.on_timeline(person, asked, posts, cursor, Extent::of(answer))
             }
-            (Want::Page { of, .. }, Answer::Posts { posts, cursor, .. }) => {
+            (UserRequest::Page { of, .. }, Answer::Posts { posts, cursor, .. }) => {
                 self.on_page(person, asked, *of, posts, cursor, Extent::of(answer))
             }
-            (Want::Users, Answer::Names { names, .. }) => {
+            (UserRequest::Users, Answer::Names { names, .. }) => {
                 let listed = names.iter().any(|name| self.goes_by(name, person));
                 never(!listed && asked.reduced.is_none(), READ_YOUR_WRITES, || {
                     format!("person{person} is not in the list of users: {names:?}")
                 })
             }
-            (_, answer) => never(true, Promise::Rules, || format!("{asked:?} is answered by {answer:?}")),
+            (_, answer) => never(true, Guarantee::Rules, || format!("{asked:?} is answered by {answer:?}")),
         }
     }
 
     fn on_timeline(
         &mut self,
         person: usize,
-        asked: &Asked,
+        asked: &CallFacts,
         posts: &[ShownPost],
         cursor: &VersionVector,
         extent: Extent,
@@ -207,11 +221,11 @@ impl History {
             self.check_kept(person, asked, &ids, cursor)?;
         }
         if let (Some(post), true) = (stranger, me.edges_certain) {
-            never(true, Promise::Rules, || format!("person{person} is shown {post:?} of somebody not joined"))?;
+            never(true, Guarantee::Rules, || format!("person{person} is shown {post:?} of somebody not joined"))?;
         }
         let orphan = posts.iter().find(|post| self.parent_lost(person, post, |parent| ids.contains(parent)));
         if let (Some(post), Extent::All) = (orphan, extent) {
-            never(true, Promise::P4, || format!("person{person} is shown {post:?}, and not what it answers"))?;
+            never(true, Guarantee::P4, || format!("person{person} is shown {post:?}, and not what it answers"))?;
         }
         self.remember(person, posts.iter());
         Ok(())
@@ -222,11 +236,11 @@ impl History {
         &self,
         person: usize,
         posts: &'a [ShownPost],
-    ) -> Result<BTreeSet<&'a RequestId>, Breach> {
+    ) -> Result<BTreeSet<&'a RequestId>, Violation> {
         self.check_posts(person, posts)?;
         let ids: BTreeSet<&RequestId> = posts.iter().map(|post| &post.id).collect();
-        never(ids.len() != posts.len(), Promise::P2, || format!("person{person}'s timeline holds a post twice"))?;
-        never(!posts.is_sorted_by_key(|post| post.timestamp), Promise::Rules, || {
+        never(ids.len() != posts.len(), Guarantee::P2, || format!("person{person}'s timeline holds a post twice"))?;
+        never(!posts.is_sorted_by_key(|post| post.timestamp), Guarantee::Rules, || {
             format!("person{person}'s timeline is not in order")
         })?;
         if let Some(post) = posts.iter().find(|post| !self.token_knows(person, post)) {
@@ -237,7 +251,13 @@ impl History {
     }
 
     /// What was seen or written is there still.
-    fn check_kept(&self, person: usize, asked: &Asked, ids: &BTreeSet<&RequestId>, cursor: &VersionVector) -> Verdict {
+    fn check_kept(
+        &self,
+        person: usize,
+        asked: &CallFacts,
+        ids: &BTreeSet<&RequestId>,
+        cursor: &VersionVector,
+    ) -> Verdict {
         let me = &self.people[person];
         // Who was joined when is uncertain once something seen could not be had; one's own posts are one's own.
         let lost = me.seen.iter().find(|(id, (author, entry))| {

@@ -17,7 +17,7 @@ use gaggle_engine::service::revision::Revision;
 use gaggle_engine::service::set::{self, Setting};
 use gaggle_engine::wire::client::RequestBody;
 
-use super::super::dice::Dice;
+use super::super::dice::SeededRng;
 use super::super::history::privacy::{Change, Edge, Follow, Intent, Privacy, SECRET_TAG};
 use super::super::world::World;
 use super::{Action, Stream, all_posts_of};
@@ -68,7 +68,7 @@ impl World {
 
 /// The choices for one call.
 struct Draw<'a> {
-    dice: &'a mut Dice,
+    dice: &'a mut SeededRng,
     history: &'a mut Privacy,
     user: UserId,
     name: String,

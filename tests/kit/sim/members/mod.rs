@@ -16,8 +16,8 @@ use gaggle_engine::core::io::{Input, Output};
 use gaggle_engine::service::query::{LiveList, PostList, Question};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, Response, ServerFrame, Written};
 
-use super::history::privacy::{Edge, Holding, Reader};
-use super::history::{Asked, Breach, Promise};
+use super::history::privacy::{Edge, HostState, Reader};
+use super::history::{CallFacts, Guarantee, Violation};
 use super::people::Person;
 use super::shape::AUDIENCES_SINCE;
 use super::world::World;
@@ -113,7 +113,7 @@ impl World {
     }
 
     /// A member's call has its final result. What a read contains was checked when it was sent.
-    pub(crate) fn on_member_result(&mut self, person: usize, asked: &Asked, result: Result<&Response, &Refusal>) {
+    pub(crate) fn on_member_result(&mut self, person: usize, asked: &CallFacts, result: Result<&Response, &Refusal>) {
         let action = self.people[person].member.as_mut().and_then(|member| member.action.take());
         let compound = self.people[person].member.as_mut().and_then(|member| member.compound.take());
         let is_expected = |error: &Refusal| {
@@ -133,7 +133,7 @@ impl World {
                 self.history.privacy.on_performed(&post, entry, compound.and_then(|compound| compound.last))
             }
             Err(error) if !is_expected(error) => {
-                Err(Breach { promise: Promise::P8, what: format!("person{person}'s {action:?} fails: {error:?}") })
+                Err(Violation { promise: Guarantee::P8, what: format!("person{person}'s {action:?} fails: {error:?}") })
             }
             Ok(_) | Err(_) => Ok(()),
         };
@@ -197,7 +197,7 @@ impl World {
             }
             _ => return,
         };
-        let holding = Rc::new(Holding::at_read(state, high_watermark));
+        let holding = Rc::new(HostState::at_read(state, high_watermark));
         self.holdings.extend(reads.into_iter().map(|read| (read, holding.clone())));
     }
 
@@ -273,7 +273,7 @@ impl World {
             while self.step(until) {}
             if self.clock >= deadline {
                 let what = "the members' last reads are not answered".to_owned();
-                self.judge(Err(Breach { promise: Promise::P7, what }));
+                self.judge(Err(Violation { promise: Guarantee::P7, what }));
             }
         }
     }

@@ -18,7 +18,7 @@ use gaggle_client::v2::{Collection, Payload, Post, PostId, Record, RecordKey, Sc
 use gaggle_engine::service::commit::StoreState;
 use gaggle_engine::service::entry::LogEntry;
 
-use super::{Promise, Verdict, never};
+use super::{Guarantee, Verdict, never};
 use graph::Graph;
 pub(crate) use graph::{Change, Edge, Follow};
 pub(crate) use reads::Reader;
@@ -32,7 +32,7 @@ pub(crate) const SECRET_TAG: &str = "secret";
 
 /// What a host had during a read or a commit.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Holding {
+pub(crate) struct HostState {
     /// The entries that it held.
     pub(crate) sure: VersionVector,
     /// Those, and the entries of which a snapshot may have brought the rows.
@@ -43,7 +43,7 @@ pub(crate) struct Holding {
     pub(crate) trim: Hlc,
 }
 
-impl Holding {
+impl HostState {
     /// During a read up to a high watermark.
     pub(crate) fn at_read(state: &StoreState, high_watermark: &VersionVector) -> Self {
         let mut possible = state.vector.clone();
@@ -94,12 +94,12 @@ impl KnownPost {
         !self.carriers.is_empty() && self.deletes.is_empty()
     }
 
-    fn may_be_at(&self, host: &Holding) -> bool {
+    fn may_be_at(&self, host: &HostState) -> bool {
         self.carriers.iter().any(|carrier| host.possible.holds(carrier.entry) && carrier.hlc >= host.trim)
             && !self.deletes.iter().any(|delete| host.sure.holds(*delete))
     }
 
-    fn must_be_at(&self, host: &Holding) -> bool {
+    fn must_be_at(&self, host: &HostState) -> bool {
         self.carriers.iter().any(|carrier| host.visible.holds(carrier.entry))
             && self.carriers.iter().all(|carrier| carrier.hlc >= host.trim)
             && !self.deletes.iter().any(|delete| host.possible.holds(*delete))
@@ -175,7 +175,7 @@ impl Privacy {
     /// A member's write is acknowledged. If it was to change an edge, its entry does.
     pub(crate) fn on_written(&mut self, entry: EntryId, edge: Option<Edge>) -> Verdict {
         self.acknowledged.push(entry);
-        never(edge.is_some_and(|edge| !self.graph.has(edge, entry)), Promise::P12, || {
+        never(edge.is_some_and(|edge| !self.graph.has(edge, entry)), Guarantee::P12, || {
             format!("{edge:?} is acknowledged with {:?}", self.archive.get(&entry))
         })
     }
@@ -189,17 +189,17 @@ impl Privacy {
             Some(last) => matches!(&entry.payload, Payload::Record(record) if record.value == *last),
             None => entry.request == post.request,
         });
-        never(!is_last || self.posts[post].carriers.is_empty(), Promise::P1, || {
+        never(!is_last || self.posts[post].carriers.is_empty(), Guarantee::P1, || {
             format!("the command {post:?} is acknowledged with {entry:?}")
         })
     }
 
     /// A commit brought these entries to a host. Those that are new were admitted by that host.
-    pub(crate) fn on_entries(&mut self, entries: &[AnyEntry], host: &Holding) -> Verdict {
+    pub(crate) fn on_entries(&mut self, entries: &[AnyEntry], host: &HostState) -> Verdict {
         let mut admitted = Vec::new();
         for entry in entries {
             if let Some(known) = self.archive.get(&entry.id) {
-                never(known != entry, Promise::P5, || format!("two entries have one id: {known:?} and {entry:?}"))?;
+                never(known != entry, Guarantee::P5, || format!("two entries have one id: {known:?} and {entry:?}"))?;
             } else {
                 self.archive.insert(entry.id, entry.clone());
                 admitted.push((entry, self.add(entry)?));
@@ -214,7 +214,7 @@ impl Privacy {
     }
 
     /// Records a new entry. Returns the post that its account must be able to read.
-    fn add<'a>(&mut self, entry: &'a AnyEntry) -> Result<Option<&'a PostId>, super::Breach> {
+    fn add<'a>(&mut self, entry: &'a AnyEntry) -> Result<Option<&'a PostId>, super::Violation> {
         if let Payload::Post(post) = &entry.payload {
             self.add_post(entry, post)?;
             return Ok(post.reply_to.as_ref());
@@ -225,7 +225,7 @@ impl Privacy {
             post.deletes.push(entry.id);
         }
         let Payload::Record(record) = &entry.payload else { return Ok(None) };
-        never(record.collection == Collection::NotificationsCleared, Promise::Rules, || {
+        never(record.collection == Collection::NotificationsCleared, Guarantee::Rules, || {
             format!("a rejected command has left {entry:?}")
         })?;
         if let Some(edge) = edge_of(entry.user, record) {
@@ -239,7 +239,7 @@ impl Privacy {
     fn add_post(&mut self, entry: &AnyEntry, post: &Post) -> Verdict {
         let id = PostId { author: entry.user, request: entry.request.clone() };
         let is_unasked = self.is_member(entry.user) && !self.posts.contains_key(&id);
-        never(is_unasked, Promise::Rules, || format!("a post that nobody asked for: {entry:?}"))?;
+        never(is_unasked, Guarantee::Rules, || format!("a post that nobody asked for: {entry:?}"))?;
         if let Some(parent) = post.reply_to.as_ref().and_then(|parent| self.posts.get_mut(parent)) {
             parent.replies.insert(id.clone());
         }
@@ -252,7 +252,7 @@ impl Privacy {
         let differs = post.visibility() != intent.visibility
             || !carrier.recipients.iter().all(|user| intent.recipients.contains(user));
         carriers.push(carrier);
-        never(differs, Promise::P12, || format!("{intent:?} is stored with another audience: {entry:?}"))
+        never(differs, Guarantee::P12, || format!("{intent:?} is stored with another audience: {entry:?}"))
     }
 }
 

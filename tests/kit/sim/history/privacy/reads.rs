@@ -13,9 +13,9 @@ use gaggle_client::v2::{
     Notification, PostId, PostView, Profile, Query, QueryResponse, Related, Scope, StreamEvent, Timeline, Visibility,
 };
 
-use super::super::{Promise, Verdict, never};
+use super::super::{Guarantee, Verdict, never};
 use super::graph::{Follow, Relation};
-use super::{Holding, KnownPost, Privacy, SECRET_TAG, Tally};
+use super::{HostState, KnownPost, Privacy, SECRET_TAG, Tally};
 
 /// An account, and the protocol that it reads with: [`Scope::Unrestricted`] is version 1.
 #[derive(Debug, Clone, Copy)]
@@ -55,7 +55,7 @@ impl Privacy {
     pub(crate) fn on_response(
         &mut self,
         reader: Reader,
-        host: &Holding,
+        host: &HostState,
         query: Option<&Query>,
         result: &Result<QueryResponse, Refusal>,
     ) -> Verdict {
@@ -70,7 +70,7 @@ impl Privacy {
     }
 
     /// A reader gets the events of a stream.
-    pub(crate) fn on_events(&mut self, reader: Reader, host: &Holding, events: &[StreamEvent]) -> Verdict {
+    pub(crate) fn on_events(&mut self, reader: Reader, host: &HostState, events: &[StreamEvent]) -> Verdict {
         let mut check = Check::new(self, reader, host);
         events.iter().try_for_each(|event| check.event(event))?;
         self.tally += Tally { permitted: 0, streamed: check.tally.permitted, ..check.tally };
@@ -82,14 +82,14 @@ impl Privacy {
 pub(super) struct Check<'a> {
     history: &'a Privacy,
     reader: Reader,
-    host: &'a Holding,
+    host: &'a HostState,
     /// The relations to each author that the host may have had.
     relations: BTreeMap<UserId, Option<BTreeSet<Relation>>>,
     tally: Tally,
 }
 
 impl<'a> Check<'a> {
-    pub(super) fn new(history: &'a Privacy, reader: Reader, host: &'a Holding) -> Self {
+    pub(super) fn new(history: &'a Privacy, reader: Reader, host: &'a HostState) -> Self {
         Self { history, reader, host, relations: BTreeMap::new(), tally: Tally::default() }
     }
 
@@ -115,7 +115,7 @@ impl<'a> Check<'a> {
 
     pub(super) fn require(&mut self, id: &PostId, need: Need, route: &str) -> Verdict {
         let is_leak = !self.may(id, need);
-        never(is_leak, Promise::P12, || {
+        never(is_leak, Guarantee::P12, || {
             let (intent, relations) =
                 (self.history.posts.get(id).map(|post| &post.intent), self.relations.get(&id.author));
             format!("{route} leaks {id:?} to {:?}: {intent:?}, {relations:?}, at {:?}", self.reader, self.host)
@@ -136,7 +136,7 @@ impl<'a> Check<'a> {
                 self.count("the total of posts", *posts, known)
             }
             QueryResponse::Names { names, .. } => {
-                never(names.iter().any(|name| name == SECRET_TAG), Promise::P12, || {
+                never(names.iter().any(|name| name == SECRET_TAG), Guarantee::P12, || {
                     format!("a search gives {:?} a hashtag that only restricted posts have", self.reader)
                 })
             }
@@ -151,7 +151,7 @@ impl<'a> Check<'a> {
             StreamEvent::Deleted { post, .. } => self.require(post, Need::Existence, "a delete event"),
             StreamEvent::Gone { created, .. } => self.timestamp(*created, "a gone event"),
             StreamEvent::Notification { notification, .. } => self.notification(notification),
-            _ => never(true, Promise::Rules, || format!("the checker does not know {event:?}")),
+            _ => never(true, Guarantee::Rules, || format!("the checker does not know {event:?}")),
         }
     }
 
@@ -160,7 +160,7 @@ impl<'a> Check<'a> {
         self.require(&id, Need::Content, route)?;
         let KnownPost { intent, replies, .. } = &self.history.posts[&id];
         let has_other_text = self.history.is_member(id.author) && !intent.texts.contains(&post.text);
-        never(post.visibility() != intent.visibility || has_other_text, Promise::P12, || {
+        never(post.visibility() != intent.visibility || has_other_text, Guarantee::P12, || {
             format!("{route} shows {intent:?} as {post:?}")
         })?;
         self.tally.permitted += u64::from(intent.visibility.is_restricted() && id.author != self.reader.user);
@@ -204,7 +204,7 @@ impl<'a> Check<'a> {
     }
 
     fn count(&self, route: &str, shown: u64, known: usize) -> Verdict {
-        never(shown > known as u64, Promise::P12, || {
+        never(shown > known as u64, Guarantee::P12, || {
             format!("{route} is {shown}, and {:?} may know of {known}, at {:?}", self.reader, self.host)
         })
     }
@@ -255,7 +255,7 @@ impl<'a> Check<'a> {
                 self.count_withheld(id, post);
                 continue;
             }
-            never(shown.iter().all(|found| found.id != id.request), Promise::P12, || {
+            never(shown.iter().all(|found| found.id != id.request), Guarantee::P12, || {
                 format!("{id:?} does not reach {reader:?}: {:?}, {relations:?}, at {host:?}", post.intent)
             })?;
             self.tally.required += u64::from(visibility.is_restricted() && author != reader.user);

@@ -34,7 +34,7 @@ fn history(visibility: Visibility, recipients: &[UserId], changes: &[(&str, Chan
 }
 
 fn permits((history, id): &(Privacy, PostId), scope: Scope, need: Need, (sure, possible): (u64, u64)) -> bool {
-    let host = Holding { sure: upto(sure), possible: upto(possible), ..Holding::default() };
+    let host = HostState { sure: upto(sure), possible: upto(possible), ..HostState::default() };
     Check::new(history, Reader { user: READER, scope }, &host).require(id, need, "a test").is_ok()
 }
 
@@ -107,8 +107,8 @@ fn a_lookup_outside_the_audience_must_fail_like_one_of_a_missing_post() {
     let query = Query::Posts(PostsQuery::newest(Timeline::One(id), 1));
     let mut broken = |result: Result<QueryResponse, Refusal>| {
         let reader = Reader { user: READER, scope: Scope::All };
-        history.on_response(reader, &Holding::default(), Some(&query), &result).err().map(|breach| breach.promise)
+        history.on_response(reader, &HostState::default(), Some(&query), &result).err().map(|breach| breach.promise)
     };
     assert_eq!(broken(Err(Refusal::new(ErrorCode::UnknownPost, "missing"))), None);
-    assert_eq!(broken(Err(Refusal::new(ErrorCode::Blocked, "blocked"))), Some(Promise::P12));
+    assert_eq!(broken(Err(Refusal::new(ErrorCode::Blocked, "blocked"))), Some(Guarantee::P12));
 }

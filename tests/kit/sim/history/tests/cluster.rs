@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use gaggle_engine::wire::client::{Response, ServerFrame};
 use gaggle_engine::wire::heartbeat::Duty;
 
-use super::super::end::{Moment, Shown};
+use super::super::end::{ClusterState, Shown};
 use super::*;
 
 /// A post that so many hosts have.
-fn posted_on(hosts: usize) -> (Script, Asked, Entry) {
+fn posted_on(hosts: usize) -> (Script, CallFacts, Entry) {
     let mut script = Script::new();
     let asked = script.call(0, "a", post("a"));
     let entry = script.entry(0, &asked, 1);
@@ -27,7 +27,7 @@ fn p1_an_acknowledgement_counts_only_durable_copies() {
         broken(script.history.on_reply(&ServerFrame::Response { number: 1, token: SessionToken::default(), result }, 0))
     };
     assert_eq!(broken_by(2), None);
-    assert_eq!(broken_by(1), Some(Promise::P1));
+    assert_eq!(broken_by(1), Some(Guarantee::P1));
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn p1_what_was_acknowledged_is_there_at_the_end() {
         broken(script.history.on_end(&[]))
     };
     assert_eq!(broken_by(true), None);
-    assert_eq!(broken_by(false), Some(Promise::P1));
+    assert_eq!(broken_by(false), Some(Guarantee::P1));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn p1_what_is_missing_was_lost_with_the_one_disk_that_may_be() {
     let asked = script.call(0, "a", post("a"));
     let entry = script.entry(0, &asked, 1);
     let gap = [(entry.id, entry.id)];
-    assert_eq!(broken(script.history.on_missing(0, &asked, &gap, 0)), Some(Promise::P1));
+    assert_eq!(broken(script.history.on_missing(0, &asked, &gap, 0)), Some(Guarantee::P1));
     assert_eq!(script.commit(0, std::slice::from_ref(&entry)), Ok(()));
     assert_eq!(script.history.on_replaced(0, Facts::default(), 1), Ok(()));
     assert_eq!(script.history.on_missing(0, &asked, &gap, 0), Ok(()));
@@ -71,7 +71,7 @@ fn p1_an_acknowledgement_waits_for_its_copies_while_they_can_be_had() {
     };
     assert_eq!(broken_by(2, true), None);
     assert_eq!(broken_by(1, false), None, "a host may have been away");
-    assert_eq!(broken_by(1, true), Some(Promise::P1));
+    assert_eq!(broken_by(1, true), Some(Guarantee::P1));
 }
 
 #[test]
@@ -80,11 +80,11 @@ fn p3_nothing_is_called_missing_that_can_be_had() {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
         script.history.sound_since = sound.then_some(0);
-        let asked = script.call(0, "timeline", Want::Timeline);
+        let asked = script.call(0, "timeline", UserRequest::Timeline);
         broken(script.history.on_missing(0, &asked, &[(entry.id, entry.id)], 5_000_000))
     };
     assert_eq!(broken_by(false), None, "who has it may be away");
-    assert_eq!(broken_by(true), Some(Promise::P3(Session::MonotonicReads)));
+    assert_eq!(broken_by(true), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn p3_nobody_has_seen_what_only_a_dead_host_has() {
         broken(script.history.on_dark(0, 2))
     };
     assert_eq!(broken_by(2), None);
-    assert_eq!(broken_by(1), Some(Promise::P3(Session::MonotonicReads)));
+    assert_eq!(broken_by(1), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
 #[test]
@@ -115,11 +115,11 @@ fn p3_a_new_primary_stops_waiting_for_copies_if_no_host_confirms_what_it_inherit
         broken(script.history.on_dark(0, SECOND + 1))
     };
     assert_eq!(broken_by(None), None);
-    assert_eq!(broken_by(Some(1)), Some(Promise::P3(Session::MonotonicReads)));
+    assert_eq!(broken_by(Some(1)), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
 /// Two posts held everywhere, and what a host shows their author of them.
-fn shows(ids: &[&str]) -> Option<Promise> {
+fn shows(ids: &[&str]) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
     script.write(0, "b", post("b"), 2);
@@ -131,18 +131,18 @@ fn shows(ids: &[&str]) -> Option<Promise> {
 #[test]
 fn p2_a_host_shows_in_the_end_what_the_entries_say() {
     assert_eq!(shows(&["a", "b"]), None);
-    assert_eq!(shows(&["a", "a", "b"]), Some(Promise::P2));
-    assert_eq!(shows(&["a"]), Some(Promise::P2));
+    assert_eq!(shows(&["a", "a", "b"]), Some(Guarantee::P2));
+    assert_eq!(shows(&["a"]), Some(Guarantee::P2));
 }
 
 /// Person 1 likes an edited post of person 0, and perhaps does something more, and a host shows the post like this.
-fn shows_edited(text: &str, likes: u32, then: Option<Want>) -> Option<Promise> {
+fn shows_edited(text: &str, likes: u32, then: Option<UserRequest>) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
     for (seq, text) in [(2, "b"), (3, "c")] {
-        script.write(0, text, Want::Edit { post: request("a"), text: text.to_owned() }, seq);
+        script.write(0, text, UserRequest::Edit { post: request("a"), text: text.to_owned() }, seq);
     }
-    script.write(1, "like", Want::Like(request("a")), 4);
+    script.write(1, "like", UserRequest::Like(request("a")), 4);
     if let Some(want) = then {
         script.write(1, "then", want, 5);
     }
@@ -153,16 +153,16 @@ fn shows_edited(text: &str, likes: u32, then: Option<Want>) -> Option<Promise> {
 #[test]
 fn p5_a_post_says_in_the_end_what_its_last_edit_says() {
     assert_eq!(shows_edited("c", 1, None), None);
-    assert_eq!(shows_edited("b", 1, None), Some(Promise::P5));
-    assert_eq!(shows_edited("a", 1, None), Some(Promise::P5));
+    assert_eq!(shows_edited("b", 1, None), Some(Guarantee::P5));
+    assert_eq!(shows_edited("a", 1, None), Some(Guarantee::P5));
 }
 
 #[test]
 fn p5_likes_are_counted_until_they_are_taken_back() {
-    let unlike = || Some(Want::Unlike(request("a")));
-    assert_eq!(shows_edited("c", 0, None), Some(Promise::P5));
+    let unlike = || Some(UserRequest::Unlike(request("a")));
+    assert_eq!(shows_edited("c", 0, None), Some(Guarantee::P5));
     assert_eq!(shows_edited("c", 0, unlike()), None);
-    assert_eq!(shows_edited("c", 1, unlike()), Some(Promise::P5));
+    assert_eq!(shows_edited("c", 1, unlike()), Some(Guarantee::P5));
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn p5_hosts_with_the_same_entries_have_the_same_state() {
     };
     assert_eq!(broken_by(2, 7), None);
     assert_eq!(broken_by(1, 8), None);
-    assert_eq!(broken_by(2, 8), Some(Promise::P5));
+    assert_eq!(broken_by(2, 8), Some(Guarantee::P5));
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn p5_one_name_of_an_entry_names_one_entry() {
     let (entry, other) = (script.entry(0, &first, 1), script.entry(0, &second, 1));
     assert_eq!(script.commit(0, std::slice::from_ref(&entry)), Ok(()));
     assert_eq!(script.history.on_entries(1, &[entry], 0), Ok(()));
-    assert_eq!(broken(script.history.on_entries(1, &[other], 0)), Some(Promise::P5));
+    assert_eq!(broken(script.history.on_entries(1, &[other], 0)), Some(Guarantee::P5));
 }
 
 #[test]
@@ -193,8 +193,8 @@ fn p5_hosts_decide_a_contested_name_alike() {
     let broken_by = |names: [(&str, &str); 2]| {
         let mut script = Script::new();
         script.history.people[1].name = "person0".to_owned();
-        script.write(0, "first", Want::Register, 1);
-        script.write(1, "second", Want::Register, 2);
+        script.write(0, "first", UserRequest::Register, 1);
+        script.write(1, "second", UserRequest::Register, 2);
         let shown = |(host, (first, second)): (usize, (&str, &str))| {
             let names = [first, second].map(|name| (name.to_owned(), "person0".to_owned()));
             Shown { host, names: names.into_iter().enumerate().collect(), ..Shown::default() }
@@ -204,7 +204,7 @@ fn p5_hosts_decide_a_contested_name_alike() {
     };
     let (right, wrong) = (("person0", "person0~3f2a"), ("person0~17c0", "person0"));
     assert_eq!(broken_by([right, right]), None);
-    assert_eq!(broken_by([right, wrong]), Some(Promise::P5));
+    assert_eq!(broken_by([right, wrong]), Some(Guarantee::P5));
 }
 
 #[test]
@@ -213,9 +213,9 @@ fn p6_under_an_epoch_commits_only_who_took_it() {
     let (first, second) = ((0, 1), (1, 1));
     assert_eq!(script.history.on_taken(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(0, first, Epoch(1)), Ok(()));
-    assert_eq!(broken(script.history.on_commit(0, second, Epoch(1))), Some(Promise::P6));
+    assert_eq!(broken(script.history.on_commit(0, second, Epoch(1))), Some(Guarantee::P6));
     // The same process, started anew, is another writer.
-    assert_eq!(broken(script.history.on_commit(0, (0, 2), Epoch(1))), Some(Promise::P6));
+    assert_eq!(broken(script.history.on_commit(0, (0, 2), Epoch(1))), Some(Guarantee::P6));
 }
 
 #[test]
@@ -226,7 +226,7 @@ fn p6_a_deposed_primary_never_commits() {
     assert_eq!(script.history.on_commit(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_taken(0, second, Epoch(2)), Ok(()));
     assert_eq!(script.history.on_commit(0, second, Epoch(2)), Ok(()));
-    assert_eq!(broken(script.history.on_commit(0, first, Epoch(1))), Some(Promise::P6));
+    assert_eq!(broken(script.history.on_commit(0, first, Epoch(1))), Some(Guarantee::P6));
     // Each host counts its own.
     assert_eq!(script.history.on_taken(1, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(1, first, Epoch(1)), Ok(()));
@@ -236,15 +236,15 @@ fn p6_a_deposed_primary_never_commits() {
 fn p6_no_epoch_is_taken_twice() {
     let mut script = Script::new();
     assert_eq!(script.history.on_taken(0, (0, 1), Epoch(1)), Ok(()));
-    assert_eq!(broken(script.history.on_taken(0, (1, 1), Epoch(1))), Some(Promise::P6));
+    assert_eq!(broken(script.history.on_taken(0, (1, 1), Epoch(1))), Some(Guarantee::P6));
     assert_eq!(script.history.on_taken(0, (1, 1), Epoch(2)), Ok(()));
 }
 
 /// A moment at which all is well.
-fn well() -> Moment {
+fn well() -> ClusterState {
     let held = vec![Some((vector(2), Digest(2))); 2];
     let duties = vec![("host 0".to_owned(), Duty::Serve, vec!["W1".parse().unwrap()])];
-    Moment { down: Vec::new(), duties, unwilling: Vec::new(), waiting: Vec::new(), held }
+    ClusterState { down: Vec::new(), duties, unwilling: Vec::new(), waiting: Vec::new(), held }
 }
 
 #[test]
@@ -256,20 +256,20 @@ fn p7_all_run_and_each_duty_has_one_holder() {
     };
     assert_eq!(history.on_moment(&well()), Ok(()));
     for holders in [&[] as &[&str], &["W1", "W2"]] {
-        let moment = Moment { duties: group(holders), ..well() };
-        assert_eq!(broken(history.on_moment(&moment)), Some(Promise::P7), "{holders:?}");
+        let moment = ClusterState { duties: group(holders), ..well() };
+        assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7), "{holders:?}");
     }
-    let moment = Moment { down: vec![("W1".parse().unwrap(), "Dead".to_owned())], ..well() };
-    assert_eq!(broken(history.on_moment(&moment)), Some(Promise::P7));
-    let moment = Moment { unwilling: vec![("W1".parse().unwrap(), Duty::Serve)], ..well() };
-    assert_eq!(broken(history.on_moment(&moment)), Some(Promise::P7));
+    let moment = ClusterState { down: vec![("W1".parse().unwrap(), "Dead".to_owned())], ..well() };
+    assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
+    let moment = ClusterState { unwilling: vec![("W1".parse().unwrap(), Duty::Serve)], ..well() };
+    assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
 }
 
 #[test]
 fn p7_every_call_is_answered() {
     let history = Script::new().history;
-    let moment = Moment { waiting: vec![call("a")], ..well() };
-    assert_eq!(broken(history.on_moment(&moment)), Some(Promise::P7));
+    let moment = ClusterState { waiting: vec![call("a")], ..well() };
+    assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
 }
 
 /// Person 0 waits for this.
@@ -279,36 +279,36 @@ fn call(id: &str) -> (usize, RequestId, String) {
 
 #[test]
 fn p7_who_waited_is_answered_though_people_go_on() {
-    let waits = |id: &str| Moment { waiting: vec![call(id)], ..well() };
+    let waits = |id: &str| ClusterState { waiting: vec![call(id)], ..well() };
     let mark = waits("a").mark();
     assert_eq!(waits("b").fulfils(&mark), Ok(()));
-    assert_eq!(broken(waits("a").fulfils(&mark)), Some(Promise::P7));
+    assert_eq!(broken(waits("a").fulfils(&mark)), Some(Guarantee::P7));
 }
 
 #[test]
 fn p7_what_any_host_held_every_host_comes_to_hold_though_people_go_on() {
     let moment = |first, second| {
         let held = |seq| Some((vector(seq), Digest(u128::from(seq))));
-        Moment { held: vec![held(first), held(second)], ..well() }
+        ClusterState { held: vec![held(first), held(second)], ..well() }
     };
     let mark = moment(2, 3).mark();
     assert_eq!(moment(3, 4).fulfils(&mark), Ok(()));
-    assert_eq!(broken(moment(2, 4).fulfils(&mark)), Some(Promise::P7));
-    let none = Moment { held: vec![None, Some((vector(4), Digest(4)))], ..well() };
-    assert_eq!(broken(none.fulfils(&mark)), Some(Promise::P7));
+    assert_eq!(broken(moment(2, 4).fulfils(&mark)), Some(Guarantee::P7));
+    let none = ClusterState { held: vec![None, Some((vector(4), Digest(4)))], ..well() };
+    assert_eq!(broken(none.fulfils(&mark)), Some(Guarantee::P7));
 }
 
 #[test]
 fn p7_every_host_catches_up_and_p5_to_the_same_state() {
     let history = Script::new().history;
     let second = |second: Option<(VersionVector, Digest)>| {
-        let moment = Moment { held: vec![Some((vector(2), Digest(2))), second], ..well() };
+        let moment = ClusterState { held: vec![Some((vector(2), Digest(2))), second], ..well() };
         broken(history.on_moment(&moment))
     };
     assert_eq!(second(Some((vector(2), Digest(2)))), None);
-    assert_eq!(second(Some((vector(1), Digest(1)))), Some(Promise::P7));
-    assert_eq!(second(None), Some(Promise::P7));
-    assert_eq!(second(Some((vector(2), Digest(3)))), Some(Promise::P5));
+    assert_eq!(second(Some((vector(1), Digest(1)))), Some(Guarantee::P7));
+    assert_eq!(second(None), Some(Guarantee::P7));
+    assert_eq!(second(Some((vector(2), Digest(3)))), Some(Guarantee::P5));
 }
 
 #[test]
@@ -322,5 +322,5 @@ fn p8_a_feed_has_no_gap() {
         broken(script.history.on_moment(&well()))
     };
     assert_eq!(broken_by(&[0, 1]), None);
-    assert_eq!(broken_by(&[1]), Some(Promise::P8));
+    assert_eq!(broken_by(&[1]), Some(Guarantee::P8));
 }

@@ -18,10 +18,10 @@ use gaggle_engine::service::revision::Revision;
 use gaggle_engine::service::set::{Set, Setting, Subject, Value};
 use gaggle_engine::wire::client::Written;
 
-use super::{Asked, Facts, History, Memory, PAGE_POSTS, Promise, Session, Verdict, Walk, Want};
+use super::{CallFacts, Facts, Guarantee, History, Memory, PAGE_POSTS, Session, UserRequest, Verdict, Walk};
 
 /// The promise that a verdict says was broken.
-fn broken(verdict: Verdict) -> Option<Promise> {
+fn broken(verdict: Verdict) -> Option<Guarantee> {
     verdict.err().map(|breach| breach.promise)
 }
 
@@ -48,7 +48,7 @@ impl Script {
     }
 
     /// Begins a call, and asks with all that was seen.
-    fn call(&mut self, person: usize, id: &str, want: Want) -> Asked {
+    fn call(&mut self, person: usize, id: &str, want: UserRequest) -> CallFacts {
         let mut asked = self.history.on_call(person, id.parse().unwrap(), want);
         let token = self.history.people[person].token.clone();
         self.history.on_attempt(&mut asked, &token);
@@ -56,37 +56,41 @@ impl Script {
     }
 
     /// The entry of host 0 with this seq that a call makes, with the next tick of the clock.
-    fn entry(&mut self, person: usize, asked: &Asked, seq: u64) -> Entry {
+    fn entry(&mut self, person: usize, asked: &CallFacts, seq: u64) -> Entry {
         self.clock += 1;
         let followee = |whom: usize| UserId::of(&self.history.people[whom].key);
         let op = match &asked.want {
-            Want::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
-            Want::Join(whom) => Payload::Set(Set {
+            UserRequest::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
+            UserRequest::Join(whom) => Payload::Set(Set {
                 setting: Setting::Join,
                 subject: Subject::Person(followee(*whom)),
                 value: Value::On,
             }),
-            Want::Leave(whom) => Payload::Set(Set {
+            UserRequest::Leave(whom) => Payload::Set(Set {
                 setting: Setting::Join,
                 subject: Subject::Person(followee(*whom)),
                 value: Value::Off,
             }),
-            Want::Like(post) => {
+            UserRequest::Like(post) => {
                 let subject = Subject::Post(self.post_id(post));
                 Payload::Set(Set { setting: Setting::Like, subject, value: Value::On })
             }
-            Want::Unlike(post) => {
+            UserRequest::Unlike(post) => {
                 let subject = Subject::Post(self.post_id(post));
                 Payload::Set(Set { setting: Setting::Like, subject, value: Value::Off })
             }
-            Want::Edit { post, text } => {
+            UserRequest::Edit { post, text } => {
                 let (post, text) = (self.post_id(post), Some(text.parse().unwrap()));
                 Payload::Revision(Revision { post, text, presentation: None })
             }
-            Want::Delete(post) => {
+            UserRequest::Delete(post) => {
                 Payload::Revision(Revision { post: self.post_id(post), text: None, presentation: None })
             }
-            Want::Register | Want::Timeline | Want::Page { .. } | Want::Users | Want::Member => {
+            UserRequest::Register
+            | UserRequest::Timeline
+            | UserRequest::Page { .. }
+            | UserRequest::Users
+            | UserRequest::Member => {
                 let person = &self.history.people[person];
                 Payload::Register(Register { key: person.key, name: person.name.parse().unwrap() })
             }
@@ -108,7 +112,7 @@ impl Script {
     }
 
     /// Acknowledges an entry to the person who asked for it.
-    fn acknowledge(&mut self, person: usize, asked: &Asked, entry: &Entry) -> Verdict {
+    fn acknowledge(&mut self, person: usize, asked: &CallFacts, entry: &Entry) -> Verdict {
         let token = SessionToken { vector: vector(entry.id.seq.0), hlc: entry.hlc };
         self.history.people[person].token.merge(&token);
         self.history.on_written(person, asked, &self.written(person, entry))
@@ -121,7 +125,7 @@ impl Script {
     }
 
     /// Calls, commits on both hosts and acknowledges.
-    fn write(&mut self, person: usize, id: &str, want: Want, seq: u64) -> Entry {
+    fn write(&mut self, person: usize, id: &str, want: UserRequest, seq: u64) -> Entry {
         let asked = self.call(person, id, want);
         let entry = self.entry(person, &asked, seq);
         for host in 0..2 {
@@ -148,7 +152,7 @@ impl Script {
 
     /// Answers a timeline from what is held up to this seq.
     fn timeline(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
-        let asked = self.call(person, "timeline", Want::Timeline);
+        let asked = self.call(person, "timeline", UserRequest::Timeline);
         self.history.people[person].token.vector.merge(&vector(upto));
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
     }
@@ -156,7 +160,7 @@ impl Script {
     /// Answers the next page of what person 0 has posted, from what is held up to this seq.
     fn page(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
         let walk = self.history.people[person].walk.get_or_insert_with(|| Walk::of(0));
-        let want = Want::Page { of: 0, since: walk.cursor.clone() };
+        let want = UserRequest::Page { of: 0, since: walk.cursor.clone() };
         self.history.people[person].token.vector.merge(&vector(upto));
         let asked = self.call(person, "page", want);
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
@@ -170,8 +174,8 @@ impl Script {
     }
 }
 
-fn post(text: &str) -> Want {
-    Want::Post { text: text.to_owned() }
+fn post(text: &str) -> UserRequest {
+    UserRequest::Post { text: text.to_owned() }
 }
 
 fn request(id: &str) -> RequestId {

@@ -10,7 +10,7 @@ use super::*;
 /// Person 1 has joined person 0, who then posts "a"; a timeline has shown it to person 1.
 fn joined_and_shown() -> (Script, ShownPost) {
     let mut script = Script::new();
-    script.write(1, "join", Want::Join(0), 1);
+    script.write(1, "join", UserRequest::Join(0), 1);
     let entry = script.write(0, "a", post("a"), 2);
     let shown = script.shown(0, &entry);
     assert_eq!(script.timeline(1, vec![shown.clone()], 2), Ok(()));
@@ -22,7 +22,7 @@ fn p2_a_request_tried_twice_has_one_post() {
     let (mut good, a) = joined_and_shown();
     assert_eq!(good.timeline(1, vec![a], 2), Ok(()));
     let (mut bad, a) = joined_and_shown();
-    assert_eq!(broken(bad.timeline(1, vec![a.clone(), a], 2)), Some(Promise::P2));
+    assert_eq!(broken(bad.timeline(1, vec![a.clone(), a], 2)), Some(Guarantee::P2));
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn p3_one_reads_what_one_wrote() {
         broken(script.timeline(0, posts, 1))
     };
     assert_eq!(broken_by(true), None);
-    assert_eq!(broken_by(false), Some(Promise::P3(Session::ReadYourWrites)));
+    assert_eq!(broken_by(false), Some(Guarantee::P3(Session::ReadYourWrites)));
 }
 
 #[test]
@@ -43,13 +43,13 @@ fn p3_what_one_deleted_does_not_come_back() {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
         if deletes {
-            script.write(0, "delete", Want::Delete("a".parse().unwrap()), 2);
+            script.write(0, "delete", UserRequest::Delete("a".parse().unwrap()), 2);
         }
         let shown = script.shown(0, &entry);
         broken(script.timeline(0, vec![shown], 2))
     };
     assert_eq!(broken_by(false), None);
-    assert_eq!(broken_by(true), Some(Promise::P3(Session::ReadYourWrites)));
+    assert_eq!(broken_by(true), Some(Guarantee::P3(Session::ReadYourWrites)));
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn p3_a_token_holds_what_its_owner_wrote() {
         broken(script.history.on_written(0, &asked, &written))
     };
     assert_eq!(broken_by(2), None);
-    assert_eq!(broken_by(1), Some(Promise::P3(Session::ReadYourWrites)));
+    assert_eq!(broken_by(1), Some(Guarantee::P3(Session::ReadYourWrites)));
 }
 
 #[test]
@@ -71,13 +71,13 @@ fn p3_whoever_joined_is_not_told_that_it_did_not() {
     let broken_by = |joins: bool| {
         let mut script = Script::new();
         if joins {
-            script.write(1, "join", Want::Join(0), 1);
+            script.write(1, "join", UserRequest::Join(0), 1);
         }
-        let asked = script.call(1, "leave", Want::Leave(0));
+        let asked = script.call(1, "leave", UserRequest::Leave(0));
         broken(script.history.on_refused(1, &asked, &Refusal::new(ErrorCode::NotJoined, "not joined")))
     };
     assert_eq!(broken_by(false), None);
-    assert_eq!(broken_by(true), Some(Promise::P3(Session::ReadYourWrites)));
+    assert_eq!(broken_by(true), Some(Guarantee::P3(Session::ReadYourWrites)));
 }
 
 #[test]
@@ -85,10 +85,10 @@ fn p3_what_was_seen_is_seen_again() {
     let (mut good, a) = joined_and_shown();
     assert_eq!(good.timeline(1, vec![a], 2), Ok(()));
     let (mut bad, _) = joined_and_shown();
-    assert_eq!(broken(bad.timeline(1, Vec::new(), 2)), Some(Promise::P3(Session::MonotonicReads)));
+    assert_eq!(broken(bad.timeline(1, Vec::new(), 2)), Some(Guarantee::P3(Session::MonotonicReads)));
     // Nobody misses posts of somebody whom it has left.
     let (mut left, _) = joined_and_shown();
-    left.write(1, "leave", Want::Leave(0), 3);
+    left.write(1, "leave", UserRequest::Leave(0), 3);
     assert_eq!(left.timeline(1, Vec::new(), 3), Ok(()));
 }
 
@@ -96,13 +96,13 @@ fn p3_what_was_seen_is_seen_again() {
 fn p3_a_token_holds_what_its_owner_is_shown() {
     let broken_by = |upto: u64| {
         let mut script = Script::new();
-        script.write(1, "join", Want::Join(0), 1);
+        script.write(1, "join", UserRequest::Join(0), 1);
         let entry = script.write(0, "a", post("a"), 2);
         let shown = script.shown(0, &entry);
         broken(script.timeline(1, vec![shown], upto))
     };
     assert_eq!(broken_by(2), None);
-    assert_eq!(broken_by(1), Some(Promise::P3(Session::MonotonicReads)));
+    assert_eq!(broken_by(1), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn p3_what_one_writes_comes_after_what_one_wrote() {
         broken(script.acknowledge(0, &asked, &second))
     };
     assert_eq!(broken_by(2), None);
-    assert_eq!(broken_by(1), Some(Promise::P3(Session::MonotonicWrites)));
+    assert_eq!(broken_by(1), Some(Guarantee::P3(Session::MonotonicWrites)));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn p3_no_host_holds_the_second_post_without_the_first() {
     script.history.hosts.push(Facts::default());
     script.history.hosts.push(Facts::default());
     assert_eq!(script.commit(2, &[first, second.clone()]), Ok(()));
-    assert_eq!(broken(script.commit(3, &[second])), Some(Promise::P3(Session::MonotonicWrites)));
+    assert_eq!(broken(script.commit(3, &[second])), Some(Guarantee::P3(Session::MonotonicWrites)));
 }
 
 #[test]
@@ -141,13 +141,13 @@ fn p3_what_one_writes_comes_after_what_one_saw() {
         broken(script.acknowledge(1, &asked, &answer))
     };
     assert_eq!(broken_by(3), None);
-    assert_eq!(broken_by(2), Some(Promise::P3(Session::WritesFollowReads)));
+    assert_eq!(broken_by(2), Some(Guarantee::P3(Session::WritesFollowReads)));
 }
 
 /// Person 1 has joined person 0, who posts "a", and answers it with "b"; both are held everywhere.
 fn answered() -> (Script, ShownPost, ShownPost) {
     let mut script = Script::new();
-    script.write(1, "join", Want::Join(0), 1);
+    script.write(1, "join", UserRequest::Join(0), 1);
     let a = script.write(0, "a", post("a"), 2);
     let b = script.write(0, "b", post("b re:a"), 3);
     let (a, b) = (script.shown(0, &a), script.shown(0, &b));
@@ -159,7 +159,7 @@ fn p4_a_timeline_shows_what_an_answer_answers() {
     let (mut good, a, b) = answered();
     assert_eq!(good.timeline(1, vec![a, b], 3), Ok(()));
     let (mut bad, _, b) = answered();
-    assert_eq!(broken(bad.timeline(1, vec![b], 3)), Some(Promise::P4));
+    assert_eq!(broken(bad.timeline(1, vec![b], 3)), Some(Guarantee::P4));
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn p4_a_feed_tells_first_what_an_answer_answers() {
     assert_eq!(good.tell(1, &[a, b], 3), Ok(()));
     let (mut bad, a, b) = answered();
     bad.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(broken(bad.tell(1, &[b, a], 3)), Some(Promise::P4));
+    assert_eq!(broken(bad.tell(1, &[b, a], 3)), Some(Guarantee::P4));
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn p4_a_host_holds_what_an_answer_answers() {
     script.history.hosts.push(Facts::default());
     script.history.hosts.push(Facts::default());
     assert_eq!(script.commit(2, &[a, b.clone()]), Ok(()));
-    assert_eq!(broken(script.commit(3, &[b])), Some(Promise::P4));
+    assert_eq!(broken(script.commit(3, &[b])), Some(Guarantee::P4));
 }
 
 #[test]
@@ -193,14 +193,14 @@ fn p8_a_feed_tells_each_post_once() {
     let (mut bad, a, b) = answered();
     bad.history.on_feed_begun(1, &[], &vector(1));
     assert_eq!(bad.tell(1, std::slice::from_ref(&a), 2), Ok(()));
-    assert_eq!(broken(bad.tell(1, &[a, b], 3)), Some(Promise::P8));
+    assert_eq!(broken(bad.tell(1, &[a, b], 3)), Some(Guarantee::P8));
 }
 
 #[test]
 fn p8_what_a_timeline_showed_no_feed_tells_again() {
     let (mut bad, a, _) = answered();
     bad.history.on_feed_begun(1, std::slice::from_ref(&a), &vector(2));
-    assert_eq!(broken(bad.tell(1, &[a], 2)), Some(Promise::P8));
+    assert_eq!(broken(bad.tell(1, &[a], 2)), Some(Guarantee::P8));
 }
 
 #[test]
@@ -208,20 +208,20 @@ fn p8_a_feed_never_goes_back() {
     let (mut bad, a, b) = answered();
     bad.history.on_feed_begun(1, &[], &vector(1));
     assert_eq!(bad.tell(1, &[a, b], 3), Ok(()));
-    assert_eq!(broken(bad.tell(1, &[], 2)), Some(Promise::P8));
+    assert_eq!(broken(bad.tell(1, &[], 2)), Some(Guarantee::P8));
 }
 
 #[test]
 fn p8_nobody_is_shown_an_error_that_is_not_its_own() {
     let broken_by = |code: ErrorCode| {
         let mut script = Script::new();
-        script.write(1, "join", Want::Join(0), 1);
-        let asked = script.call(1, "again", Want::Join(0));
+        script.write(1, "join", UserRequest::Join(0), 1);
+        let asked = script.call(1, "again", UserRequest::Join(0));
         broken(script.history.on_refused(1, &asked, &Refusal::new(code, "no")))
     };
     assert_eq!(broken_by(ErrorCode::AlreadyJoined), None);
     for code in [ErrorCode::BadRequest, ErrorCode::NotLoggedIn, ErrorCode::TooOld, ErrorCode::IdReused] {
-        assert_eq!(broken_by(code), Some(Promise::P8), "{code:?}");
+        assert_eq!(broken_by(code), Some(Guarantee::P8), "{code:?}");
     }
 }
 
@@ -247,7 +247,7 @@ fn p8_pages_leave_no_post_out() {
         broken(script.page(1, last.iter().map(|index| posts[*index].clone()).collect(), 4))
     };
     assert_eq!(broken_by(&[3]), None);
-    assert_eq!(broken_by(&[]), Some(Promise::P8));
+    assert_eq!(broken_by(&[]), Some(Guarantee::P8));
 }
 
 #[test]
@@ -255,5 +255,5 @@ fn p8_no_page_tells_what_an_earlier_one_told() {
     let (mut script, posts) = posted(2);
     assert_eq!(script.page(1, posts.clone(), 2), Ok(()));
     // It was read up to its first line.
-    assert_eq!(broken(script.page(1, posts, 2)), Some(Promise::P8));
+    assert_eq!(broken(script.page(1, posts, 2)), Some(Guarantee::P8));
 }
