@@ -78,6 +78,7 @@ pub(super) fn profile(actor: &Value) -> OldProfile {
         bio: plain(&actor["summary"]),
         fields: fields.map(|field| (printable(text(&field["name"])), plain(&field["value"]))).collect(),
         is_locked: actor["manuallyApprovesFollowers"] == true,
+        is_unindexed: actor["indexable"] == false,
         opt_outs: ["discoverable"].into_iter().filter(|key| actor[key] == false).collect(),
         pictures: ["icon", "image"].map(|key| actor[key]["url"].as_str().map(str::to_owned)),
     }

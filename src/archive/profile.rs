@@ -4,6 +4,9 @@ use serde_json::{Map, Value as Json, json};
 
 use super::report::{Error, Report};
 use gaggle_base::id::PostText;
+use gaggle_base::limits;
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::if_upgraded;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Value};
 use gaggle_client::{ClientError, ErrorCode};
 
@@ -14,11 +17,13 @@ pub(super) const LEFT_OUT: &str = "a part of the profile was left out";
 
 /// A profile on another site.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub(super) struct OldProfile {
     pub(super) display_name: String,
     pub(super) bio: String,
     pub(super) fields: Vec<(String, String)>,
     pub(super) is_locked: bool,
+    pub(super) is_unindexed: bool,
     /// The preferences that were turned off.
     pub(super) opt_outs: Vec<&'static str>,
     /// The paths of the avatar and the header in the archive.
@@ -30,6 +35,11 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
     if old.is_locked && !me.locked {
         client.write_unless(ErrorCode::AlreadyJoined, Operation::set_own(Collection::Locked, Value::On)).await?;
         report.note("new followers now need your approval, as on the old site", &me.name);
+    }
+    if old.is_unindexed && me.search_opt_out.is_none() {
+        let op = Operation::set_own(Collection::SearchOptOut, Value::On);
+        let done = if_upgraded(client.write_unless(ErrorCode::AlreadyJoined, op).await)?;
+        report.note(if done.is_some() { IMPORTED } else { LEFT_OUT }, "search opt-out");
     }
     let mut writes = Vec::new();
     for (part, collection, here, text) in [
@@ -44,7 +54,8 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
     }
     // The fields come last, because they may be too long.
     let mut preferences: Map<String, Json> = serde_json::from_str(&me.preferences).unwrap_or_default();
-    let fields = (!old.fields.is_empty()).then(|| ("fields", json!(old.fields)));
+    let fields = valid_fields(old, report);
+    let fields = (!fields.is_empty()).then(|| ("fields", json!(fields)));
     for (key, value) in old.opt_outs.iter().map(|key| (*key, json!(false))).chain(fields) {
         match preferences.get(key) {
             Some(here) if *here == value => {}
@@ -69,4 +80,18 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
         }
     }
     Ok(())
+}
+
+/// The fields that a profile form accepts. Apps send all fields back, so any other would make every later save fail.
+fn valid_fields<'a>(old: &'a OldProfile, report: &mut Report) -> Vec<&'a (String, String)> {
+    let mut valid = Vec::new();
+    for field @ (name, value) in &old.fields {
+        let fits = graphemes(name).max(graphemes(value)) <= limits::FIELD_CHARS_MAX;
+        if fits && !name.trim().is_empty() && valid.len() < limits::FIELDS_MAX {
+            valid.push(field);
+        } else {
+            report.note(&format!("{LEFT_OUT}: a field has no label, is too long or is one too many"), name);
+        }
+    }
+    valid
 }

@@ -6,12 +6,14 @@
 mod archives;
 mod commands;
 mod evidence;
+mod profiles;
 
 use std::time::Duration;
 
 pub use archives::*;
 pub use commands::*;
 pub use evidence::*;
+pub use profiles::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub const DAY: Duration = Duration::from_secs(24 * 3_600);

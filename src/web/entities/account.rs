@@ -15,16 +15,13 @@ use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
 use gaggle_base::id::UserId;
+pub(crate) use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::Syntax;
 pub(crate) use gaggle_client::v2::Preferences;
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 
-/// The most name-value fields in a profile.
-pub(crate) const FIELDS_MAX: usize = 10;
 /// How many of them are stored in the preferences, where older gateways read them.
 pub(crate) const PREFERENCE_FIELDS_MAX: usize = 4;
-/// The most characters in a field's name or value, chosen so that the first fields fit into the stored preferences.
-pub(crate) const FIELD_CHARS_MAX: usize = 100;
 
 /// A profile with its entity serialized once, because every status of the user embeds it.
 #[derive(Debug)]

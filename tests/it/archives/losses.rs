@@ -95,7 +95,9 @@ fn with_profile() -> Vec<u8> {
     });
     let actor = json!({
         "id": ACTOR, "name": "Old", "summary": "<p>geese</p>", "manuallyApprovesFollowers": true, "discoverable": false,
-        "attachment": [{"type": "PropertyValue", "name": "Town", "value": "Ely"}], "icon": {"url": "a.jpg"},
+        "attachment": [{"type": "PropertyValue", "name": "Town", "value": "Ely"},
+            {"type": "PropertyValue", "name": "Long", "value": "x".repeat(120)}],
+        "icon": {"url": "a.jpg"}, "indexable": false,
     });
     let outbox = json!({"orderedItems": [{"type": "Create", "object": post}]}).to_string();
     zip(&vec![
@@ -109,6 +111,7 @@ fn check_profile(reader: &App, name: &str, display_name: &str) {
     let account = reader.get(&format!("/api/v1/accounts/lookup?acct={name}"));
     let found = json!([account["display_name"], account["note"], account["locked"], account["discoverable"]]);
     assert_eq!(found, json!([display_name, "<p>geese</p>", true, false]));
+    assert_eq!(account["indexable"], false);
     assert_eq!(column(&account["fields"], "value"), json!(["Ely"]));
     assert!(text(&account["avatar"]).contains("original"), "{account}");
     let post = &reader.get(&format!("/api/v1/accounts/{}/statuses?only_media=true", text(&account["id"])))[0];
@@ -123,7 +126,7 @@ async fn archives_keep_audiences_texts_and_profiles() {
         audiences_and_edits(&ann, &ben);
         long_tweets(&ben);
         ben.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"display_name": "Ben"}));
-        check_notes(&import(&ben, "", &with_profile()), &["not replaced", "your approval", "a quote"]);
+        check_notes(&import(&ben, "", &with_profile()), &["not replaced", "your approval", "a quote", "too long"]);
         check_profile(&ann, "ben", "Ben");
         std::fs::write(single.path("a.zip"), download(&ben, "archive.zip")).unwrap();
     });
