@@ -386,3 +386,13 @@ async fn an_export_of_version_7_keeps_its_polls_and_lists() {
     cluster.wait("converged", Status::is_converged).await;
     check_club(&cluster).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_9_keeps_its_privacy_settings() {
+    let mut cluster = unpack("host-version-9.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+    let eve = App::at(cluster.doors().into(), "").get("/api/v1/accounts/lookup?acct=eve");
+    let found = json!([eve["indexable"], eve["hide_collections"], eve["avatar_description"]]);
+    assert_eq!(found, json!([false, true, "a goose"]));
+}

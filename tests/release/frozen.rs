@@ -33,7 +33,8 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-version-8.txt", "bf9d8c1a726bdbef13346b9f34136a9ee032512528c55b27dcba7119376fc1d6"),
     ("disk-2.txt", "23c99e9a5f4a3edd68e250ec06e6cc01aa884d8a28b0cb0e39dc11d5a59f5207"),
     ("host-c640e3dc.txt", "3e6bcb243ccb4f18fe93ccd3070bfc3e3d12e6af48dcbef80d3442fa81bb0a6d"),
-    ("wire-9.txt", "c67c9190b2a816012af2c6bccecc06943648cd5309cb44fbaf1e5743d3963cb5"),
+    ("wire-9.txt", "91556fb58fc982ae4ebd0919ecdc04b4989223ac6f21607d94b82c1016efc15d"),
+    ("host-version-9.txt", "9e059fee2695e8d2c54b328a7de2c4be43da5a32088d9b164c8906e40c38ee38"),
 ];
 
 #[test]

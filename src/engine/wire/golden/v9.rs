@@ -4,7 +4,7 @@ use super::{Sample, check, entry, host, origin, sample, status, user};
 use crate::replica::keys::Timestamp;
 use crate::social::admission::Accepted;
 use crate::social::commands::plan::derive;
-use crate::social::model::account::Login;
+use crate::social::model::account::{Login, Profile, ProfileExtras};
 use crate::social::model::admin::{Event, ReportFilter};
 use crate::social::model::admin_views::{ModeratedPost, SinceReport};
 use crate::social::model::collection::Collection;
@@ -140,7 +140,24 @@ fn imports() -> Vec<Sample> {
     ]
 }
 
+fn profiles() -> Vec<Sample> {
+    let extras = ProfileExtras {
+        avatar_description: "a".into(),
+        header_description: "h".into(),
+        attribution_domains: vec!["news.example".into()],
+        fields: vec![("n".into(), "v".into())],
+    };
+    let (stored, extras) = (Value::of(&extras), Some(Box::new(extras)));
+    let profile = Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() };
+    vec![
+        record(Collection::SearchOptOut, Value::On),
+        record(Collection::HiddenFollows, Value::On),
+        record(Collection::ProfileExtras, stored),
+        sample("Profile.extras", Value::of(&profile)),
+    ]
+}
+
 #[test]
 fn every_version_9_message_has_its_golden_bytes() {
-    check("wire-9.txt", [commands(), responses(), evidence(), imports()].into_iter().flatten().collect());
+    check("wire-9.txt", [commands(), responses(), evidence(), imports(), profiles()].into_iter().flatten().collect());
 }
