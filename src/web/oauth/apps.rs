@@ -30,7 +30,9 @@ impl App {
             |word| Scopes::first_unknown(word).is_none() || self.scopes.split_whitespace().any(|own| own == word);
         let are_known = requested.unwrap_or_default().split_whitespace().all(is_known);
         let granted = registered.common(asked);
-        match are_known && !granted.is_empty() && registered.with_parents().covers(asked) {
+        // A request for only such scopes gets a token that allows nothing.
+        let asks_for_nothing = requested.is_some() && asked.is_empty();
+        match are_known && (asks_for_nothing || !granted.is_empty()) && registered.with_parents().covers(asked) {
             true => Ok(granted),
             false => Err(oauth_error("invalid_scope", "The app has not registered this scope")),
         }

@@ -72,6 +72,7 @@ fn check_odd_values(ann: &App, bob: &App) {
         assert_eq!(writer.get("/api/v1/accounts/verify_credentials")["id"], ann.id);
         assert_eq!(send(&writer, "GET", "/api/v1/timelines/home", &[], "").status, 403);
     }
+    assert_eq!(send(&with_scopes(ann, "read:media"), "GET", "/api/v1/timelines/home", &[], "").status, 403);
     // Tuba saves a draft this way.
     act(ann, "statuses", "status=draft&scheduled_at=5026-12-28T12:00:00Z");
     let domain = text(&ann.get("/api/v2/instance")["domain"]).to_uppercase();
