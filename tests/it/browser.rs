@@ -64,7 +64,10 @@ impl Page {
         // What moves would slip away from under a click.
         let options = json!({"args": [
             "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--force-prefers-reduced-motion",
-            "--window-size=1280,800"
+            "--window-size=1280,800",
+            // Parts of the browser's own window, which take most of the time of its start.
+            "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,\
+             WebUIReloadButton,PreloadTopChromeWebUI"
         ]});
         let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}});
         let id = page.send("", &wanted)["sessionId"].as_str().unwrap().to_owned();
