@@ -174,9 +174,11 @@ macro_rules! reasons {
     ($($name:ident: $code:ident, $text:literal;)*) => {
         /// Why a request was rejected, in more detail than its [`ErrorCode`].
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        #[doc(hidden)]
         pub enum Reason { $(#[doc = $text] $name,)* }
 
         impl Reason {
+            /// Every reason.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
             const fn code(self) -> ErrorCode {

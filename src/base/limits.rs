@@ -109,7 +109,7 @@ pub const HOST_PROCESSES_MAX: usize = 16;
 pub const DISPLAY_NAME_CHARS_MAX: usize = 50;
 /// See [`DISPLAY_NAME_CHARS_MAX`].
 pub const ABOUT_CHARS_MAX: usize = 1_000;
-/// Characters of a post with its warning, as [`gaggle_client::text::length()`] counts them. More is refused.
+/// Characters of a post with its warning, as `gaggle_client::text::length()` counts them. More is refused.
 pub const POST_CHARS_MAX: usize = 1_000;
 /// Characters that a link counts, whatever its size. Mastodon's apps assume this value.
 pub const LINK_CHARS: usize = 23;

@@ -193,7 +193,7 @@ checked_text!(
 checked_text!(
     /// What a person says: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
     ///
-    /// Parsing counts code points. [`compose`](gaggle_client::text::compose()) counts as apps do, and so accepts longer texts.
+    /// Parsing counts code points. `compose`) counts as apps do, and so accepts longer texts.
     #[serde(try_from = "StoredText")]
     PostText,
     "a text",

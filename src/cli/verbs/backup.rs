@@ -17,7 +17,7 @@ use crate::session::{Credentials, Session};
 use crate::tasks::interrupted;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::BucketConfig;
-use gaggle_node::runtime::backup::{BackupContents, create, restore, verify};
+use gaggle_node::runtime::{BackupContents, create, restore, verify};
 use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
 use gaggle_ops::export::check_has_all_data;
 

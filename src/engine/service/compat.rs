@@ -115,6 +115,7 @@ pub mod revision {
 /// What a replica needs of a store.
 pub mod rows {
     pub use crate::replica::rows::{Changed, Limited, Rows, RowsMut, RowsVersion, Table, Walk};
+    #[doc(hidden)]
     pub use crate::replica::rows::{KEY_BYTES_MAX, KeyRange, key_range};
 }
 

@@ -12,8 +12,7 @@
 //! Every channel is bounded by [`gaggle_base::limits`]. Nothing here decides anything about the domain, so the tests are
 //! about what only a real process has: threads, pids, signals and connections.
 
-#[doc(hidden)]
-pub mod backup;
+mod backup;
 mod clients;
 mod clock;
 mod driver;
@@ -36,6 +35,8 @@ mod tasks;
 mod testing;
 mod writer;
 
+#[doc(hidden)]
+pub use backup::{BackupContents, create, restore, verify};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]

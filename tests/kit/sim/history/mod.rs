@@ -2,7 +2,7 @@
 //!
 //! Pure: it is told of each happening ([`sessions`], [`feeds`], [`hosts`], [`privacy`]) and of the state at the end ([`end`]), and
 //! knows no node, no network and no chance, so each promise is tested on histories made by hand, a bad one and its good
-//! neighbour ([`tests`]). A breach names the promise that it breaks.
+//! neighbour (`tests`). A breach names the promise that it breaks.
 
 pub(crate) mod end;
 mod feeds;

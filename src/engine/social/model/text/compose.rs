@@ -46,7 +46,7 @@ pub fn check_length(text: &str, warning: &str) -> Result<(), TextError> {
 /// warning without a text becomes the text.
 ///
 /// Parsing a [`PostText`] allows 1,000 code points. This allows a [length](length()) of 1,000, which may be more; such a post
-/// needs [`v2::Client`](gaggle_client::v2::Client) and cluster version 6.
+/// needs `v2::Client` and cluster version 6.
 pub fn compose(text: &str, warning: &str, attachments: usize) -> Result<(PostText, Option<PostText>), TextError> {
     let (text, warning) = match (text.trim(), warning.trim()) {
         ("", "") if attachments > 0 => (NO_TEXT, ""),

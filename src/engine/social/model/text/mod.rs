@@ -35,7 +35,7 @@ pub use syntax::Syntax;
 /// Divides a text into its parts, by the current rules. Every hashtag starts with the ASCII `#`; one with the full-width sign
 /// is plain text here.
 ///
-/// For a stored post, prefer [`PostView::parts`](gaggle_client::v2::PostView::parts).
+/// For a stored post, prefer `PostView::parts`.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
     // Released programs slice off the sign as one byte.
     let narrow = |part| match part {

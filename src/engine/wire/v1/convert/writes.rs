@@ -176,7 +176,7 @@ impl Payload {
     }
 }
 
-impl From<v1::Entry> for model::Entry {
+impl From<v1::Entry> for crate::replica::entry::Entry<model::Payload> {
     fn from(v1::Entry { id, hlc, user, request, after, payload }: v1::Entry) -> Self {
         Self { id, hlc, user, request, after, payload: payload.into(), backdated: None }
     }
