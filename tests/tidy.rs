@@ -180,7 +180,8 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
 
 /// Whether a file is held to the core's bans.
 fn is_pure(path: &str) -> bool {
-    path.starts_with("src/engine/")
+    // The tests of golden bytes read their recorded files.
+    (path.starts_with("src/engine/") && !path.contains("/golden/"))
         || path.starts_with("src/client/session")
         || path.strip_prefix("src/base/").is_some_and(|file| !file.contains('/'))
 }

@@ -5,7 +5,7 @@ use gaggle_base::id::{FeedId, SessionToken};
 use gaggle_engine::service::query::Answer;
 use gaggle_engine::wire::client::{Assignment, FeedFrame, Response, ServerFrame};
 
-use super::history::UserRequest;
+use super::history::UserOp;
 use super::people::Call;
 use super::world::World;
 
@@ -67,7 +67,7 @@ impl World {
                 self.judge(verdict);
                 self.try_call(person);
             }
-            Ok(response) if call.asked.want == UserRequest::Member => {
+            Ok(response) if call.asked.want == UserOp::Member => {
                 self.history.people[person].token.merge(token);
                 self.on_member_result(person, &call.asked, Ok(&response));
                 self.call_done(person);
@@ -84,7 +84,7 @@ impl World {
                 self.history.people[person].token.merge(token);
                 let verdict = self.history.on_answer(person, &call.asked, &answer);
                 self.judge(verdict);
-                if call.asked.want == UserRequest::Timeline {
+                if call.asked.want == UserOp::Timeline {
                     self.maybe_begin_feed(person, &answer);
                 }
                 self.call_done(person);
@@ -99,7 +99,7 @@ impl World {
                     self.tick_after(person, after);
                 }
                 Advice::Elsewhere => self.retry_elsewhere(person),
-                Advice::Never if call.asked.want == UserRequest::Member => {
+                Advice::Never if call.asked.want == UserOp::Member => {
                     self.on_member_result(person, &call.asked, Err(&refusal));
                     self.call_done(person);
                 }

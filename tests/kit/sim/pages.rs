@@ -7,7 +7,7 @@ use gaggle_engine::service::query::Question;
 use gaggle_engine::wire::client::RequestBody;
 
 use super::dice::SeededRng;
-use super::history::{PAGE_POSTS, UserRequest, Walk};
+use super::history::{PAGE_POSTS, UserOp, Walk};
 use super::world::World;
 use super::{Mutant, Options};
 
@@ -26,24 +26,23 @@ pub(crate) fn dice_of(options: &Options, person: u64) -> Option<SeededRng> {
 
 impl World {
     /// A page instead of a timeline, perhaps: the next one, or the first one of somebody else.
-    pub(crate) fn draw_page(&mut self, person: usize) -> UserRequest {
+    pub(crate) fn draw_page(&mut self, person: usize) -> UserOp {
         if self.people[person].pages.is_none() {
-            return UserRequest::Timeline;
+            return UserOp::Timeline;
         }
         let joined = self.history.people[person].joined.keys().copied();
         let named = joined.chain([person]).filter(|author| !self.history.shares_name(*author));
         let authors: Vec<usize> = named.collect();
-        let Some(dice) = &mut self.people[person].pages else { return UserRequest::Timeline };
+        let Some(dice) = &mut self.people[person].pages else { return UserOp::Timeline };
         if authors.is_empty() || dice.chance(400) {
-            return UserRequest::Timeline;
+            return UserOp::Timeline;
         }
         let other = authors[dice.index(authors.len())];
         let walk = &mut self.history.people[person].walk;
         if dice.chance(200) || walk.as_ref().is_none_or(|walk| !authors.contains(&walk.of)) {
             *walk = Some(Walk::of(other));
         }
-        walk.as_ref()
-            .map_or(UserRequest::Timeline, |walk| UserRequest::Page { of: walk.of, since: walk.cursor.clone() })
+        walk.as_ref().map_or(UserOp::Timeline, |walk| UserOp::Page { of: walk.of, since: walk.cursor.clone() })
     }
 }
 

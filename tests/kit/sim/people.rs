@@ -13,7 +13,7 @@ use gaggle_engine::service::set::{Setting, Value};
 use gaggle_engine::wire::client::{FeedFrame, Request, RequestBody, ServerFrame};
 
 use super::dice::SeededRng;
-use super::history::{self, CallFacts, UserRequest};
+use super::history::{self, CallFacts, UserOp};
 use super::members::Member;
 use super::world::{Event, State, World, micros};
 use super::{Mutant, pages, shape};
@@ -201,8 +201,8 @@ impl World {
         if self.clock >= self.calls_until && !has_unread {
             return;
         }
-        let want = if self.history.people[person].registered { self.draw_want(person) } else { UserRequest::Register };
-        let want = if self.is_known_yet(&want) { want } else { UserRequest::Timeline };
+        let want = if self.history.people[person].registered { self.draw_want(person) } else { UserOp::Register };
+        let want = if self.is_known_yet(&want) { want } else { UserOp::Timeline };
         let millis = self.now_of_person() / 1_000;
         let mut random = [0; 10];
         random[..8].copy_from_slice(&self.people[person].dice.number().to_le_bytes());
@@ -213,7 +213,7 @@ impl World {
             _ => None,
         };
         self.note(|| format!("person{person} wants {want:?} as {id:?}"));
-        if want == UserRequest::Member {
+        if want == UserOp::Member {
             self.draw_action(person, id.clone(), ack);
         }
         let asked = self.history.on_call(person, id, want);
@@ -224,12 +224,12 @@ impl World {
         self.wall().0
     }
 
-    fn draw_want(&mut self, person: usize) -> UserRequest {
+    fn draw_want(&mut self, person: usize) -> UserOp {
         if self.history.spammer == Some(person) {
-            return UserRequest::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
+            return UserOp::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
         }
         if self.people[person].member.is_some() {
-            return UserRequest::Member;
+            return UserOp::Member;
         }
         let count = self.people.len() - self.history.privacy.members.len();
         let full = self.history.posts.len() >= self.load.posts_max;
@@ -241,47 +241,47 @@ impl World {
             0..85 if busy => self.draw_post(person),
             0..35 if !full => self.draw_post(person),
             // Whoever shares a name may be anybody.
-            35..57 if self.history.shares_name(other) => UserRequest::Users,
-            35..50 if other != person => UserRequest::Join(other),
-            50..57 if other != person => UserRequest::Leave(other),
-            57..62 => UserRequest::Users,
+            35..57 if self.history.shares_name(other) => UserOp::Users,
+            35..50 if other != person => UserOp::Join(other),
+            50..57 if other != person => UserOp::Leave(other),
+            57..62 => UserOp::Users,
             62..70 => self.draw_change(person),
             _ => self.draw_page(person),
         }
     }
 
     /// Likes somebody's post or no longer does, edits or deletes an own one, of those that were seen.
-    fn draw_change(&mut self, person: usize) -> UserRequest {
+    fn draw_change(&mut self, person: usize) -> UserOp {
         let unique = self.fresh_id();
         let (me, dice) = (&self.history.people[person], &mut self.people[person].dice);
         if !me.liked.is_empty() && dice.chance(200) {
             let liked: Vec<_> = me.liked.iter().collect();
-            return UserRequest::Unlike(liked[dice.index(liked.len())].clone());
+            return UserOp::Unlike(liked[dice.index(liked.len())].clone());
         }
         let posts: Vec<_> = me.seen.iter().filter(|(id, _)| !self.history.deleted.contains(*id)).collect();
-        let Some(newest) = posts.len().checked_sub(1) else { return UserRequest::Timeline };
+        let Some(newest) = posts.len().checked_sub(1) else { return UserOp::Timeline };
         // Most is said about what is new.
         let (id, (author, _)) = posts[if dice.chance(500) { newest } else { dice.index(posts.len()) }];
         let id = id.clone();
         match *author == person {
             true if self.history.posts[&id].texts.len() <= EDITS_MAX && dice.chance(600) => {
-                UserRequest::Edit { post: id, text: format!("{unique}") }
+                UserOp::Edit { post: id, text: format!("{unique}") }
             }
-            true => UserRequest::Delete(id),
-            false if me.liked.contains(&id) => UserRequest::Unlike(id),
-            false => UserRequest::Like(id),
+            true => UserOp::Delete(id),
+            false if me.liked.contains(&id) => UserOp::Unlike(id),
+            false => UserOp::Like(id),
         }
     }
 
-    fn draw_post(&mut self, person: usize) -> UserRequest {
+    fn draw_post(&mut self, person: usize) -> UserOp {
         let unique = self.fresh_id();
         let seen: Vec<&RequestId> = self.history.people[person].seen.keys().collect();
         let dice = &mut self.people[person].dice;
         if seen.is_empty() || dice.chance(500) {
-            return UserRequest::Post { text: format!("{unique}") };
+            return UserOp::Post { text: format!("{unique}") };
         }
         let parent = seen[dice.index(seen.len())];
-        UserRequest::Post { text: format!("{unique} re:{parent}") }
+        UserOp::Post { text: format!("{unique} re:{parent}") }
     }
 
     /// Asks some process the way.
@@ -375,23 +375,23 @@ impl World {
         PostId { author: self.user(self.history.posts[post].author), request: post.clone() }
     }
 
-    fn body(&mut self, person: usize, want: UserRequest, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
+    fn body(&mut self, person: usize, want: UserOp, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
         let name = |person: usize| self.history.people[person].name.clone();
         let op = match want {
-            UserRequest::Register => WriteOp::register(name(person).parse().unwrap()),
-            UserRequest::Post { text } => {
+            UserOp::Register => WriteOp::register(name(person).parse().unwrap()),
+            UserOp::Post { text } => {
                 // To oneself, so that all who see the one see the other; what answers others says so in its text only.
                 let parent = history::parent_of(&text).map(|parent| self.post_id(&parent));
                 let reply_to = parent.filter(|parent| parent.author == self.user(person));
                 WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None })
             }
-            UserRequest::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
-            UserRequest::Unlike(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::Off),
-            UserRequest::Edit { post, text } => WriteOp::edit(self.post_id(&post), text.parse().unwrap()),
-            UserRequest::Delete(post) => WriteOp::delete(self.post_id(&post)),
-            UserRequest::Join(whom) => WriteOp::join(name(whom)),
-            UserRequest::Leave(whom) => WriteOp::leave(name(whom)),
-            UserRequest::Timeline => {
+            UserOp::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
+            UserOp::Unlike(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::Off),
+            UserOp::Edit { post, text } => WriteOp::edit(self.post_id(&post), text.parse().unwrap()),
+            UserOp::Delete(post) => WriteOp::delete(self.post_id(&post)),
+            UserOp::Join(whom) => WriteOp::join(name(whom)),
+            UserOp::Leave(whom) => WriteOp::leave(name(whom)),
+            UserOp::Timeline => {
                 let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
                 return RequestBody::Ask(Question::Timeline {
                     of: None.into(),
@@ -401,9 +401,9 @@ impl World {
                     after: None,
                 });
             }
-            UserRequest::Member => return self.member_body(person),
-            UserRequest::Page { of, since } => return pages::request(name(of), since),
-            UserRequest::Users => {
+            UserOp::Member => return self.member_body(person),
+            UserOp::Page { of, since } => return pages::request(name(of), since),
+            UserOp::Users => {
                 return RequestBody::Ask(Question::List { part: ListPart::Users, after: String::new() });
             }
         };

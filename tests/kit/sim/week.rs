@@ -14,7 +14,7 @@ use gaggle_engine::core::node::Node;
 use gaggle_engine::wire::{self, heartbeat::Duty};
 
 use super::faults::Undo;
-use super::history::{Guarantee, UserRequest, Violation};
+use super::history::{Guarantee, UserOp, Violation};
 use super::people::Memory;
 use super::world::{Proc, State, World};
 use super::{Options, Scenario, Shape, seconds};
@@ -283,14 +283,10 @@ impl World {
     }
 
     /// Whether people know of this: not before the cluster is upgraded to it.
-    pub(crate) fn is_known_yet(&self, want: &UserRequest) -> bool {
+    pub(crate) fn is_known_yet(&self, want: &UserOp) -> bool {
         let is_old = matches!(
             want,
-            UserRequest::Register
-                | UserRequest::Post { .. }
-                | UserRequest::Timeline
-                | UserRequest::Page { .. }
-                | UserRequest::Users
+            UserOp::Register | UserOp::Post { .. } | UserOp::Timeline | UserOp::Page { .. } | UserOp::Users
         );
         is_old || self.options.scenario != Scenario::Week || self.history.first_version > wire::VERSION_OLDEST
     }

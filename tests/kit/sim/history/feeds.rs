@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gaggle_base::id::{RequestId, SessionToken, VersionVector};
 use gaggle_engine::service::query::{FeedItem, ShownPost};
 
-use super::{Guarantee, History, Session, StreamFacts, UserRequest, Verdict, entry_of, never};
+use super::{Guarantee, History, Session, StreamFacts, UserOp, Verdict, entry_of, never};
 
 impl History {
     /// A feed begins where an answer ended.
@@ -27,7 +27,7 @@ impl History {
     pub(crate) fn on_items(
         &mut self,
         person: usize,
-        doing: Option<&UserRequest>,
+        doing: Option<&UserOp>,
         items: Vec<FeedItem>,
         cursor: &VersionVector,
         token: &SessionToken,
@@ -61,7 +61,7 @@ impl History {
                 seen.push(post);
             }
         }
-        if !matches!(doing, Some(UserRequest::Leave(_))) && self.people[person].edges_certain {
+        if !matches!(doing, Some(UserOp::Leave(_))) && self.people[person].edges_certain {
             self.remember(person, seen.into_iter());
         }
         let Some(state) = self.people[person].feed.as_mut() else { return Ok(()) };
@@ -77,11 +77,11 @@ impl History {
     }
 
     /// P4: what a told post answers was told or shown before, if this person is to see it at all.
-    fn check_parent(&self, person: usize, doing: Option<&UserRequest>, post: &ShownPost) -> Verdict {
+    fn check_parent(&self, person: usize, doing: Option<&UserOp>, post: &ShownPost) -> Verdict {
         let Some(state) = &self.people[person].feed else { return Ok(()) };
         // Whom a LEAVE under way concerns is left already, or not yet.
         let left = |parent: &RequestId| match doing {
-            Some(UserRequest::Leave(whom)) => self.posts.get(parent).is_some_and(|facts| facts.author == *whom),
+            Some(UserOp::Leave(whom)) => self.posts.get(parent).is_some_and(|facts| facts.author == *whom),
             _ => false,
         };
         let shown = |parent: &RequestId| state.before.contains(parent) || state.told.contains(parent);

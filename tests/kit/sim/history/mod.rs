@@ -101,7 +101,7 @@ fn never(so: bool, promise: Guarantee, what: impl FnOnce() -> String) -> Verdict
 
 /// What a person wants.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum UserRequest {
+pub(crate) enum UserOp {
     Register,
     Post {
         text: String,
@@ -132,7 +132,7 @@ pub(crate) enum UserRequest {
 /// What a call was asked with.
 #[derive(Debug, Clone)]
 pub(crate) struct CallFacts {
-    pub(crate) want: UserRequest,
+    pub(crate) want: UserOp,
     pub(crate) id: RequestId,
     /// Stamps of what the person had written, and had seen, when it began: each is below the timestamp of what it writes.
     pub(crate) wrote: Hlc,
@@ -250,9 +250,9 @@ pub(crate) struct History {
 
 impl History {
     /// A person begins a call.
-    pub(crate) fn on_call(&mut self, person: usize, id: RequestId, want: UserRequest) -> CallFacts {
+    pub(crate) fn on_call(&mut self, person: usize, id: RequestId, want: UserOp) -> CallFacts {
         let me = &self.people[person];
-        if let UserRequest::Post { text } = &want {
+        if let UserOp::Post { text } = &want {
             let facts = PostFacts {
                 author: person,
                 texts: vec![text.clone()],
@@ -264,10 +264,10 @@ impl History {
             self.posts.insert(id.clone(), facts);
         }
         let (wrote, saw) = (me.wrote, me.saw);
-        if let UserRequest::Delete(post) = &want {
+        if let UserOp::Delete(post) = &want {
             self.deleted.insert(post.clone());
         }
-        if let UserRequest::Edit { post, text } = &want
+        if let UserOp::Edit { post, text } = &want
             && let Some(facts) = self.posts.get_mut(post)
         {
             facts.texts.push(text.clone());
@@ -288,10 +288,7 @@ impl History {
 
     /// A person forgets a call: it may have been taken, or will be.
     pub(crate) fn on_forgotten(&mut self, person: usize, asked: &CallFacts) {
-        if matches!(
-            asked.want,
-            UserRequest::Join(_) | UserRequest::Leave(_) | UserRequest::Like(_) | UserRequest::Unlike(_)
-        ) {
+        if matches!(asked.want, UserOp::Join(_) | UserOp::Leave(_) | UserOp::Like(_) | UserOp::Unlike(_)) {
             self.people[person].edges_certain = false;
         }
     }

@@ -8,7 +8,7 @@ use gaggle_engine::service::query::{Answer, ShownPost};
 use gaggle_engine::wire::client::Written;
 
 use super::{
-    CallFacts, Extent, Guarantee, History, Memory, Session, UserRequest, Verdict, Violation, entry_of, never, parent_of,
+    CallFacts, Extent, Guarantee, History, Memory, Session, UserOp, Verdict, Violation, entry_of, never, parent_of,
 };
 
 const READ_YOUR_WRITES: Guarantee = Guarantee::P3(Session::ReadYourWrites);
@@ -74,32 +74,32 @@ impl History {
         me.acknowledged.insert(asked.id.clone(), entry);
         me.wrote = me.wrote.max(hlc);
         match &asked.want {
-            UserRequest::Register => me.registered = true,
-            UserRequest::Post { .. } => {
+            UserOp::Register => me.registered = true,
+            UserOp::Post { .. } => {
                 me.seen.insert(asked.id.clone(), (person, entry));
                 me.newest_post = Some(asked.id.clone());
             }
-            UserRequest::Join(whom) => {
+            UserOp::Join(whom) => {
                 let before = me.joined.insert(*whom, hlc);
                 never(before.is_some() && me.edges_certain, READ_YOUR_WRITES, || {
                     format!("person{person} joined person{whom} twice: {written:?}")
                 })?;
             }
-            UserRequest::Leave(whom) => {
+            UserOp::Leave(whom) => {
                 let before = me.joined.remove(whom);
                 never(before.is_none() && me.edges_certain, READ_YOUR_WRITES, || {
                     format!("person{person} left person{whom}, not joined: {written:?}")
                 })?;
                 me.seen.retain(|_, (author, _)| author != whom);
             }
-            UserRequest::Like(post) => drop(me.liked.insert(post.clone())),
-            UserRequest::Unlike(post) => drop(me.liked.remove(post)),
-            UserRequest::Edit { .. } => {}
-            UserRequest::Delete(post) => {
+            UserOp::Like(post) => drop(me.liked.insert(post.clone())),
+            UserOp::Unlike(post) => drop(me.liked.remove(post)),
+            UserOp::Edit { .. } => {}
+            UserOp::Delete(post) => {
                 me.seen.remove(post);
                 me.removed.insert(post.clone());
             }
-            UserRequest::Timeline | UserRequest::Page { .. } | UserRequest::Users | UserRequest::Member => {
+            UserOp::Timeline | UserOp::Page { .. } | UserOp::Users | UserOp::Member => {
                 never(true, Guarantee::Rules, || format!("{asked:?} is answered by {written:?}"))?;
             }
         }
@@ -108,12 +108,12 @@ impl History {
 
     /// A person is told that asking again changes nothing.
     pub(crate) fn on_refused(&mut self, person: usize, asked: &CallFacts, refusal: &Refusal) -> Verdict {
-        if asked.want == UserRequest::Register && refusal.code == ErrorCode::NameTaken && self.shares_name(person) {
+        if asked.want == UserOp::Register && refusal.code == ErrorCode::NameTaken && self.shares_name(person) {
             self.people[person].name = format!("person{person}");
             return Ok(());
         }
         let me = &mut self.people[person];
-        if asked.want == UserRequest::Register && refusal.code == ErrorCode::OtherName {
+        if asked.want == UserOp::Register && refusal.code == ErrorCode::OtherName {
             // It had got the name that it was refused elsewhere.
             let Memory { name, wanted, .. } = me;
             let known = name != wanted;
@@ -143,35 +143,30 @@ impl History {
             !known || self.trimmed(post)
         };
         let expected = match (&asked.want, refusal.code) {
-            (
-                UserRequest::Like(post) | UserRequest::Delete(post) | UserRequest::Edit { post, .. },
-                ErrorCode::UnknownPost,
-            ) => is_gone(post),
-            (UserRequest::Like(post), ErrorCode::AlreadyJoined) => me.liked.contains(post) || !me.edges_certain,
+            (UserOp::Like(post) | UserOp::Delete(post) | UserOp::Edit { post, .. }, ErrorCode::UnknownPost) => {
+                is_gone(post)
+            }
+            (UserOp::Like(post), ErrorCode::AlreadyJoined) => me.liked.contains(post) || !me.edges_certain,
             // Likes leave with their post.
-            (UserRequest::Unlike(post), ErrorCode::NotJoined) => {
+            (UserOp::Unlike(post), ErrorCode::NotJoined) => {
                 !me.liked.contains(post) || !me.edges_certain || is_gone(post)
             }
-            (UserRequest::Post { text }, ErrorCode::UnknownPost) => {
-                parent_of(text).is_some_and(|parent| is_gone(&parent))
-            }
-            (UserRequest::Join(whom), ErrorCode::AlreadyJoined) => me.joined.contains_key(whom) || !me.edges_certain,
-            (UserRequest::Leave(whom), ErrorCode::NotJoined) => !me.joined.contains_key(whom) || !me.edges_certain,
-            (UserRequest::Post { .. }, ErrorCode::OverBudget) => self.spammer == Some(person),
+            (UserOp::Post { text }, ErrorCode::UnknownPost) => parent_of(text).is_some_and(|parent| is_gone(&parent)),
+            (UserOp::Join(whom), ErrorCode::AlreadyJoined) => me.joined.contains_key(whom) || !me.edges_certain,
+            (UserOp::Leave(whom), ErrorCode::NotJoined) => !me.joined.contains_key(whom) || !me.edges_certain,
+            (UserOp::Post { .. }, ErrorCode::OverBudget) => self.spammer == Some(person),
             // The cluster is not upgraded yet.
             (
-                UserRequest::Join(_)
-                | UserRequest::Leave(_)
-                | UserRequest::Like(_)
-                | UserRequest::Unlike(_)
-                | UserRequest::Edit { .. }
-                | UserRequest::Delete(_),
+                UserOp::Join(_)
+                | UserOp::Leave(_)
+                | UserOp::Like(_)
+                | UserOp::Unlike(_)
+                | UserOp::Edit { .. }
+                | UserOp::Delete(_),
                 ErrorCode::NeedsUpgrade,
             ) => self.first_version == 0,
             // Somebody who has not come yet.
-            (UserRequest::Join(whom) | UserRequest::Leave(whom), ErrorCode::UnknownUser) => {
-                !me.joined.contains_key(whom)
-            }
+            (UserOp::Join(whom) | UserOp::Leave(whom), ErrorCode::UnknownUser) => !me.joined.contains_key(whom),
             _ => false,
         };
         // Without its whole token, a host may not know this person yet.
@@ -183,13 +178,13 @@ impl History {
     /// A read is answered.
     pub(crate) fn on_answer(&mut self, person: usize, asked: &CallFacts, answer: &Answer) -> Verdict {
         match (&asked.want, answer) {
-            (UserRequest::Timeline, Answer::Posts { posts, cursor, .. }) => {
+            (UserOp::Timeline, Answer::Posts { posts, cursor, .. }) => {
                 self.on_timeline(person, asked, posts, cursor, Extent::of(answer))
             }
-            (UserRequest::Page { of, .. }, Answer::Posts { posts, cursor, .. }) => {
+            (UserOp::Page { of, .. }, Answer::Posts { posts, cursor, .. }) => {
                 self.on_page(person, asked, *of, posts, cursor, Extent::of(answer))
             }
-            (UserRequest::Users, Answer::Names { names, .. }) => {
+            (UserOp::Users, Answer::Names { names, .. }) => {
                 let listed = names.iter().any(|name| self.goes_by(name, person));
                 never(!listed && asked.reduced.is_none(), READ_YOUR_WRITES, || {
                     format!("person{person} is not in the list of users: {names:?}")

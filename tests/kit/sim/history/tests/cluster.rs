@@ -80,7 +80,7 @@ fn p3_nothing_is_called_missing_that_can_be_had() {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
         script.history.sound_since = sound.then_some(0);
-        let asked = script.call(0, "timeline", UserRequest::Timeline);
+        let asked = script.call(0, "timeline", UserOp::Timeline);
         broken(script.history.on_missing(0, &asked, &[(entry.id, entry.id)], 5_000_000))
     };
     assert_eq!(broken_by(false), None, "who has it may be away");
@@ -136,13 +136,13 @@ fn p2_a_host_shows_in_the_end_what_the_entries_say() {
 }
 
 /// Person 1 likes an edited post of person 0, and perhaps does something more, and a host shows the post like this.
-fn shows_edited(text: &str, likes: u32, then: Option<UserRequest>) -> Option<Guarantee> {
+fn shows_edited(text: &str, likes: u32, then: Option<UserOp>) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
     for (seq, text) in [(2, "b"), (3, "c")] {
-        script.write(0, text, UserRequest::Edit { post: request("a"), text: text.to_owned() }, seq);
+        script.write(0, text, UserOp::Edit { post: request("a"), text: text.to_owned() }, seq);
     }
-    script.write(1, "like", UserRequest::Like(request("a")), 4);
+    script.write(1, "like", UserOp::Like(request("a")), 4);
     if let Some(want) = then {
         script.write(1, "then", want, 5);
     }
@@ -159,7 +159,7 @@ fn p5_a_post_says_in_the_end_what_its_last_edit_says() {
 
 #[test]
 fn p5_likes_are_counted_until_they_are_taken_back() {
-    let unlike = || Some(UserRequest::Unlike(request("a")));
+    let unlike = || Some(UserOp::Unlike(request("a")));
     assert_eq!(shows_edited("c", 0, None), Some(Guarantee::P5));
     assert_eq!(shows_edited("c", 0, unlike()), None);
     assert_eq!(shows_edited("c", 1, unlike()), Some(Guarantee::P5));
@@ -193,8 +193,8 @@ fn p5_hosts_decide_a_contested_name_alike() {
     let broken_by = |names: [(&str, &str); 2]| {
         let mut script = Script::new();
         script.history.people[1].name = "person0".to_owned();
-        script.write(0, "first", UserRequest::Register, 1);
-        script.write(1, "second", UserRequest::Register, 2);
+        script.write(0, "first", UserOp::Register, 1);
+        script.write(1, "second", UserOp::Register, 2);
         let shown = |(host, (first, second)): (usize, (&str, &str))| {
             let names = [first, second].map(|name| (name.to_owned(), "person0".to_owned()));
             Shown { host, names: names.into_iter().enumerate().collect(), ..Shown::default() }

@@ -18,7 +18,7 @@ use gaggle_engine::service::revision::Revision;
 use gaggle_engine::service::set::{Set, Setting, Subject, Value};
 use gaggle_engine::wire::client::Written;
 
-use super::{CallFacts, Facts, Guarantee, History, Memory, PAGE_POSTS, Session, UserRequest, Verdict, Walk};
+use super::{CallFacts, Facts, Guarantee, History, Memory, PAGE_POSTS, Session, UserOp, Verdict, Walk};
 
 /// The promise that a verdict says was broken.
 fn broken(verdict: Verdict) -> Option<Guarantee> {
@@ -48,7 +48,7 @@ impl Script {
     }
 
     /// Begins a call, and asks with all that was seen.
-    fn call(&mut self, person: usize, id: &str, want: UserRequest) -> CallFacts {
+    fn call(&mut self, person: usize, id: &str, want: UserOp) -> CallFacts {
         let mut asked = self.history.on_call(person, id.parse().unwrap(), want);
         let token = self.history.people[person].token.clone();
         self.history.on_attempt(&mut asked, &token);
@@ -60,37 +60,33 @@ impl Script {
         self.clock += 1;
         let followee = |whom: usize| UserId::of(&self.history.people[whom].key);
         let op = match &asked.want {
-            UserRequest::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
-            UserRequest::Join(whom) => Payload::Set(Set {
+            UserOp::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
+            UserOp::Join(whom) => Payload::Set(Set {
                 setting: Setting::Join,
                 subject: Subject::Person(followee(*whom)),
                 value: Value::On,
             }),
-            UserRequest::Leave(whom) => Payload::Set(Set {
+            UserOp::Leave(whom) => Payload::Set(Set {
                 setting: Setting::Join,
                 subject: Subject::Person(followee(*whom)),
                 value: Value::Off,
             }),
-            UserRequest::Like(post) => {
+            UserOp::Like(post) => {
                 let subject = Subject::Post(self.post_id(post));
                 Payload::Set(Set { setting: Setting::Like, subject, value: Value::On })
             }
-            UserRequest::Unlike(post) => {
+            UserOp::Unlike(post) => {
                 let subject = Subject::Post(self.post_id(post));
                 Payload::Set(Set { setting: Setting::Like, subject, value: Value::Off })
             }
-            UserRequest::Edit { post, text } => {
+            UserOp::Edit { post, text } => {
                 let (post, text) = (self.post_id(post), Some(text.parse().unwrap()));
                 Payload::Revision(Revision { post, text, presentation: None })
             }
-            UserRequest::Delete(post) => {
+            UserOp::Delete(post) => {
                 Payload::Revision(Revision { post: self.post_id(post), text: None, presentation: None })
             }
-            UserRequest::Register
-            | UserRequest::Timeline
-            | UserRequest::Page { .. }
-            | UserRequest::Users
-            | UserRequest::Member => {
+            UserOp::Register | UserOp::Timeline | UserOp::Page { .. } | UserOp::Users | UserOp::Member => {
                 let person = &self.history.people[person];
                 Payload::Register(Register { key: person.key, name: person.name.parse().unwrap() })
             }
@@ -125,7 +121,7 @@ impl Script {
     }
 
     /// Calls, commits on both hosts and acknowledges.
-    fn write(&mut self, person: usize, id: &str, want: UserRequest, seq: u64) -> Entry {
+    fn write(&mut self, person: usize, id: &str, want: UserOp, seq: u64) -> Entry {
         let asked = self.call(person, id, want);
         let entry = self.entry(person, &asked, seq);
         for host in 0..2 {
@@ -152,7 +148,7 @@ impl Script {
 
     /// Answers a timeline from what is held up to this seq.
     fn timeline(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
-        let asked = self.call(person, "timeline", UserRequest::Timeline);
+        let asked = self.call(person, "timeline", UserOp::Timeline);
         self.history.people[person].token.vector.merge(&vector(upto));
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
     }
@@ -160,7 +156,7 @@ impl Script {
     /// Answers the next page of what person 0 has posted, from what is held up to this seq.
     fn page(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
         let walk = self.history.people[person].walk.get_or_insert_with(|| Walk::of(0));
-        let want = UserRequest::Page { of: 0, since: walk.cursor.clone() };
+        let want = UserOp::Page { of: 0, since: walk.cursor.clone() };
         self.history.people[person].token.vector.merge(&vector(upto));
         let asked = self.call(person, "page", want);
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
@@ -174,8 +170,8 @@ impl Script {
     }
 }
 
-fn post(text: &str) -> UserRequest {
-    UserRequest::Post { text: text.to_owned() }
+fn post(text: &str) -> UserOp {
+    UserOp::Post { text: text.to_owned() }
 }
 
 fn request(id: &str) -> RequestId {

@@ -10,7 +10,7 @@ use super::*;
 /// Person 1 has joined person 0, who then posts "a"; a timeline has shown it to person 1.
 fn joined_and_shown() -> (Script, ShownPost) {
     let mut script = Script::new();
-    script.write(1, "join", UserRequest::Join(0), 1);
+    script.write(1, "join", UserOp::Join(0), 1);
     let entry = script.write(0, "a", post("a"), 2);
     let shown = script.shown(0, &entry);
     assert_eq!(script.timeline(1, vec![shown.clone()], 2), Ok(()));
@@ -43,7 +43,7 @@ fn p3_what_one_deleted_does_not_come_back() {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
         if deletes {
-            script.write(0, "delete", UserRequest::Delete("a".parse().unwrap()), 2);
+            script.write(0, "delete", UserOp::Delete("a".parse().unwrap()), 2);
         }
         let shown = script.shown(0, &entry);
         broken(script.timeline(0, vec![shown], 2))
@@ -71,9 +71,9 @@ fn p3_whoever_joined_is_not_told_that_it_did_not() {
     let broken_by = |joins: bool| {
         let mut script = Script::new();
         if joins {
-            script.write(1, "join", UserRequest::Join(0), 1);
+            script.write(1, "join", UserOp::Join(0), 1);
         }
-        let asked = script.call(1, "leave", UserRequest::Leave(0));
+        let asked = script.call(1, "leave", UserOp::Leave(0));
         broken(script.history.on_refused(1, &asked, &Refusal::new(ErrorCode::NotJoined, "not joined")))
     };
     assert_eq!(broken_by(false), None);
@@ -88,7 +88,7 @@ fn p3_what_was_seen_is_seen_again() {
     assert_eq!(broken(bad.timeline(1, Vec::new(), 2)), Some(Guarantee::P3(Session::MonotonicReads)));
     // Nobody misses posts of somebody whom it has left.
     let (mut left, _) = joined_and_shown();
-    left.write(1, "leave", UserRequest::Leave(0), 3);
+    left.write(1, "leave", UserOp::Leave(0), 3);
     assert_eq!(left.timeline(1, Vec::new(), 3), Ok(()));
 }
 
@@ -96,7 +96,7 @@ fn p3_what_was_seen_is_seen_again() {
 fn p3_a_token_holds_what_its_owner_is_shown() {
     let broken_by = |upto: u64| {
         let mut script = Script::new();
-        script.write(1, "join", UserRequest::Join(0), 1);
+        script.write(1, "join", UserOp::Join(0), 1);
         let entry = script.write(0, "a", post("a"), 2);
         let shown = script.shown(0, &entry);
         broken(script.timeline(1, vec![shown], upto))
@@ -147,7 +147,7 @@ fn p3_what_one_writes_comes_after_what_one_saw() {
 /// Person 1 has joined person 0, who posts "a", and answers it with "b"; both are held everywhere.
 fn answered() -> (Script, ShownPost, ShownPost) {
     let mut script = Script::new();
-    script.write(1, "join", UserRequest::Join(0), 1);
+    script.write(1, "join", UserOp::Join(0), 1);
     let a = script.write(0, "a", post("a"), 2);
     let b = script.write(0, "b", post("b re:a"), 3);
     let (a, b) = (script.shown(0, &a), script.shown(0, &b));
@@ -215,8 +215,8 @@ fn p8_a_feed_never_goes_back() {
 fn p8_nobody_is_shown_an_error_that_is_not_its_own() {
     let broken_by = |code: ErrorCode| {
         let mut script = Script::new();
-        script.write(1, "join", UserRequest::Join(0), 1);
-        let asked = script.call(1, "again", UserRequest::Join(0));
+        script.write(1, "join", UserOp::Join(0), 1);
+        let asked = script.call(1, "again", UserOp::Join(0));
         broken(script.history.on_refused(1, &asked, &Refusal::new(code, "no")))
     };
     assert_eq!(broken_by(ErrorCode::AlreadyJoined), None);
