@@ -272,7 +272,7 @@ async fn a_restarted_process_resets_its_former_connections() {
     let key = identity.public_key();
     // It must be killed: a process that ends by itself closes its connections.
     let mut old = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "net::tests::child_that_listens", "--ignored", "--nocapture"])
+        .args(["--exact", "tests::child_that_listens", "--ignored", "--nocapture"])
         .env(CHILD_KEY, &path)
         .stdout(Stdio::piped())
         .spawn()

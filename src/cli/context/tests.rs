@@ -3,6 +3,11 @@
 use super::*;
 use crate::profile::ProfileFile;
 
+/// Makes the repository, which has the default topology, the current folder. Every caller sets the same one.
+fn enter_repository() {
+    std::env::set_current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).unwrap();
+}
+
 fn row(id: &str) -> ProcessRow {
     ProcessRow {
         id: id.parse().unwrap(),
@@ -70,6 +75,7 @@ fn who_has_a_key_that_fits_is_an_operator() {
 
 #[test]
 fn a_path_is_shown_without_detours() {
+    enter_repository();
     assert_eq!(shown(Path::new("topology/../certs")), "certs");
     assert_eq!(shown(&std::env::current_dir().unwrap().join(DEFAULT_TOPOLOGY)), DEFAULT_TOPOLOGY);
 }
@@ -97,6 +103,7 @@ fn the_advice_starts_what_belongs_to_this_machine() {
 /// Whoever goes into a folder that somebody else has filled would post there, and show the password.
 #[test]
 fn a_file_that_nobody_named_does_not_keep_a_profile_from_its_cluster() {
+    enter_repository();
     assert!(Path::new(DEFAULT_TOPOLOGY).exists());
     // That of this folder is of a cluster `lenss`.
     for of_profile in ["other", "lenss"] {
