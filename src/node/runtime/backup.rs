@@ -115,6 +115,7 @@ pub struct BackupSummary {
 /// What a backup holds, including its media.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupContents {
+    /// What the backup holds, apart from media files.
     pub summary: BackupSummary,
     /// The number of media files.
     pub files: u64,
