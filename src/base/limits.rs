@@ -7,6 +7,7 @@ mod archives;
 mod commands;
 mod evidence;
 mod profiles;
+mod versions;
 
 use std::time::Duration;
 
@@ -14,20 +15,10 @@ pub use archives::*;
 pub use commands::*;
 pub use evidence::*;
 pub use profiles::*;
+pub use versions::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub const DAY: Duration = Duration::from_secs(24 * 3_600);
-
-/// The wire and cluster version that adds the cluster's own records and process reports.
-pub const VERSION_5: u16 = 5;
-/// The wire and cluster version that adds media, and the current rules for parsing and counting text.
-pub const VERSION_6: u16 = 6;
-/// The wire and cluster version that adds jobs, administration, polls, lists and the other collections that apps use.
-pub const VERSION_7: u16 = 7;
-/// The wire and cluster version that adds pulses, packed rows and the search index's dictionaries.
-pub const VERSION_8: u16 = 8;
-/// The wire and cluster version that adds compound requests, evidence in reports and the original times of imports.
-pub const VERSION_9: u16 = 9;
 
 // Input files.
 

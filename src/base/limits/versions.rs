@@ -1,0 +1,14 @@
+//! Wire and cluster versions. A new message, collection or merge rule is gated on one of them.
+
+/// The wire and cluster version that adds the cluster's own records and process reports.
+pub const VERSION_5: u16 = 5;
+/// The wire and cluster version that adds media, and the current rules for parsing and counting text.
+pub const VERSION_6: u16 = 6;
+/// The wire and cluster version that adds jobs, administration, polls, lists and the other collections that apps use.
+pub const VERSION_7: u16 = 7;
+/// The wire and cluster version that adds pulses, packed rows and the search index's dictionaries.
+pub const VERSION_8: u16 = 8;
+/// The wire and cluster version that adds compound requests, evidence in reports and the original times of imports.
+pub const VERSION_9: u16 = 9;
+/// The wire and cluster version that adds repair between replicas, compaction and the cluster's events.
+pub const VERSION_10: u16 = 10;
