@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 
 use gaggle_base::build;
 use gaggle_base::id::ProcessId;
+use gaggle_engine::wire::events::Event;
 use gaggle_engine::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
 
 /// A gateway that has not confirmed its state for this long has stopped working.
@@ -20,6 +21,8 @@ const GATEWAY_SILENCE: Duration = Duration::from_secs(5);
 const NODE_WAIT: Duration = Duration::from_secs(1);
 /// The queries that may wait for the node.
 const QUERIES_MAX: usize = 16;
+/// The events that may wait to be stored. More are only logged.
+const EVENTS_MAX: usize = 256;
 
 /// A query for the cluster's health, as the channel for its response.
 type HealthQuery = oneshot::Sender<ClusterHealth>;
@@ -29,6 +32,7 @@ type HealthQuery = oneshot::Sender<ClusterHealth>;
 pub struct LocalStatus {
     parts: watch::Sender<Parts>,
     node: OnceLock<mpsc::Sender<HealthQuery>>,
+    history: OnceLock<mpsc::Sender<Event>>,
 }
 
 /// The parts of the report, each set by its owner.
@@ -79,6 +83,20 @@ impl LocalStatus {
             response.await.ok()
         };
         timeout(NODE_WAIT, ask).await.ok()?
+    }
+
+    /// Adds an event to the cluster's history. Never blocks.
+    pub fn record(&self, event: Event) {
+        if let Some(Err(error)) = self.history.get().map(|history| history.try_send(event)) {
+            tracing::warn!(event = ?error.into_inner(), "cannot record an event");
+        }
+    }
+
+    /// Connects the task that stores events.
+    pub fn attach_history(&self) -> mpsc::Receiver<Event> {
+        let (sender, events) = mpsc::channel(EVENTS_MAX);
+        self.history.get_or_init(|| sender);
+        events
     }
 
     /// Connects the node, which receives the changes and the queries.

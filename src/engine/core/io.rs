@@ -12,6 +12,7 @@ use crate::service::snapshot::Chunk;
 use crate::social::model::query::StreamKind;
 use crate::social::model::response::QueryResponse;
 use crate::wire::client::{FeedFrame, Followed, Request, ServerFrame};
+use crate::wire::events::Event;
 use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Heartbeat, Life, Pulse};
 use crate::wire::peer::{PeerHello, PeerMessage};
@@ -448,6 +449,9 @@ pub enum Output {
         /// The pulse.
         pulse: Pulse,
     },
+    /// Add an event to the cluster's history.
+    #[doc(hidden)]
+    Record(Event),
 }
 
 /// The ordered list of what a node wants done.

@@ -9,6 +9,8 @@
 pub mod client;
 mod downgrade;
 #[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
 pub mod files;
 pub mod frame;
 pub mod health;

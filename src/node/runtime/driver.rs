@@ -34,7 +34,7 @@ use gaggle_engine::service::{commit, device, feed, log, log_digest, snapshot};
 use gaggle_engine::social::model::query::{Query, Scope};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
-use gaggle_net::{FrameSender, Usage};
+use gaggle_net::{FrameSender, LocalStatus, Usage};
 
 /// Events taken from the queue at once. Timeouts are checked in between.
 const EVENTS_AT_ONCE: usize = 128;
@@ -356,6 +356,7 @@ impl Driver {
             Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
             Output::Reply { client, frame } => self.reply(client, &frame.for_version(self.version_of(client))),
             Output::Pulse { to, pulse } => self.channels.links.send_pulse(to, pulse),
+            Output::Record(event) => LocalStatus::get().record(event),
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
                 // Others have served meanwhile.

@@ -467,6 +467,7 @@ impl World {
             Output::Send { .. }
             | Output::Heartbeat { .. }
             | Output::Pulse { .. }
+            | Output::Record(_)
             | Output::Reply { .. }
             | Output::Feed { .. }
             | Output::TakeEpoch

@@ -547,6 +547,7 @@ impl World {
                     self.fail(format!("{} kills {process}, which is not its sibling", self.procs[proc].id))
                 }
             },
+            Output::Record(_) => {}
             Output::Exit { failure } => self.exit(proc, failure),
         }
     }
