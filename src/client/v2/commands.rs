@@ -34,6 +34,10 @@ impl Client {
             Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => {
                 Box::pin(fallback::perform(self, id, action, ack)).await
             }
+            Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::OverBudget | ErrorCode::DiskFull) => {
+                let unchanged = Box::pin(fallback::outcome_if_unchanged(self, &id, &action)).await;
+                Ok((None, unchanged.ok_or(error)?))
+            }
             result => result,
         }
     }

@@ -1,4 +1,4 @@
-//! What a client needs for an older primary during a rolling upgrade.
+//! What a client needs for an older primary during a rolling upgrade, and for one that takes no writes.
 //!
 //! Before cluster version 9 the client plans a command itself, with the primary's planner, and sends the steps one by one.
 //! They have the same ids, so either way completes an attempt of the other. It is not atomic: if a step is rejected, only
@@ -57,6 +57,16 @@ pub(super) async fn perform(
             written => return Ok((written?, plan.outcome)),
         }
     }
+}
+
+/// The outcome of a command that would store nothing, and so needs neither quota nor disk space. Apps save the same markers
+/// and settings repeatedly, but a primary that takes no writes rejects a command before it plans it.
+pub(super) async fn outcome_if_unchanged(client: &Client, id: &RequestId, action: &Action) -> Option<Outcome> {
+    if !matches!(action, Action::MarkRead { .. } | Action::UpdateProfile(_)) {
+        return None;
+    }
+    let plan = with_facts(client, |facts| commands::plan(facts, id, action)).await.ok()?;
+    plan.steps.is_empty().then_some(plan.outcome)
 }
 
 /// Changes a command to what has the same effect in an older cluster. Returns whether there is such a form.

@@ -91,3 +91,20 @@ async fn an_older_primary_gets_the_steps_one_by_one() {
         assert!(!command.contains("--delete") || ended.out.contains("and 1 post"), "{ended:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn saving_unchanged_settings_needs_no_quota() {
+    let mut site = Single::prepare();
+    std::fs::write(site.path("topology.toml"), site.topology() + "[people]\nmegabytes_per_day = 1\n").unwrap();
+    site.start().await;
+    let ann = App::register(vec![site.gateway()], "ann");
+    let marker = json!({"home": {"last_read_id": ann.post("first")["id"]}});
+    let save = || {
+        ann.call("POST", "/api/v1/markers", "", &marker);
+        assert_eq!(ann.call("PATCH", PROFILE, "", &json!({"locked": true, "bot": true}))["locked"], true);
+    };
+    save();
+    let long = json!({"status": "🪿".repeat(500)}).to_string();
+    assert!((0..1_000).any(|_| ann.ask("POST", STATUSES, &long).1["error"].to_string().contains("quota")));
+    save();
+}
