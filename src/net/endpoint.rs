@@ -106,7 +106,7 @@ impl NodeEndpoint {
 
     /// As [`Self::bind`], on an open socket, which may be a simulated one.
     pub fn over(socket: Arc<dyn AsyncUdpSocket>, identity: Identity) -> Result<Self, BindError> {
-        let server = server_config(&identity).map_err(BindError::Tls)?;
+        let server = server_config(&identity).map_err(|error| BindError::Tls(error.to_string()))?;
         let arrived = Arc::new(Notify::new());
         let pulses = Arc::new(PulseReaders::default());
         let wrapped = Arc::new(SingleDatagrams::new(Arc::clone(&socket), Arc::clone(&arrived), Arc::clone(&pulses)));
@@ -213,8 +213,8 @@ impl ClientEndpoint {
     /// Connects to a process for the file protocol, with the key of a process.
     #[doc(hidden)]
     pub async fn dial_files(&self, addr: SocketAddr, pinned: PublicKey, own: &Identity) -> Result<Link, DialError> {
-        let here = |why: String| DialError::Local { addr, why };
-        let key = own.certified().map_err(|error| here(error.to_string()))?;
+        let here = |error: tls::ConfigError| DialError::Local { addr, why: error.to_string() };
+        let key = own.certified().map_err(|error| here(error.into()))?;
         let crypto = tls::dialing_as(ALPN_FILES, Some(pinned), Some(key)).map_err(here)?;
         let connection = connect(&self.endpoint, addr, crypto, transport::files()).await?;
         Ok(Link::new(Meter::new(connection), Alpn::Peer, Some(pinned)))
@@ -244,8 +244,8 @@ fn endpoint_config(identity: &Identity) -> EndpointConfig {
     config
 }
 
-fn server_config(identity: &Identity) -> Result<ServerConfig, String> {
-    let key = identity.certified().map_err(|error| error.to_string())?;
+fn server_config(identity: &Identity) -> Result<ServerConfig, tls::ConfigError> {
+    let key = identity.certified()?;
     let tokens = ring::hkdf::Salt::new(ring::hkdf::HKDF_SHA256, &[]).extract(&identity.derive(RETRIES));
     let mut config = ServerConfig::new(Arc::new(tls::accepting(key)?), Arc::new(tokens));
     config.incoming_buffer_size(ATTEMPT_BYTES_MAX.0).incoming_buffer_size_total(ATTEMPT_BYTES_MAX.1);
@@ -259,8 +259,8 @@ async fn dial(
     pinned: Option<PublicKey>,
     identity: Option<&Identity>,
 ) -> Result<Link, DialError> {
-    let here = |why: String| DialError::Local { addr, why };
-    let key = identity.map(Identity::certified).transpose().map_err(|error| here(error.to_string()))?;
+    let here = |error: tls::ConfigError| DialError::Local { addr, why: error.to_string() };
+    let key = identity.map(Identity::certified).transpose().map_err(|error| here(error.into()))?;
     let crypto = tls::dialing(alpn, pinned, key).map_err(here)?;
     let transport = match alpn {
         Alpn::Peer => transport::peer(),

@@ -120,7 +120,7 @@ impl Identity {
         }
         let bytes = read_pem(path).map_err(failed)?;
         let der = PrivatePkcs8KeyDer::from_pem_slice(&bytes).map_err(|error| content(error.to_string()))?;
-        Self::from_pkcs8(der).map_err(content)
+        Self::from_pkcs8(der).map_err(|error| content(error.to_string()))
     }
 
     /// A new key, in no file.
@@ -132,12 +132,12 @@ impl Identity {
     /// The key with these secret bytes.
     #[doc(hidden)]
     pub fn from_secret(secret: &[u8; 32]) -> Result<Self, IdentityError> {
-        Self::from_pkcs8([&PKCS8_PREFIX[..], &secret[..]].concat().into()).map_err(IdentityError::Crypto)
+        Self::from_pkcs8([&PKCS8_PREFIX[..], &secret[..]].concat().into())
+            .map_err(|error| IdentityError::Crypto(error.to_string()))
     }
 
-    fn from_pkcs8(der: PrivatePkcs8KeyDer<'static>) -> Result<Self, String> {
-        let pair =
-            Ed25519KeyPair::from_pkcs8_maybe_unchecked(der.secret_pkcs8_der()).map_err(|error| error.to_string())?;
+    fn from_pkcs8(der: PrivatePkcs8KeyDer<'static>) -> Result<Self, ring::error::KeyRejected> {
+        let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(der.secret_pkcs8_der())?;
         let mut public = [0; 32];
         public.copy_from_slice(pair.public_key().as_ref());
         Ok(Self(Arc::new(Inner { der, public: PublicKey(public), certified: OnceLock::new() })))

@@ -6,7 +6,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
+use quinn::crypto::rustls::{NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, ring as provider, verify_tls13_signature};
@@ -17,6 +17,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerIncompatible, SignatureScheme};
 use webpki::EndEntityCert;
 
+use crate::identity::IdentityError;
 use crate::link::Alpn;
 use gaggle_base::id::PublicKey;
 use gaggle_engine::wire::files::ALPN_FILES;
@@ -48,6 +49,17 @@ static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
     })
 });
 
+/// Why TLS cannot be configured.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ConfigError {
+    #[error(transparent)]
+    Key(#[from] IdentityError),
+    #[error(transparent)]
+    Tls(#[from] Error),
+    #[error(transparent)]
+    Quic(#[from] NoInitialCipherSuite),
+}
+
 /// The Ed25519 key in a certificate.
 pub(crate) fn key_of(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
     let certificate = EndEntityCert::try_from(certificate).ok()?;
@@ -57,10 +69,9 @@ pub(crate) fn key_of(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
 }
 
 /// For the accepting side. It speaks both protocols, and asks for a certificate but does not require one.
-pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, String> {
+pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, ConfigError> {
     let mut config = rustls::ServerConfig::builder_with_provider(Arc::clone(&PROVIDER))
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .map_err(|error| error.to_string())?
+        .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(Arc::new(AnyClient))
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
     config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_CLIENT.to_vec(), ALPN_FILES.to_vec()];
@@ -68,7 +79,7 @@ pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, Stri
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     config.max_early_data_size = 0;
-    QuicServerConfig::try_from(config).map_err(|error| error.to_string())
+    Ok(QuicServerConfig::try_from(config)?)
 }
 
 /// For the connecting side. The server must have the key `pinned`, if that is given. `key` is our own, if we show one.
@@ -76,7 +87,7 @@ pub(crate) fn dialing(
     alpn: Alpn,
     pinned: Option<PublicKey>,
     key: Option<Arc<CertifiedKey>>,
-) -> Result<QuicClientConfig, String> {
+) -> Result<QuicClientConfig, ConfigError> {
     dialing_as(alpn.name(), pinned, key)
 }
 
@@ -85,10 +96,9 @@ pub(crate) fn dialing_as(
     alpn: &[u8],
     pinned: Option<PublicKey>,
     key: Option<Arc<CertifiedKey>>,
-) -> Result<QuicClientConfig, String> {
+) -> Result<QuicClientConfig, ConfigError> {
     let builder = rustls::ClientConfig::builder_with_provider(Arc::clone(&PROVIDER))
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .map_err(|error| error.to_string())?
+        .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Pinned(pinned)));
     let mut config = match key {
@@ -99,7 +109,7 @@ pub(crate) fn dialing_as(
     config.resumption = Resumption::disabled();
     config.enable_early_data = false;
     config.enable_sni = false;
-    QuicClientConfig::try_from(config).map_err(|error| error.to_string())
+    Ok(QuicClientConfig::try_from(config)?)
 }
 
 /// Checks that the handshake was signed with the certificate's key.

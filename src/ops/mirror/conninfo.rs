@@ -10,25 +10,38 @@ use percent_encoding::percent_decode_str;
 /// Keys and values in the order of the string. A later value replaces an earlier one.
 pub(super) type Pairs = Vec<(String, OsString)>;
 
+/// Why a connection string is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SyntaxError {
+    #[error("a URL must start with postgres:// or postgresql://")]
+    Scheme,
+    #[error("a word has no `=`; put single quotes around a value with spaces")]
+    Word,
+    #[error("a quoted value has no closing quote")]
+    Quote,
+    #[error("a parameter of the URL has no `=`")]
+    Parameter,
+    #[error("an IPv6 address must be written as [ADDRESS] or [ADDRESS]:PORT")]
+    Ipv6,
+}
+
 /// Parses a connection string in any of its forms.
-pub(super) fn parse(text: &str) -> Result<Pairs, &'static str> {
+pub(super) fn parse(text: &str) -> Result<Pairs, SyntaxError> {
     let text = text.trim();
     match text.split_once("://").filter(|(scheme, _)| !scheme.contains('=')) {
         Some((scheme, rest)) if ["postgres", "postgresql"].contains(&&*scheme.to_ascii_lowercase()) => url(rest),
-        Some(_) => Err("a URL must start with postgres:// or postgresql://"),
+        Some(_) => Err(SyntaxError::Scheme),
         None if text.contains('=') || text.is_empty() => list(text),
         None => Ok(vec![("dbname".into(), text.into())]),
     }
 }
 
 /// `key=value key='a value'`, in which a backslash escapes the next character.
-fn list(mut text: &str) -> Result<Pairs, &'static str> {
+fn list(mut text: &str) -> Result<Pairs, SyntaxError> {
     let mut pairs = Pairs::new();
     while !text.is_empty() {
         let pair = text.split_once('=').map(|(key, rest)| (key.trim_end(), rest.trim_start()));
-        let (key, rest) = pair
-            .filter(|(key, _)| !key.contains(char::is_whitespace))
-            .ok_or("a word has no `=`; put single quotes around a value with spaces")?;
+        let (key, rest) = pair.filter(|(key, _)| !key.contains(char::is_whitespace)).ok_or(SyntaxError::Word)?;
         let is_quoted = rest.starts_with('\'');
         let (mut chars, mut value) = (rest[usize::from(is_quoted)..].chars(), String::new());
         loop {
@@ -36,7 +49,7 @@ fn list(mut text: &str) -> Result<Pairs, &'static str> {
                 Some('\\') => value.extend(chars.next()),
                 Some('\'') if is_quoted => break,
                 Some(char) if is_quoted || !char.is_whitespace() => value.push(char),
-                None if is_quoted => return Err("a quoted value has no closing quote"),
+                None if is_quoted => return Err(SyntaxError::Quote),
                 Some(_) | None => break,
             }
         }
@@ -48,7 +61,7 @@ fn list(mut text: &str) -> Result<Pairs, &'static str> {
 
 /// `[user[:password]@][host[:port][,...]][/dbname][?key=value[&...]]`. The `url` crate rejects several hosts, and a user
 /// without a host.
-fn url(text: &str) -> Result<Pairs, &'static str> {
+fn url(text: &str) -> Result<Pairs, SyntaxError> {
     let is_in_query = |before: &str| before.contains('/') && before.contains('?');
     let (credentials, rest) = text.split_once('@').filter(|(before, _)| !is_in_query(before)).unwrap_or(("", text));
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
@@ -59,7 +72,7 @@ fn url(text: &str) -> Result<Pairs, &'static str> {
     let parts = [("user", user), ("password", password), ("host", &host), ("port", &port), ("dbname", dbname)];
     let mut pairs: Vec<(&str, &str)> = parts.into_iter().filter(|(_, value)| !value.is_empty()).collect();
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
-        pairs.push(match parameter.split_once('=').ok_or("a parameter of the URL has no `=`")? {
+        pairs.push(match parameter.split_once('=').ok_or(SyntaxError::Parameter)? {
             // JDBC's spelling.
             ("ssl", "true") => ("sslmode", "require"),
             pair => pair,
@@ -72,10 +85,10 @@ fn url(text: &str) -> Result<Pairs, &'static str> {
     Ok(pairs.into_iter().map(decode).collect())
 }
 
-fn host_and_port(server: &str) -> Result<(&str, &str), &'static str> {
+fn host_and_port(server: &str) -> Result<(&str, &str), SyntaxError> {
     let Some(ipv6) = server.strip_prefix('[') else { return Ok(server.split_once(':').unwrap_or((server, ""))) };
     let parts = ipv6.split_once("]:").or_else(|| Some((ipv6.strip_suffix(']')?, "")));
-    parts.ok_or("an IPv6 address must be written as [ADDRESS] or [ADDRESS]:PORT")
+    parts.ok_or(SyntaxError::Ipv6)
 }
 
 #[cfg(test)]

@@ -21,14 +21,27 @@ const PROXIED_PORT: u16 = 6080;
 /// The longest address of a machine, which bounds the size of its record.
 const ADDRESS_BYTES_MAX: usize = 253;
 
+/// Why members and settings do not make a topology.
+#[derive(Debug, thiserror::Error)]
+pub enum LayoutError {
+    #[error("the host name {0} is longer than 13 characters")]
+    Name(HostId),
+    #[error("{PROCESSES} ports cannot start at {0}")]
+    Ports(u16),
+    #[error("the address must be an IP address or a DNS name, without a port, not {0:?}")]
+    Address(String),
+    #[error("{}", reason(.0))]
+    Topology(#[from] TopologyError),
+}
+
 /// The operator's part of a file, if it has the marker.
 pub fn settings_of(text: &str) -> Option<&str> {
     text.split_once(MARKER).map(|(settings, _)| settings)
 }
 
 /// The valid topology file with these settings and members.
-pub fn render(settings: &str, members: &[Member]) -> Result<String, String> {
-    let parse = |text: &str| Topology::parse_with_settings(text, "").map_err(|error| reason(&error));
+pub fn render(settings: &str, members: &[Member]) -> Result<String, LayoutError> {
+    let parse = |text: &str| Topology::parse_with_settings(text, "").map_err(LayoutError::Topology);
     let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
     let (topology, extra) = parse(&format!("{settings}{MARKER}{probe}"))?;
     let hosts = members
@@ -40,7 +53,7 @@ pub fn render(settings: &str, members: &[Member]) -> Result<String, String> {
 }
 
 /// Checks that these members can form one cluster. It ignores this machine's settings, so that all machines agree.
-pub(super) fn check(members: &[Member]) -> Result<(), String> {
+pub(super) fn check(members: &[Member]) -> Result<(), LayoutError> {
     render("cluster = \"c\"\n[web]\nurl = \"https://c.invalid\"\ncert = \"c\"\nkey = \"k\"\n", members).map(drop)
 }
 
@@ -52,10 +65,10 @@ fn reason(error: &TopologyError) -> String {
 
 impl Member {
     /// The ids of the processes of a host with this name.
-    pub fn process_ids(name: HostId) -> Result<Vec<ProcessId>, String> {
+    pub fn process_ids(name: HostId) -> Result<Vec<ProcessId>, LayoutError> {
         let full: Result<_, InvalidName> = ROLES.iter().map(|(_, full, _)| format!("{name}-{full}").parse()).collect();
         full.or_else(|_| ROLES.iter().map(|(_, _, short)| format!("{name}-{short}").parse()).collect())
-            .map_err(|_: InvalidName| format!("the host name {name} is longer than 13 characters"))
+            .map_err(|_: InvalidName| LayoutError::Name(name))
     }
 
     /// The id and public key of each process.
@@ -63,7 +76,7 @@ impl Member {
         Self::process_ids(self.name).unwrap_or_default().into_iter().zip(self.keys)
     }
 
-    fn section(&self, web: &Web, floating: Option<IpAddr>) -> Result<String, String> {
+    fn section(&self, web: &Web, floating: Option<IpAddr>) -> Result<String, LayoutError> {
         let machine = &self.machine;
         let mut text = format!("\n[[host]]\nname = \"{}\"\n", self.name);
         text.extend(machine.public.map(|ip| format!("public = \"{ip}\"\n")));
@@ -87,21 +100,18 @@ impl Machine {
     }
 
     /// The UDP ports of its processes.
-    pub fn ports(&self) -> Result<Vec<u16>, String> {
+    pub fn ports(&self) -> Result<Vec<u16>, LayoutError> {
         let ports: Vec<u16> = (self.port..=u16::MAX).take(PROCESSES).collect();
         let is_valid = self.port != 0 && ports.len() == PROCESSES;
-        is_valid.then_some(ports).ok_or_else(|| format!("{PROCESSES} ports cannot start at {}", self.port))
+        is_valid.then_some(ports).ok_or(LayoutError::Ports(self.port))
     }
 
     /// The `addr` of a process. The address comes from another machine, so it is checked before it enters a file.
-    fn addr(&self, port: u16) -> Result<String, String> {
+    fn addr(&self, port: u16) -> Result<String, LayoutError> {
         match self.ip() {
             Some(ip) => Ok(SocketAddr::new(ip, port).to_string()),
             None if is_dns_name(&self.address) => Ok(format!("{}:{port}", self.address)),
-            None => {
-                let address: String = self.address.chars().take(ADDRESS_BYTES_MAX).collect();
-                Err(format!("the address must be an IP address or a DNS name, without a port, not {address:?}"))
-            }
+            None => Err(LayoutError::Address(self.address.chars().take(ADDRESS_BYTES_MAX).collect())),
         }
     }
 

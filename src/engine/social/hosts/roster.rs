@@ -93,7 +93,7 @@ impl Membership {
         } else if keys.iter().collect::<BTreeSet<_>>().len() < keys.len() {
             Err("one of its keys belongs to another process".to_owned())
         } else {
-            layout::check(&with)
+            layout::check(&with).map_err(|error| error.to_string())
         };
         match checked {
             Ok(()) => self.members.push(candidate),

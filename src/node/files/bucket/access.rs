@@ -4,7 +4,8 @@
 //! key is an error before any client exists.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +23,25 @@ const FILE_BYTES_MAX: usize = 64 << 10;
 const RETRIES: usize = 2;
 const RETRY_TIME: Duration = Duration::from_secs(10);
 
+/// Why there is no client for the bucket. No message quotes a value, which may be a secret.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum AccessError {
+    #[error("{0}: {1}")]
+    File(PathBuf, io::Error),
+    #[error("{0} is not set")]
+    Unset(&'static str),
+    #[error("{0} must be ASCII without spaces")]
+    Malformed(String),
+    #[error("the endpoint is not a URL: {0}")]
+    Endpoint(#[from] url::ParseError),
+    #[error("the endpoint must use https, unless it is on loopback or AWS_ALLOW_HTTP is true")]
+    Plaintext,
+    #[error("cannot set TLS up: {0}")]
+    Tls(io::Error),
+    #[error(transparent)]
+    Library(#[from] object_store::Error),
+}
+
 /// The AWS variables, by their uppercase names.
 struct Variables(BTreeMap<String, String>);
 
@@ -31,10 +51,10 @@ impl Variables {
         Self(all.filter(|(name, _)| name.starts_with("AWS_")).collect())
     }
 
-    fn read(path: &Path) -> Result<Self, String> {
+    fn read(path: &Path) -> Result<Self, AccessError> {
         read_file(path, FILE_BYTES_MAX)
             .map(|text| Self::parse(&text))
-            .map_err(|error| format!("{}: {error}", path.display()))
+            .map_err(|error| AccessError::File(path.to_owned(), error))
     }
 
     /// Reads `NAME=VALUE` lines: an environment file, or the default profile of an AWS credentials file.
@@ -53,17 +73,17 @@ impl Variables {
     }
 
     /// The first of these variables that is set. Values go into headers and URLs.
-    fn get(&self, names: &[&str]) -> Result<Option<String>, String> {
+    fn get(&self, names: &[&str]) -> Result<Option<String>, AccessError> {
         match names.iter().find_map(|name| self.0.get_key_value(*name).filter(|(_, value)| !value.is_empty())) {
             Some((name, value)) if !value.bytes().all(|byte| byte.is_ascii_graphic()) => {
-                Err(format!("{name} must be ASCII without spaces"))
+                Err(AccessError::Malformed(name.clone()))
             }
             found => Ok(found.map(|(_, value)| value.clone())),
         }
     }
 
-    fn credential(&self) -> Result<AwsCredential, String> {
-        let required = |name: &str| self.get(&[name])?.ok_or_else(|| format!("{name} is not set"));
+    fn credential(&self) -> Result<AwsCredential, AccessError> {
+        let required = |name: &'static str| self.get(&[name])?.ok_or(AccessError::Unset(name));
         Ok(AwsCredential {
             key_id: required("AWS_ACCESS_KEY_ID")?,
             secret_key: required("AWS_SECRET_ACCESS_KEY")?,
@@ -71,15 +91,14 @@ impl Variables {
         })
     }
 
-    fn region(&self) -> Result<String, String> {
+    fn region(&self) -> Result<String, AccessError> {
         Ok(self.get(&["AWS_REGION", "AWS_DEFAULT_REGION"])?.unwrap_or_else(|| "us-east-1".to_owned()))
     }
 
-    fn endpoint(&self, configured: Option<&str>) -> Result<Url, String> {
+    fn endpoint(&self, configured: Option<&str>) -> Result<Url, AccessError> {
         let named = self.get(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"])?;
         let amazon = format!("https://s3.{}.amazonaws.com", self.region()?);
-        let url = Url::parse(configured.or(named.as_deref()).unwrap_or(&amazon));
-        let url = url.map_err(|error| format!("the endpoint is not a URL: {error}"))?;
+        let url = Url::parse(configured.or(named.as_deref()).unwrap_or(&amazon))?;
         let is_loopback = url.host().is_some_and(|host| match host {
             Host::Domain(name) => name == "localhost",
             Host::Ipv4(ip) => ip.is_loopback(),
@@ -89,18 +108,18 @@ impl Variables {
         if url.scheme() == "https" || (url.scheme() == "http" && allows_http) {
             return Ok(url);
         }
-        Err("the endpoint must use https, unless it is on loopback or AWS_ALLOW_HTTP is true".to_owned())
+        Err(AccessError::Plaintext)
     }
 }
 
 /// A client for the bucket. `base` is the folder of the topology file. Reads files, and sends nothing.
-pub(super) fn client(config: &BucketConfig, base: &Path) -> Result<AmazonS3, String> {
+pub(super) fn client(config: &BucketConfig, base: &Path) -> Result<AmazonS3, AccessError> {
     let file = config.credentials.as_ref().map(|path| Variables::read(&base.join(path)));
     let variables = file.transpose()?.unwrap_or_else(Variables::of_environment);
     let (credential, endpoint) = (variables.credential()?, variables.endpoint(config.endpoint.as_deref())?);
     AmazonS3Builder::new()
         .with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
-        .with_http_connector(Connector::new(&endpoint).map_err(|error| format!("cannot set TLS up: {error}"))?)
+        .with_http_connector(Connector::new(&endpoint).map_err(AccessError::Tls)?)
         .with_endpoint(endpoint.as_str())
         .with_region(variables.region()?)
         .with_bucket_name(&config.name)
@@ -108,7 +127,7 @@ pub(super) fn client(config: &BucketConfig, base: &Path) -> Result<AmazonS3, Str
         .with_disable_bulk_delete(true)
         .with_retry(RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIME, ..RetryConfig::default() })
         .build()
-        .map_err(|error| error.to_string())
+        .map_err(AccessError::Library)
 }
 
 #[cfg(test)]
@@ -129,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_missing_or_malformed_key_is_an_error() {
-        let error = |text| Variables::parse(text).credential().unwrap_err();
+        let error = |text| Variables::parse(text).credential().unwrap_err().to_string();
         assert_eq!(error("AWS_ROLE_ARN=role"), "AWS_ACCESS_KEY_ID is not set");
         assert_eq!(error("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY="), "AWS_SECRET_ACCESS_KEY is not set");
         assert_eq!(error("AWS_ACCESS_KEY_ID=i\u{1}d"), "AWS_ACCESS_KEY_ID must be ASCII without spaces");
@@ -140,7 +159,7 @@ mod tests {
         let endpoint = |text, configured| Variables::parse(text).endpoint(configured).map(String::from);
         assert_eq!(endpoint("AWS_ENDPOINT_URL=http://127.0.0.1:1", None).unwrap(), "http://127.0.0.1:1/");
         assert_eq!(endpoint("AWS_ENDPOINT_URL=http://[::1]", Some("https://s3.test")).unwrap(), "https://s3.test/");
-        assert!(endpoint("", Some("http://s3.test")).unwrap_err().contains("https"));
+        assert!(endpoint("", Some("http://s3.test")).unwrap_err().to_string().contains("https"));
         assert!(endpoint("AWS_ALLOW_HTTP=true", Some("http://s3.test")).is_ok());
         assert!(endpoint("AWS_ENDPOINT_URL=localhost:3900", None).is_err());
     }

@@ -85,7 +85,7 @@ impl Bucket {
             return Err(FileError::Bucket(reason.clone()));
         }
         let client = state.client.take().map_or_else(|| access::client(&self.config, &self.base), Ok);
-        Ok(state.client.insert(client.map_err(FileError::Bucket)?).clone())
+        Ok(state.client.insert(client.map_err(|error| FileError::Bucket(error.to_string()))?).clone())
     }
 
     /// Awaits a request that sends so many bytes, or the next part of a response.
