@@ -1,4 +1,4 @@
-//! Codes that people read out and type: those of `gaggle device add`, and invites.
+//! Codes that users read out and type: those of `gaggle device add`, and invites.
 
 use crate::error::ClientError;
 use gaggle_base::id::PostText;
@@ -6,7 +6,7 @@ use gaggle_base::id::PostText;
 /// Characters between two dashes.
 const GROUP: usize = 4;
 
-/// A code as it was made, from what somebody typed: neither case nor spaces and dashes count.
+/// Normalises a typed code: case, spaces and dashes are ignored.
 pub fn read_code(typed: &str) -> Result<PostText, ClientError> {
     let mut code = String::new();
     for (place, letter) in typed.chars().filter(char::is_ascii_alphanumeric).enumerate() {

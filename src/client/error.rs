@@ -12,16 +12,16 @@ pub enum ClientError {
     /// The caller: a value is not allowed, or the options name no usable server. Correct it.
     #[error("{0}")]
     Invalid(String),
-    /// The cluster refused the request. [`Refusal::code`] says why, and whether to ask again.
+    /// The cluster rejected the request. [`Refusal::code`] says why, and whether to retry.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The network, or a cluster that is down: no server answered in time. Try again later.
+    /// The network, or a cluster that is down: no server responded in time. Try again later.
     #[error("no process responded in time: {why}")]
     Unreachable {
         /// The last failure.
         why: String,
     },
-    /// The network: a write was sent and not answered in time. It may take effect, now or later. Repeat it with the same
+    /// The network: a write was sent and got no response in time. It may take effect, now or later. Repeat it with the same
     /// id: it takes effect once, however often it is sent.
     #[error("no response to the request {id} in time: its outcome is unknown ({why})")]
     OutcomeUnknown {
@@ -31,7 +31,7 @@ pub enum ClientError {
         why: String,
     },
     /// A server does not prove the key that the options name, or does not accept ours. Check where the keys come from:
-    /// somebody else may answer at this address.
+    /// another server may be listening at this address.
     #[error("{process}: {why}")]
     Identity {
         /// The server.
@@ -45,7 +45,7 @@ pub enum ClientError {
     /// This machine: no socket could be opened.
     #[error("{0}")]
     Socket(String),
-    /// The client was closed before the answer came.
+    /// The client was closed before the response arrived.
     #[error("the client was closed before a response arrived")]
     Closed,
 }

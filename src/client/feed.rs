@@ -42,8 +42,8 @@ impl Feed {
         }
     }
 
-    /// Where the feed stands: another feed of the list, or [`TimelineRequest::since`](crate::TimelineRequest::since), goes on
-    /// from here.
+    /// The position of the stream. Another stream of the list, or [`TimelineRequest::since`](crate::TimelineRequest::since),
+    /// continues from here.
     pub fn cursor(&self) -> &VersionVector {
         self.0.cursor()
     }
@@ -57,7 +57,7 @@ pub struct Notices {
 }
 
 impl Notices {
-    /// The next notice; none when the client has been closed. Cancel-safe.
+    /// The next notice; `None` after the client was closed. Cancel-safe.
     pub async fn next(&mut self) -> Option<Notice> {
         loop {
             let told = tokio::select! {

@@ -1,4 +1,4 @@
-//! [`Client`]: connecting, calling, closing. Its kinds of calls stand in files of their own.
+//! [`Client`]: connecting, calling and closing. Each kind of call is defined in its own file.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,19 +20,19 @@ use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_engine::wire::client::{RequestBody, Response};
 
-/// Calls under way at once; one more waits. Below what a server takes on one connection, so that the session's own
-/// requests (probes, assignments, repeated writes) always have room.
+/// The limit of concurrent calls; further ones wait. It is below a server's limit per connection, so that the session's own
+/// requests (probes, assignments, retried writes) always fit.
 const CALLS_MAX: usize = limits::CLIENT_REQUESTS_MAX - 128;
 
 /// A session with the cluster. Clones share it, and it ends with the last of them; [`Client::close`] ends it at once, and
-/// waits until the servers have been told.
+/// waits until the servers have been notified.
 ///
-/// Any number of calls may be under way at once; above a limit they wait. Calls made one after the other take effect in that
-/// order, calls under way together in any.
+/// Calls may be concurrent; above a limit they wait. Sequential calls take effect in their order, and concurrent calls
+/// in any order.
 #[derive(Debug, Clone)]
 pub struct Client {
     pub(super) session: Arc<Handle>,
-    /// Who asks, if not the session's own key.
+    /// The caller, if it is not the session's own key.
     key: Option<PublicKey>,
 }
 
@@ -50,8 +50,8 @@ pub(super) struct Handle {
 }
 
 impl Client {
-    /// Connects to the cluster. Returns once a server has said where to go; calls wait for the connection to there.
-    /// Needs a tokio runtime.
+    /// Connects to the cluster. It returns once a director has assigned a primary; calls wait for that connection.
+    /// It needs a tokio runtime.
     pub async fn connect(options: ClientOptions) -> Result<Self, ClientError> {
         let timeout = options.timeout;
         let shared = Arc::new(Shared::new(options.token.clone()));
@@ -65,8 +65,8 @@ impl Client {
         Ok(client)
     }
 
-    /// The same session, for somebody else whose key this program has seen proved. Servers take that from processes of the
-    /// cluster only.
+    /// The same session, acting for another key that this program has authenticated. Servers accept that only from
+    /// processes of the cluster.
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
         Self { session: Arc::clone(&self.session), key: Some(key) }
@@ -77,30 +77,30 @@ impl Client {
         Self { session: Arc::clone(&self.session), key: None }
     }
 
-    /// Uses these servers from now on, and no others: the topology or a key has changed. Calls and feeds go on.
+    /// Replaces the servers after a change of the topology or of a key. Calls and streams continue.
     pub async fn set_servers(&self, servers: impl IntoIterator<Item = ServerAddr>) {
         let servers = servers.into_iter().collect();
         // A session that has ended needs no servers.
         let _ = self.session.commands.send(Command::Servers(servers)).await;
     }
 
-    /// Who asks, if not the session's own key.
+    /// The caller, if it is not the session's own key.
     pub(super) fn key(&self) -> Option<PublicKey> {
         self.key
     }
 
-    /// What has been seen by the calls that were answered: give it to the next session's
-    /// [`ClientOptions::token`], so that it shows no less.
+    /// The session token, which covers all completed calls. Pass it to the next session's
+    /// [`ClientOptions::token`], so that it reads nothing older.
     pub fn token(&self) -> SessionToken {
         self.session.shared.read(|snapshot| snapshot.token.clone())
     }
 
-    /// The time, also if this machine's clock is behind that of the host that answered last.
+    /// The current time: this machine's, or that of the host that responded last if that is later.
     pub fn time(&self) -> Wall {
         self.session.shared.now()
     }
 
-    /// When a span ends that begins now, by the clock of the host that answered last: hosts judge whether a code is still valid.
+    /// The end of a span that starts now, by the clock of the host that responded last, because hosts check expiry.
     pub fn time_in(&self, span: Duration) -> Wall {
         Wall(self.session.shared.host_time().0.saturating_add(micros(span)))
     }
@@ -110,12 +110,12 @@ impl Client {
         self.session.shared.read(|snapshot| snapshot.director)
     }
 
-    /// The host and process that answer requests now; none during a failover.
+    /// The host and process that serve this client; `None` during a failover.
     pub fn served_by(&self) -> Option<(HostId, ProcessId)> {
         self.session.shared.read(|snapshot| snapshot.served_by)
     }
 
-    /// Ends the session and tells the servers so. Calls still under way get [`ClientError::Closed`], and writes
+    /// Ends the session and notifies the servers. Reads in progress fail with [`ClientError::Closed`], and writes with
     /// [`ClientError::OutcomeUnknown`].
     pub async fn close(self) {
         self.session.cancel.cancel();
@@ -131,8 +131,8 @@ impl Client {
         self.session.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Sends a request and waits for its answer, over however many servers. `take` picks what the caller wants from the
-    /// answer, and gives none if this is the answer to another question.
+    /// Sends a request and waits for its response, across failovers. `take` picks the result from the response, and
+    /// returns `None` for one of another kind.
     pub(super) async fn call<T>(
         &self,
         body: RequestBody,

@@ -1,4 +1,4 @@
-//! Where a client connects, as whom, and how patiently.
+//! The servers, identity and timeout of a client.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::topology::{expand_paths, read_text};
 use gaggle_net::{ClientEndpoint, Identity, Keyring, parse_topology};
 
-/// How long a call waits for its answer unless told otherwise.
+/// How long a call waits for its response by default.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A process of the cluster: its address, and the key that it must prove.
@@ -29,7 +29,7 @@ pub enum Standby {
     /// One connection for requests.
     #[default]
     None,
-    /// A second connection to the process that would take over, made once the first has been good for a moment. A
+    /// A second connection to the process that would take over, opened once the first is stable. A
     /// failover then needs no handshake.
     Next,
 }
@@ -58,7 +58,7 @@ pub struct ClientOptions {
 }
 
 impl ClientOptions {
-    /// Connects to these servers, which are asked in this order. Any one that is alive is enough.
+    /// Connects to these servers, which are tried in this order. One live server is enough.
     pub fn new(servers: impl IntoIterator<Item = ServerAddr>) -> Self {
         Self {
             servers: servers.into_iter().collect(),
@@ -104,22 +104,22 @@ impl ClientOptions {
         &self.servers
     }
 
-    /// The key of the person who asks. Without one, only the cluster's status can be read.
+    /// The user's key. Without one, only the cluster's status can be read.
     #[must_use]
     pub fn identity(mut self, identity: Identity) -> Self {
         self.identity = Some(identity);
         self
     }
 
-    /// What this person has seen in earlier sessions: the [`token`](crate::Client::token) of the last client.
-    /// The new session then shows no less.
+    /// The [`token`](crate::Client::token) of this user's previous session.
+    /// The new session then reads nothing older.
     #[must_use]
     pub fn token(mut self, token: SessionToken) -> Self {
         self.token = token;
         self
     }
 
-    /// How long a call waits for its answer, over however many servers: 30 seconds unless set.
+    /// How long a call waits for its response, across failovers. The default is 30 seconds.
     #[must_use]
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
@@ -141,7 +141,7 @@ impl ClientOptions {
         self
     }
 
-    /// Whether to keep a second connection: none unless set.
+    /// Whether to keep a second connection. By default there is none.
     #[must_use]
     pub fn standby(mut self, standby: Standby) -> Self {
         self.standby = standby;
@@ -155,14 +155,14 @@ impl ClientOptions {
         self
     }
 
-    /// While nobody answers, reads keys and addresses from this file anew: all of them may have changed.
+    /// While no server responds, reads this file again, because keys and addresses may have changed.
     #[must_use]
     pub fn topology(mut self, file: impl Into<Option<PathBuf>>) -> Self {
         self.topology = file.into();
         self
     }
 
-    /// A UDP socket that many clients of one program share: a client opens its own unless set.
+    /// A UDP socket that many clients of one program share. By default each client opens its own.
     #[must_use]
     pub fn endpoint(mut self, endpoint: ClientEndpoint) -> Self {
         self.endpoint = Some(endpoint);

@@ -1,6 +1,6 @@
-//! Passwords. What a person types never reaches the cluster: a memory-hard function makes of it what adds a device
-//! ([`WriteOp::add_device_by_password`](crate::WriteOp::add_device_by_password)), and only a hash of that is stored. So a
-//! stolen disk does not tell the password, and who has the disk has to spend this function's time and memory on each guess.
+//! Passwords. The cluster never receives a password, only a proof that a memory-hard function derives from it
+//! ([`WriteOp::add_device_by_password`](crate::WriteOp::add_device_by_password)), and stores only a hash of that.
+//! With a stolen disk, each guess still costs this function's time and memory.
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use data_encoding::HEXLOWER;
@@ -19,8 +19,8 @@ pub fn password_spellings(typed: &str) -> Vec<String> {
     vec![typed.to_owned(), format!("{BYTE_ORDER_MARK}{typed}")]
 }
 
-/// What proves a password: 64 hexadecimal digits. Takes some 30 ms and 19 MiB (Argon2id, as OWASP recommends). The salt is made
-/// from the cluster's and the person's name, so that nobody needs to ask for it.
+/// The proof of a password: 64 hexadecimal digits. It takes about 30 ms and 19 MiB (Argon2id, as OWASP recommends). The salt
+/// derives from the names of the cluster and the account, so the client need not fetch it.
 pub fn stretch_password(cluster: &str, name: &UserName, password: &str) -> Result<PostText, ClientError> {
     let failed = |error: argon2::Error| ClientError::Invalid(format!("this password cannot be used: {error}"));
     let salt = blake3::derive_key("gaggle password salt", format!("{cluster} {}", name.folded()).as_bytes());

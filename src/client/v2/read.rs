@@ -52,7 +52,7 @@ impl TimelineRequest {
         self
     }
 
-    /// Other posts: a thread, a hashtag, what a search finds.
+    /// Another timeline: a thread, a hashtag or the results of a search.
     pub fn posts(mut self, posts: Timeline) -> Self {
         self.posts = posts;
         self
@@ -82,7 +82,7 @@ impl TimelineRequest {
         self
     }
 
-    /// Only posts that came before what this cursor gives: the cursor of a post gives those up to that post.
+    /// Only posts up to this cursor. The cursor of a post gives the posts up to that one.
     pub fn upto(mut self, cursor: impl Into<Option<VersionVector>>) -> Self {
         self.upto = cursor.into();
         self
@@ -149,7 +149,7 @@ pub fn first_of(hlc: Hlc) -> Option<Timestamp> {
 pub enum PageOf {
     /// The newest posts, or the newest before this one.
     Newest {
-        /// Not this one, nor what came after it.
+        /// The exclusive upper bound.
         before: Option<Hlc>,
     },
     /// The first posts after this one.

@@ -36,7 +36,7 @@ impl WriteRequest<'_> {
         self
     }
 
-    /// How many hosts must hold the write before it is answered: as the cluster's topology says unless set.
+    /// How many hosts must hold the write before it is acknowledged. The default is the topology's.
     pub fn ack(mut self, ack: impl Into<Option<AckLevel>>) -> Self {
         self.ack = ack.into();
         self
