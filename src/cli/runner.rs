@@ -9,6 +9,13 @@ use crate::failure::{Failure, Kind};
 use crate::session::{Credentials, Session};
 use crate::tasks::interrupted;
 
+/// A command that needs a session. It is a trait object, so that the code around it is compiled once.
+type InSession<'a> = Box<dyn FnOnce(Session) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>> + 'a>;
+
+fn boxed<'a>(command: impl AsyncFnOnce(&Session) -> Result<(), Failure> + 'a) -> InSession<'a> {
+    Box::new(|session| Box::pin(async move { command(&session).await }))
+}
+
 /// A command. Its fields are its arguments; its help and an example are attributes for clap.
 pub(crate) trait Verb: clap::Args {
     /// Runs it. A failure is printed by the caller, and decides the exit status.
@@ -63,13 +70,17 @@ pub(crate) fn as_person(
     context: &Context,
     command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
+    run_with_notices(context, boxed(command))
+}
+
+fn run_with_notices(context: &Context, command: InSession<'_>) -> Result<(), Failure> {
     as_person_quietly(context, async |session| {
         // One profile among several may have been chosen long ago.
         if context.options.profile.is_none() && context.profiles.all()?.len() > 1 {
             session.tell_source_at_write();
         }
         let notices = session.print_notices();
-        let result = command(session).await;
+        let result = command(session.clone()).await;
         notices.abort();
         result
     })
@@ -80,11 +91,15 @@ pub(crate) fn as_operator(
     context: &Context,
     command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
+    run_as_operator(context, boxed(command))
+}
+
+fn run_as_operator(context: &Context, command: InSession<'_>) -> Result<(), Failure> {
     on_one_thread(interruptible(async {
         let target = context.target()?;
         let session = Session::open(context, &target, Credentials::Key(target.operator()?)).await?;
         session.print_notices();
-        let result = command(&session).await;
+        let result = command(session.clone()).await;
         session.close().await;
         result
     }))
@@ -95,6 +110,10 @@ pub(crate) fn as_person_quietly(
     context: &Context,
     command: impl AsyncFnOnce(&Session) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
+    run_as_user(context, boxed(command))
+}
+
+fn run_as_user(context: &Context, command: InSession<'_>) -> Result<(), Failure> {
     on_one_thread(async {
         let mut interrupt = pin!(interrupted());
         let profile = context.profile()?;
@@ -106,7 +125,7 @@ pub(crate) fn as_person_quietly(
         };
         let saving = session.save_token_regularly();
         let result = tokio::select! {
-            result = command(&session) => result,
+            result = command(session.clone()) => result,
             () = &mut interrupt => Err(interrupted_writes(&session)),
         };
         saving.abort();

@@ -1,5 +1,6 @@
 //! [`Client`]: connecting, calling and closing. Each kind of call is defined in its own file.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -139,6 +140,20 @@ impl Client {
         deadline: Instant,
         take: impl FnOnce(Response) -> Option<T>,
     ) -> Result<T, ClientError> {
+        let response = self.boxed_exchange(body, deadline).await?;
+        take(response).ok_or_else(|| ClientError::Protocol("it is the response to another request".into()))
+    }
+
+    /// Boxed, so that the exchange is compiled once, and the futures of its hundreds of callers stay small.
+    fn boxed_exchange(
+        &self,
+        body: RequestBody,
+        deadline: Instant,
+    ) -> Pin<Box<dyn Future<Output = Result<Response, ClientError>> + Send + Sync + '_>> {
+        Box::pin(self.exchange(body, deadline))
+    }
+
+    async fn exchange(&self, body: RequestBody, deadline: Instant) -> Result<Response, ClientError> {
         if convert::encode(&body).len() > limits::CLIENT_BODY_BYTES_MAX {
             return Err(ClientError::Invalid("the request is too large".to_owned()));
         }
@@ -152,7 +167,6 @@ impl Client {
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
-        let response = answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))??;
-        take(response).ok_or_else(|| ClientError::Protocol("it is the response to another request".into()))
+        answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))?
     }
 }

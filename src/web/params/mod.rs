@@ -24,6 +24,7 @@ pub(crate) mod rules;
 use std::collections::BTreeMap;
 
 use axum::extract::{FromRequest, Request};
+use futures_util::future::BoxFuture;
 use serde::de::{DeserializeOwned, value};
 use serde::{Deserialize, Deserializer};
 
@@ -37,11 +38,19 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
+        let input = checked_input(request).await?;
+        de::from_input(&input).map(Self).map_err(|error| ApiError::unprocessable(error.to_string()))
+    }
+}
+
+/// Boxed, so that it is compiled once and not for every handler.
+fn checked_input(request: Request) -> BoxFuture<'static, ApiResult<input::Input>> {
+    Box::pin(async {
         let rules = request.extensions().get::<rules::Rules>().copied();
         let input = input::Input::read(request).await?;
         rules.map_or(Ok(()), |rules| rules.check(&input))?;
-        de::from_input(&input).map(Self).map_err(|error| ApiError::unprocessable(error.to_string()))
-    }
+        Ok(input)
+    })
 }
 
 /// Unwraps a parameter that is required only in some cases.
