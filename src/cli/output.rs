@@ -357,11 +357,13 @@ impl Output {
         format!("{}  {by} {words}{about}", self.paint(Paint::Dim, time))
     }
 
-    /// A post that was shown before is gone. A feed does not say whether its author or an operator did that.
-    pub(crate) fn deleted(self, id: &str) -> String {
-        if self.is_json() {
-            return versioned(json!({"deleted": id}));
-        }
+    /// The line for a post that is gone. Authors choose their ids, so an id names a post only together with its author.
+    pub(crate) fn deleted(self, id: &str, author: &str) -> String {
+        if self.is_json() { versioned(json!({"deleted": id, "author": author})) } else { self.deleted_text(id) }
+    }
+
+    /// That line on a terminal. A stream does not say whether the author or a moderator removed the post.
+    pub(crate) fn deleted_text(self, id: &str) -> String {
         format!("{} was deleted or hidden", self.paint(Paint::Dim, &short_id(id)))
     }
 

@@ -76,8 +76,8 @@ struct Inner {
     hosts: u32,
     /// Writes without an answer. A plain mutex: held for one insertion, never across an await.
     pending: Mutex<BTreeMap<RequestId, Retry>>,
-    /// The last posts that were shown: more than the profile keeps. A plain mutex, too.
-    shown: Mutex<VecDeque<PostId>>,
+    /// The last posts that were shown, with their authors: more than the profile keeps. A plain mutex, too.
+    shown: Mutex<VecDeque<(PostId, String)>>,
 }
 
 /// A write that was acknowledged.
@@ -446,7 +446,7 @@ impl Session {
             posts::keep(&profile.posts_path(), posts);
         }
         let mut shown = self.0.shown.lock().unwrap_or_else(PoisonError::into_inner);
-        shown.extend(posts.iter().map(PostView::post_id));
+        shown.extend(posts.iter().map(|post| (post.post_id(), post.author.clone())));
         let surplus = shown.len().saturating_sub(to_usize(limits::TIMELINE_POSTS_MAX));
         shown.drain(..surplus);
     }
@@ -455,22 +455,25 @@ impl Session {
     pub(crate) fn line_of(&self, item: &StreamEvent) -> Option<String> {
         match item {
             // A bot would take it for a new post.
-            StreamEvent::Edited(post) if !self.was_shown(&post.post_id()) => None,
+            StreamEvent::Edited(post) if self.shown_author(&post.post_id()).is_none() => None,
             StreamEvent::Post(post) | StreamEvent::Edited(post) => {
                 self.keep_ids(std::slice::from_ref(post));
                 Some(self.0.output.post(post))
             }
-            // Feeds tell of every delete; the person knows only the posts that were shown.
+            // Streams deliver every delete, but the user knows only the posts that were shown.
             StreamEvent::Deleted { post, .. } => {
-                self.was_shown(post).then(|| self.0.output.deleted(post.request.as_str()))
+                self.shown_author(post).map(|author| self.0.output.deleted(post.request.as_str(), &author))
             }
             StreamEvent::Gone { .. } | StreamEvent::Notification { .. } | _ => None,
         }
     }
 
-    fn was_shown(&self, post: &PostId) -> bool {
-        self.0.shown.lock().unwrap_or_else(PoisonError::into_inner).contains(post)
-            || self.shown_posts().iter().any(|shown| shown.id == *post)
+    /// The author's name under which a post was last shown, if it was.
+    fn shown_author(&self, post: &PostId) -> Option<String> {
+        let shown = self.0.shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let author = shown.iter().rfind(|(id, _)| id == post).map(|(_, author)| author.clone());
+        drop(shown);
+        author.or_else(|| Some(self.shown_posts().into_iter().rfind(|shown| shown.id == *post)?.author))
     }
 
     /// The posts that the profile was shown last, the newest last.

@@ -98,7 +98,14 @@ async fn who_joins_late_sees_what_comes_from_then_on_and_chat_begins_with_the_la
     // The profile keeps only the last posts.
     std::fs::remove_file(cluster.path("home/profiles/bob/posts")).unwrap();
     let deleted = cluster.gaggle(&["delete", "last", "--as", "ann", "--json"]).await.json();
-    assert_eq!(bob.line().await, json!({"v": 1, "deleted": deleted["id"]}));
+    assert_eq!(bob.line().await, json!({"v": 1, "deleted": deleted["id"], "author": "ann"}));
+    // Authors choose their ids, so a line must say whose post is gone.
+    for name in ["ann", "bob"] {
+        cluster.gaggle(&["post", "mine", "--id", "same", "--as", name, "--json"]).await.json();
+        assert_eq!(bob.next().await, format!("{name}: mine"));
+    }
+    cluster.gaggle(&["delete", "last", "--as", "ann", "--json"]).await.json();
+    assert_eq!(bob.line().await, json!({"v": 1, "deleted": "same", "author": "ann"}));
     bob.say(" ").await;
     assert_eq!(bob.end().await, (vec![], Some(0)));
 }

@@ -70,7 +70,7 @@ impl Chat {
             StreamEvent::Post(post) => self.handle_post(post),
             StreamEvent::Edited(post) => self.handle_edit(post),
             StreamEvent::Deleted { post, .. } if self.is_printed(post) && !self.is_deleting(post) => {
-                vec![Effect::Print(self.output.deleted(post.request.as_str()))]
+                vec![Effect::Print(self.output.deleted_text(post.request.as_str()))]
             }
             StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => Vec::new(),
             StreamEvent::Notification { notification, .. } => match (notification.kind, &notification.post) {
