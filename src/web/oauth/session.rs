@@ -1,5 +1,7 @@
 //! Browser sessions: login, sign-up and logout. A session's token is stored in a cookie.
 
+use std::sync::Arc;
+
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::post;
@@ -7,11 +9,12 @@ use serde::Deserialize;
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::ids;
 use crate::oauth::login::{self, Credentials, SignedUp, name_device, session_user};
 use crate::oauth::pages;
 use crate::params::Params;
 use crate::response::empty_object;
-use crate::server::browser::{is_cross_origin, is_same_origin, set_cookie};
+use crate::server::browser::{is_cross_origin, is_same_origin, older_cookie, set_cookie};
 use crate::server::caller::{Caller, Visitor};
 use crate::server::state::Routes;
 use crate::token::Token;
@@ -21,6 +24,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/login", post(log_in).get(show_link))
         .route("/signup", post(sign_up))
+        .route("/login/resume", post(resume))
         .route("/logout", post(log_out))
 }
 
@@ -56,6 +60,26 @@ async fn log_in(visitor: Visitor, Params((params, credentials)): Params<(LoginPa
         Ok(_) if is_link => Ok(start(&visitor, &token, Redirect::to("/?entered").into_response()).await),
         Ok(_) => Ok(start(&visitor, &token, empty_object()).await),
     }
+}
+
+#[derive(Deserialize)]
+struct ResumeParams {
+    /// The id of the account that the web UI remembers, in storage that no other origin can write.
+    account: String,
+}
+
+/// `POST /login/resume`: moves a session of release 2f6f3f83 to the cookie's current name, if it is this browser's own.
+async fn resume(visitor: Visitor, Params(ResumeParams { account }): Params<ResumeParams>) -> ApiResult {
+    check_origin(&visitor)?;
+    let Visitor { gateway, base, headers, addr, .. } = &visitor;
+    let token = older_cookie(headers).and_then(Token::parse).ok_or_else(ApiError::unauthorized)?;
+    let caller = Caller::authenticate(Arc::clone(gateway), Arc::clone(base), token.clone(), *addr).await?;
+    if ids::of_user(caller.me()?.user) != account {
+        return Err(ApiError::unauthorized());
+    }
+    let mut response = empty_object();
+    set_cookie(&mut response, headers, base, Some(&token));
+    Ok(response)
 }
 
 #[derive(Deserialize)]

@@ -27,10 +27,14 @@ pub(crate) fn has_cookie(headers: &HeaderMap) -> bool {
     [HOST_COOKIE, COOKIE].iter().any(|name| named_cookie(headers, name).is_some())
 }
 
-/// The token in the session cookie. With HTTPS, the older name counts only if the browser lacks the newer one.
+/// The token in the session cookie.
 pub(crate) fn cookie(headers: &HeaderMap, base: &str) -> Option<String> {
-    let protected = named_cookie(headers, HOST_COOKIE).filter(|_| is_https(base));
-    protected.or_else(|| named_cookie(headers, COOKIE)).map(str::to_owned)
+    named_cookie(headers, if is_https(base) { HOST_COOKIE } else { COOKIE }).map(str::to_owned)
+}
+
+/// The token under the cookie's older name. With HTTPS it authenticates no request, because a sibling domain can set it.
+pub(crate) fn older_cookie(headers: &HeaderMap) -> Option<&str> {
+    named_cookie(headers, COOKIE)
 }
 
 /// Sets the session cookie, or clears it. A cookie with the older name is cleared unless it holds the same token: gateways

@@ -45,10 +45,25 @@ export function setMe(account) {
   me.set(account);
 }
 
+/**
+ * Fetches the session's account. A cookie with the older name counts only for the account that this browser remembers.
+ * @returns {Promise<import("./entities.js").Account>}
+ */
+async function fetchMe() {
+  const verify = () => get("/api/v1/accounts/verify_credentials", { "X-Account": "" });
+  try {
+    return await verify();
+  } catch (error) {
+    if (error.status !== 401 || !me.value || location.protocol !== "https:") throw error;
+    await post("/login/resume", { account: me.value.id }).catch(() => Promise.reject(error));
+    return verify();
+  }
+}
+
 /** Asks who it is. The account of last time is shown meanwhile. If it is nobody, that is the reason. */
 export async function findMe(reason = "You have been logged out.") {
   try {
-    const account = await get("/api/v1/accounts/verify_credentials", { "X-Account": "" });
+    const account = await fetchMe();
     loggedOut.set("");
     setMe(account);
   } catch (error) {
