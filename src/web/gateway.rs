@@ -155,7 +155,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
         let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };
         service.start(&gateway, readiness.routes());
     }
-    let routes = api::routes().merge(oauth::routes()).merge(ui::routes());
+    let routes = api::routes().merge(oauth::routes()).merge(ui::routes(&gateway.topology.web));
     let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
     let service = routes.into_make_service_with_connect_info::<SocketAddr>();
     let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();

@@ -5,10 +5,13 @@ mod avatars;
 mod icon;
 mod manifest;
 pub(crate) mod previews;
+mod rate_limit;
 
 use crate::server::state::Routes;
+use gaggle_base::topology::Web;
 
 /// The routes of the web UI, including the fallback for every unknown path.
-pub(crate) fn routes() -> Routes {
-    assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes()).merge(previews::routes())
+pub(crate) fn routes(web: &Web) -> Routes {
+    let routes = assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes());
+    rate_limit::wrap(routes.merge(previews::routes()), web.clone())
 }
