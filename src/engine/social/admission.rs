@@ -26,7 +26,7 @@ use crate::social::model::references;
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
-use crate::social::{dated, graph, moderation, records, scheduled};
+use crate::social::{dated, graph, records, scheduled};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -113,7 +113,7 @@ pub(crate) fn admit(
         scope: *scope,
         version: host.version,
     };
-    let caller = caller(cx, op)?;
+    let caller = caller(cx, op);
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
         Operation::Register(_)
@@ -131,8 +131,8 @@ pub(crate) fn admit(
     if !is_import {
         check_age(host, id)?;
     }
-    if needs_account(op, rules.source) && names::registration(rows, caller).is_none() {
-        return Err(devices::not_registered());
+    if needs_account(op, rules.source) {
+        register::check_writer(cx, caller)?;
     }
     let hlc = host.hlc.tick_at(host.wall, host.next.origin);
     let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
@@ -159,18 +159,12 @@ pub fn needs_upgrade() -> Refusal {
 
 /// The account that a request acts for. A key that presents a code acts for the account that it is being added to, and a
 /// machine with a token for the operators.
-fn caller(cx: Context<'_>, op: &Operation) -> Result<UserId, Refusal> {
+fn caller(cx: Context<'_>, op: &Operation) -> UserId {
     if matches!(op, Operation::Record(record) if enrolment::is_enrolment(cx, record)) {
-        return Ok(operator_id());
+        return operator_id();
     }
-    let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return Ok(cx.user) };
-    let Some(user) = record.changes_devices().then(|| names::resolve_name(cx.rows, name)).flatten() else {
-        return Ok(cx.user);
-    };
-    if !cx.is_import() {
-        moderation::check_active(cx.rows, user)?;
-    }
-    Ok(user)
+    let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return cx.user };
+    record.changes_devices().then(|| names::resolve_name(cx.rows, name)).flatten().unwrap_or(cx.user)
 }
 
 fn needs_account(op: &Operation, source: Source) -> bool {

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::error::{ApiError, ApiResult};
-use crate::oauth::apps::{App, find_app};
+use crate::oauth::apps::{App, add_app, find_app};
 use crate::oauth::redirects;
 use crate::params::Params;
 use crate::response::json;
@@ -15,10 +15,7 @@ use crate::scopes::Scopes;
 use crate::server::app_tokens::AppToken;
 use crate::server::caller::{Caller, Visitor};
 use crate::server::state::Routes;
-use crate::token::{Token, secret};
-use gaggle_base::id::{PostText, UserId};
-use gaggle_client::token_key;
-use gaggle_client::v2::{Collection, Operation, Value};
+use crate::token::{Token, app_of_secret};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/apps", post(register)).route("/api/v1/apps/verify_credentials", get(verify))
@@ -45,19 +42,16 @@ async fn register(visitor: Visitor, Params(params): Params<RegisterParams>) -> A
         return Err(ApiError::invalid("Website is not a valid URL"));
     }
     let scopes = params.scopes.unwrap_or_else(|| "read".to_owned());
-    let app = App { name: params.client_name, website: params.website, redirect_uris: uris, scopes };
+    let app = App { name: params.client_name, website: params.website, redirect_uris: uris, scopes, provisional: None };
     if let Some(unknown) = Scopes::first_unknown(&app.scopes) {
         return Err(ApiError::invalid(format!(
             "Scopes must be Mastodon's, such as read or write:media, not {unknown:.50}"
         )));
     }
-    let secret = secret()?;
-    let text = serde_json::to_string(&app).map_err(ApiError::internal)?;
-    let text: PostText = text.parse().map_err(|_| ApiError::invalid("Name, website and redirect URIs are too long"))?;
-    let key = token_key(&secret);
+    let text = app.to_text()?;
     visitor.gateway.rate_limits.app(visitor.addr)?;
-    visitor.gateway.client().on_behalf_of(key).write(Operation::set_own(Collection::App, Value::Text(text))).await?;
-    let id = UserId::of(&key).to_string();
+    let secret = add_app(&visitor.gateway, text).await?;
+    let id = app_of_secret(&secret).to_string();
     let mut entity = application(&id, &app, &visitor.gateway.push_key().await);
     entity["client_id"] = id.into();
     entity["client_secret"] = secret.into();

@@ -57,6 +57,7 @@ async fn register(visitor: Visitor, Params(credentials): Params<Credentials>) ->
     if sign_up(&visitor, &credentials, &token, &app.name).await? == SignedUp::Registered {
         name_device(&visitor.gateway, &token, &app.name).await?;
     }
+    app.keep(&visitor.gateway).await?;
     token_response(token.text(), token.scopes)
 }
 

@@ -25,7 +25,7 @@ use gaggle_base::convert::plain;
 use gaggle_base::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Registration;
-use gaggle_client::v2::access::{InviteTerms, Mail, SignUp};
+use gaggle_client::v2::access::{InviteTerms, SignUp};
 use gaggle_client::v2::admin_model::{AccountView, AdminQuery};
 use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
 
@@ -97,9 +97,7 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
     }
     let (caller, operator) = (&staff.caller, staff.operator());
     if let Some(address) = &params.email {
-        mail::enqueue(&caller.gateway, &caller.base, Mail::Invite(mail::read_address(address)?, days, operator.time()))
-            .await?;
-        staff.log(Event::new("create_invite").detail("by e-mail")).await?;
+        mail::enqueue_invite(&staff, mail::read_address(address)?, days).await?;
         return Ok(empty_object());
     }
     let (code, until) = (typed_code()?, operator.time_in(Duration::from_hours(24 * days)));

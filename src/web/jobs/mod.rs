@@ -8,6 +8,7 @@ mod push;
 mod push_queues;
 mod slot;
 mod tasks;
+mod twins;
 
 use std::sync::Arc;
 use std::time::Duration;

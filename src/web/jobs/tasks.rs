@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::push::Pusher;
 use super::slot::Slot;
-use super::{poll_end, preview, publish};
+use super::{poll_end, preview, publish, twins};
 use crate::error::ApiError;
 use crate::oauth::mail;
 use crate::outbound::OutboundError;
@@ -27,7 +27,8 @@ pub(super) async fn perform(
         }
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
-        Task::Mail(base, message) => mail::send(gateway, task.key(), base, message).await,
+        Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
+        Task::SuspendTwin(user) => Ok(twins::suspend(&gateway.client(), *user, task.request_id()).await?),
         Task::Push(owner, key, at) => pusher.run(gateway, *owner, *key, *at, slot).await,
     }
 }

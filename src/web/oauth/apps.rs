@@ -1,14 +1,19 @@
-//! Registered apps.
+//! Registered apps. A registration is [provisional](crate::server::app_slots) until a user authorizes the app.
 
 use serde::{Deserialize, Serialize};
 
-use crate::error::ApiResult;
+use crate::error::{ApiError, ApiResult};
 use crate::oauth::error::oauth_error;
 use crate::scopes::Scopes;
+use crate::server::app_slots::Slots;
+use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
-use gaggle_base::id::UserId;
-use gaggle_client::v2::{Query, QueryResponse};
-use gaggle_client::{ClientError, ErrorCode, Refusal};
+use gaggle_base::id::{PostText, PublicKey, UserId};
+use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value};
+use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
+
+/// The most characters in a registration, as in [`Collection::App`].
+const JSON_CHARS_MAX: usize = 1_000;
 
 /// An app's registration. The cluster stores it as JSON.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -17,9 +22,29 @@ pub(crate) struct App {
     pub(crate) website: Option<String>,
     pub(crate) redirect_uris: Vec<String>,
     pub(crate) scopes: String,
+    /// The hash of its secret, while the registration is provisional.
+    #[serde(skip)]
+    pub(crate) provisional: Option<PublicKey>,
 }
 
 impl App {
+    /// The stored form.
+    pub(crate) fn to_text(&self) -> ApiResult<PostText> {
+        let json = serde_json::to_string(self).map_err(ApiError::internal)?;
+        let text = json.parse().ok().filter(|_| json.chars().count() <= JSON_CHARS_MAX);
+        text.ok_or_else(|| ApiError::invalid("Name, website and redirect URIs are too long"))
+    }
+
+    pub(super) fn storage(&self) -> Storage {
+        if self.provisional.is_some() { Storage::Provisional } else { Storage::Permanent }
+    }
+
+    /// Makes the registration permanent, because a user has authorized the app.
+    pub(crate) async fn keep(&self, gateway: &Gateway) -> ApiResult<()> {
+        let Some(key) = self.provisional else { return Ok(()) };
+        store_permanently(gateway, key, self.to_text()?).await
+    }
+
     /// The scopes granted for a request. An app that requests `read` or `write` gets the part of it that it registered,
     /// because earlier releases accepted that request. The default is `read`.
     pub(super) fn scope(&self, requested: Option<&str>) -> ApiResult<Scopes> {
@@ -39,6 +64,21 @@ impl App {
     }
 }
 
+/// Stores a new registration, and returns its client secret.
+pub(crate) async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
+    let secret = Slots::APPS.draw(gateway, "").await?;
+    let key = token_key(&secret);
+    if !Slots::APPS.put(gateway, key, text.as_str()).await? {
+        store_permanently(gateway, key, text).await?;
+    }
+    Ok(secret)
+}
+
+async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) -> ApiResult<()> {
+    gateway.client().on_behalf_of(key).write(Operation::set_own(Collection::App, Value::Text(text))).await?;
+    Ok(())
+}
+
 /// Looks up an app by its client id.
 pub(crate) async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
@@ -46,7 +86,8 @@ pub(crate) async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
     let text = gateway.client().query(Query::App(app), take).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::UnknownUser, .. })) = text {
-        return Err(unknown());
+        let slot = Slots::APPS.get(gateway, app).await?.ok_or_else(unknown)?;
+        return Ok(App { provisional: Some(slot.key), ..serde_json::from_str(&slot.text).map_err(|_| unknown())? });
     }
     serde_json::from_str(text?.ok_or_else(unknown)?.as_str()).map_err(|_| unknown())
 }

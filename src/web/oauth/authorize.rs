@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use axum::http::{StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use serde::Deserialize;
+use url::Url;
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
@@ -85,22 +86,35 @@ impl<'a> Request<'a> {
         self.app.scope(params.scope.as_deref())
     }
 
-    /// Reports an invalid request to the app (RFC 6749, section 4.1.2.1), or to the user if the app takes no redirect.
+    /// Shows an invalid request to the user, with a link that reports it to the app. Anyone can register an app, so a
+    /// redirect would let a link to this site lead anywhere (RFC 9700, section 4.11.2).
     fn reject(&self, error: ApiError) -> Response {
-        match error.code().filter(|_| self.redirect_uri != OUT_OF_BAND) {
-            Some(code) => self.redirect(&[("error", code), ("error_description", error.message())]),
-            None => error.into_response(),
-        }
+        let Some((code, destination)) = error.code().zip(self.destination()) else { return error.into_response() };
+        let link = self.result_uri(&[("error", code), ("error_description", error.message())]);
+        (StatusCode::BAD_REQUEST, pages::invalid_request(error.message(), &destination, &link)).into_response()
     }
 
-    /// Redirects to the app with the result: a `code` or an `error`.
+    /// Where the result goes, unless the user copies it: the host of a web URL, or else the whole URI. Pages show it,
+    /// because an app can choose any name.
+    fn destination(&self) -> Option<String> {
+        let url = Url::parse(&self.redirect_uri).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let destination = url.as_ref().and_then(Url::host_str).unwrap_or(&self.redirect_uri);
+        (destination != OUT_OF_BAND).then(|| destination.to_owned())
+    }
+
+    /// Redirects to the app, once the user has decided.
     fn redirect(&self, result: &[(&str, &str)]) -> Response {
+        Redirect::to(&self.result_uri(result)).into_response()
+    }
+
+    /// The redirect URI with a result: a `code` or an `error`.
+    fn result_uri(&self, result: &[(&str, &str)]) -> String {
         let query = form_urlencoded::Serializer::new(String::new())
             .extend_pairs(result)
             .extend_pairs(self.params.state.as_ref().map(|state| ("state", state)))
             .finish();
         let mark = if self.redirect_uri.contains('?') { '&' } else { '?' };
-        Redirect::to(&format!("{}{mark}{query}", self.redirect_uri)).into_response()
+        format!("{}{mark}{query}", self.redirect_uri)
     }
 
     /// The authorization page.
@@ -115,14 +129,10 @@ impl<'a> Request<'a> {
             ("code_challenge", &params.code_challenge),
             ("code_challenge_method", &params.code_challenge_method),
         ];
-        // An app can choose any name, so the page also shows where the code goes: the host of a web URL, or else the
-        // whole URI.
-        let url =
-            self.redirect_uri.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
-        let destination = url.as_ref().and_then(Uri::host).unwrap_or(&self.redirect_uri);
+        let destination = self.destination();
         let page = Authorization {
             app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
-            destination: (destination != OUT_OF_BAND).then_some(destination),
+            destination: destination.as_deref(),
             permissions: &scopes.description(),
             request: request.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?))).collect(),
             me,
@@ -185,6 +195,7 @@ async fn grant(
     let offered = device_code(&code, request.client_id, &request.redirect_uri, challenge);
     let op = Operation::offer_code(&offered, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::bad_request)?;
     caller.client.write(op).await?;
+    request.app.keep(&visitor.gateway).await?;
     // The user authorized the app, not this browser, which may belong to someone else. Revoke the temporary session.
     if let (None, Some(token)) = (session, &caller.token) {
         match caller.client.revoke_own(UserId::of(&token.key())).await {

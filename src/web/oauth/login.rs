@@ -21,8 +21,8 @@ use gaggle_base::error::Reason;
 use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
-use gaggle_client::v2::Operation;
 use gaggle_client::v2::access::SignUp;
+use gaggle_client::v2::{Operation, Query, QueryResponse, if_upgraded};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 
 /// The error code of a login that has the right password, and no valid two-factor code.
@@ -156,7 +156,12 @@ pub(crate) async fn sign_up(
     }
     // Apps always send an address. A site that sends no e-mail has no use for it.
     let email = credentials.email.as_deref().filter(|_| gateway.email.is_some()).map(read_address).transpose()?;
-    gateway.rate_limits.registration(*addr)?;
+    match &invite {
+        Some(code) if is_unexpired_invite(gateway, code.as_str()).await? => {
+            gateway.rate_limits.invited_registration(*addr)?
+        }
+        Some(_) | None => gateway.rate_limits.registration(*addr)?,
+    }
     let application = awaits_approval.then(|| application(credentials, token, &name, device)).transpose()?;
     if let Some(application) = &application {
         sign_ups::check(gateway, application).await?;
@@ -182,6 +187,14 @@ pub(crate) async fn sign_up(
         tracing::warn!(error = error.message(), "cannot store the e-mail address of a new account");
     }
     Ok(SignedUp::Registered)
+}
+
+/// Whether staff have issued this invite, and it has not expired. The primary checks the rest.
+async fn is_unexpired_invite(gateway: &Gateway, code: &str) -> ApiResult<bool> {
+    let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
+    let client = gateway.client();
+    let until = if_upgraded(client.query(Query::invite_expiry(code), take).await)?.flatten();
+    Ok(until.and_then(|until| until.as_str().parse().ok()).is_some_and(|until: u64| client.time().0 <= until))
 }
 
 fn application(credentials: &Credentials, token: &Token, name: &UserName, device: &str) -> ApiResult<SignUp> {

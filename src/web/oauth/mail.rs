@@ -11,14 +11,15 @@ use url::{Host, Url};
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::retry::Retry;
+use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
 use gaggle_base::convert::text;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
-use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value};
-use gaggle_client::{AckLevel, GRANT};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id};
+use gaggle_client::{AckLevel, ClientError, ErrorCode, GRANT};
 use gaggle_engine::jobs::Task;
 
 const RESET_LIFETIME: Duration = Duration::from_hours(1);
@@ -38,11 +39,39 @@ pub(super) fn reset_code(code: &str) -> String {
     format!("{GRANT}reset {code}")
 }
 
-/// Queues an e-mail whose link leads to the site's URL, or else to `base`.
-pub(crate) async fn enqueue(gateway: &Gateway, base: &str, mail: Mail) -> ApiResult<()> {
+/// The task of an e-mail whose link leads to the site's URL, or else to `base`.
+fn task(gateway: &Gateway, base: &str, mail: Mail) -> ApiResult<Task> {
     gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
-    let base = gateway.topology.web.url.as_deref().unwrap_or(base).to_owned();
-    Ok(gateway.client().enqueue(Task::Mail(base, mail)).await?)
+    Ok(Task::Mail(gateway.topology.web.url.as_deref().unwrap_or(base).to_owned(), mail))
+}
+
+/// Queues an e-mail.
+pub(crate) async fn enqueue(gateway: &Gateway, base: &str, mail: Mail) -> ApiResult<()> {
+    Ok(gateway.client().enqueue(task(gateway, base, mail)?).await?)
+}
+
+/// Queues an invite. Its entry in the audit log has the job's request id, so the job can find out who sent it.
+pub(crate) async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiResult<()> {
+    let (caller, operator) = (&staff.caller, staff.operator());
+    let task = task(&caller.gateway, &caller.base, Mail::Invite(address, days, operator.time()))?;
+    let event = Event { by: Some(staff.user), ..Event::new("create_invite").detail("by e-mail") };
+    caller.client.perform_as(task.request_id(), Action::Moderate(vec![event], Vec::new()), None).await?;
+    Ok(operator.enqueue(task).await?)
+}
+
+/// Stores an invite in the name of whoever queued it. Returns `false` if that user may no longer invite.
+async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Result<bool, ClientError> {
+    let key = RecordKey::Id(key_of(task.request_id().as_str()));
+    let queued = operator.account_record(operator_id(), Collection::AuditLog, key).await?.get::<Event>();
+    // A job of an earlier release has no such entry.
+    let by = queued.and_then(|event| event.by);
+    let client = by.map_or_else(|| operator.clone(), |user| operator.as_account(user));
+    match client.moderate(vec![Event { by, ..Event::new("send_invite") }], ops).await {
+        Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::NotAuthor | ErrorCode::Suspended) => {
+            Ok(false)
+        }
+        stored => stored,
+    }
 }
 
 /// Stores the address of the account that `client` acts for, and asks its owner to confirm it.
@@ -57,16 +86,18 @@ fn new_code() -> Result<String, Retry> {
     typed_code().map_err(|error| Retry::of(error.message()))
 }
 
-/// Runs the job of an e-mail. `id` is the same in every attempt.
-pub(crate) async fn send(gateway: &Gateway, id: UserId, base: &str, mail: &Mail) -> Result<(), Retry> {
+/// Runs the job of an e-mail.
+pub(crate) async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
-    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id, base });
+    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id: task.key(), base });
     match mail {
         Mail::Invite(to, days, _) => {
             let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
-            client.write(Operation::invite_terms(&code, &InviteTerms { max_uses: 1, note: to.clone() })).await?;
-            client.write(Operation::invite(&code, until).map_err(Retry::of)?).ack(AckLevel::All).await?;
+            let terms = Operation::invite_terms(&code, &InviteTerms { max_uses: 1, note: to.clone() });
+            if !store_invite(&client, task, vec![terms, Operation::invite(&code, until).map_err(Retry::of)?]).await? {
+                return Ok(());
+            }
             let span = if *days == 1 { "a day".to_owned() } else { format!("{days} days") };
             let body = format!(
                 "You are invited to {site}. Create your account within {span}:\n\n{base}/signup?invite={code}\n"
@@ -82,6 +113,10 @@ pub(crate) async fn send(gateway: &Gateway, id: UserId, base: &str, mail: &Mail)
             let (code, name) = (new_code()?, handle(&mailbox.name));
             let op = Operation::invite_back(*user, &reset_code(&code), client.time_in(RESET_LIFETIME));
             client.write(op.map_err(Retry::of)?).ack(AckLevel::All).await?;
+            // Only a change of address after that write ends the link.
+            if client.mailboxes(format!("~{user}")).await?.last() != Some(&mailbox) {
+                return Ok(());
+            }
             let body = format!(
                 "Choose a new password for @{name} within an hour:\n\n{base}/reset?username={name}&code={code}\n\n\
                  If you did not ask for this, ignore it. Your password stays as it is.\n"

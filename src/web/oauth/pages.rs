@@ -71,6 +71,15 @@ fn credentials(page: &Authorization<'_>) -> Markup {
     }
 }
 
+/// Says why an authorization request is invalid, and offers the link back to the app.
+pub(super) fn invalid_request(reason: &str, destination: &str, link: &str) -> Response {
+    let body = html! {
+        p role="alert" { (reason) "." }
+        p { "If you came from that app, you can " a href=(link) { "return to " b { (destination) } } "." }
+    };
+    page("An app sent an invalid request", &body)
+}
+
 /// Shows an authorization code for the user to copy.
 pub(super) fn code(code: &str) -> Response {
     // A text area shows the whole code, and the keyboard can select all of it.

@@ -22,9 +22,10 @@ use crate::server::app_tokens::{self, AppToken};
 use crate::server::bearer::authorization;
 use crate::server::browser::is_cross_origin;
 use crate::server::caller::{Caller, Visitor};
-use crate::server::state::Routes;
+use crate::server::state::{Gateway, Routes};
 use crate::token::{Token, app_of_secret};
 use gaggle_client::v2::Operation;
+use gaggle_client::{AckLevel, ClientError, ErrorCode};
 
 const INVALID_CODE: &str = "The authorization code is invalid, expired, already used, or was issued to another app";
 
@@ -104,7 +105,7 @@ async fn issue(
         ("client_credentials", Some(secret)) => {
             let scopes = app.scope(params.scope.as_deref())?;
             visitor.gateway.rate_limits.app_token(visitor.addr)?;
-            token_response(&app_tokens::issue(&visitor.gateway, &id, &secret).await?, scopes)
+            token_response(&app_tokens::issue(&visitor.gateway, app.storage(), &id, &secret).await?, scopes)
         }
         // Another site could guess passwords through a user's browser. Web apps must use `/oauth/authorize`.
         ("password", _) if is_cross_origin(&visitor.headers, &visitor.base) => {
@@ -113,6 +114,7 @@ async fn issue(
         ("password", _) => {
             let token = Token::new(app.scope(params.scope.as_deref())?, &id)?;
             log_in(visitor, &credentials, token.clone()).await?;
+            app.keep(&visitor.gateway).await?;
             name_device(&visitor.gateway, &token, &app.name).await?;
             token_response(token.text(), token.scopes)
         }
@@ -130,10 +132,33 @@ async fn exchange(visitor: &Visitor, params: &TokenParams, client_id: &str, app:
     let offered =
         device_code(code, client_id, redirect_uri, &params.code_verifier.as_deref().map(hash).unwrap_or_default());
     let token = Token::new(scopes, client_id)?;
-    let op = Operation::add_device(user, offered.parse().map_err(ApiError::bad_request)?);
-    add_device(visitor, token.clone(), op, INVALID_CODE).await?;
+    let op = Operation::add_device(&user, offered.parse().map_err(ApiError::bad_request)?);
+    if let Err(error) = add_device(visitor, token.clone(), op, INVALID_CODE).await {
+        if error.has_code("invalid_grant") {
+            revoke_earlier_token(&visitor.gateway, user, &offered).await?;
+        }
+        return Err(error);
+    }
     name_device(&visitor.gateway, &token, &app.name).await?;
     token_response(token.text(), scopes)
+}
+
+/// Revokes the token that a code was exchanged for, if there is one (RFC 6749, section 4.1.2). Either a thief has used the
+/// code, or the response was lost and nobody has that token.
+async fn revoke_earlier_token(gateway: &Gateway, user: String, device_code: &str) -> ApiResult<()> {
+    let operator = gateway.client();
+    let Some(account) = operator.relationships(vec![user]).await?.pop() else { return Ok(()) };
+    let client = operator.as_account(account.user);
+    match client.write(Operation::revoke_device_of(device_code)).ack(AckLevel::All).await {
+        Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::NotJoined | ErrorCode::Suspended) => {
+            return Ok(());
+        }
+        // After a failover, a retry differs from its entry, which names the device.
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => {}
+        result => drop(result?),
+    }
+    gateway.forget_tokens_of(account.user);
+    Ok(())
 }
 
 /// The `Token` entity.
@@ -167,9 +192,9 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
         if let Some(token) = AppToken::parse(text) {
             token.authenticate(gateway, visitor.addr).await?;
             // Anyone can make up a token of the older form, but not its app.
-            find_app(gateway, token.app).await?;
+            let app = find_app(gateway, token.app).await?;
             check_holder(Some(token.app))?;
-            return token.revoke(gateway).await;
+            return token.revoke(gateway, app.storage()).await;
         }
         let token = Token::parse(text).ok_or_else(ApiError::unauthorized)?;
         let (gateway, base) = (Arc::clone(gateway), Arc::clone(&visitor.base));

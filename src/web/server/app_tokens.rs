@@ -8,15 +8,24 @@ use std::net::IpAddr;
 use axum::http::StatusCode;
 
 use crate::error::{ApiError, ApiResult};
+use crate::server::app_slots::Slots;
 use crate::server::rate_limits::Principal;
 use crate::server::state::Gateway;
-use crate::token::{app_of_secret, secret};
+use crate::token::app_of_secret;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
 use gaggle_client::{AckLevel, token_key};
 
 const VALID: &str = "valid";
 const REVOKED: &str = "revoked";
+
+/// How the tokens of an app are stored: like its registration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Storage {
+    /// In [`Slots`], because no user has authorized the app.
+    Provisional,
+    Permanent,
+}
 
 /// A text that has the form of an app's own token.
 pub(crate) struct AppToken<'a> {
@@ -35,11 +44,12 @@ impl<'a> AppToken<'a> {
     /// Whether the token was issued and not revoked.
     pub(crate) async fn is_valid(&self, gateway: &Gateway) -> ApiResult<bool> {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
-        let state = gateway.client().query(Query::AppToken(UserId::of(&token_key(self.text))), take).await;
-        Ok(match if_upgraded(state)?.flatten() {
-            Some(state) => state.as_str() == VALID,
-            None => app_of_secret(self.secret).to_string() == self.app,
-        })
+        let id = UserId::of(&token_key(self.text));
+        let state = match if_upgraded(gateway.client().query(Query::AppToken(id), take).await)?.flatten() {
+            Some(state) => Some(String::from(state)),
+            None => Slots::TOKENS.get(gateway, id).await?.map(|slot| slot.text),
+        };
+        Ok(state.map_or_else(|| app_of_secret(self.secret).to_string() == self.app, |state| state == VALID))
     }
 
     /// Fails unless the token is valid. The lookup counts against the address.
@@ -48,21 +58,24 @@ impl<'a> AppToken<'a> {
         if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(None, addr).await) }
     }
 
-    pub(crate) async fn revoke(&self, gateway: &Gateway) -> ApiResult<()> {
+    pub(crate) async fn revoke(&self, gateway: &Gateway, storage: Storage) -> ApiResult<()> {
         let message = "This token cannot be revoked until every process of the cluster is upgraded. Try again later";
-        let is_stored = store(gateway, self.text, REVOKED).await?;
+        let is_stored = store(gateway, storage, self.text, REVOKED).await?;
         is_stored.then_some(()).ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message))
     }
 }
 
 /// Issues a token to an app that has proved its client secret.
-pub(crate) async fn issue(gateway: &Gateway, app: &str, client_secret: &str) -> ApiResult<String> {
-    let token = format!("app.{app}.{}", secret()?);
-    Ok(if store(gateway, &token, VALID).await? { token } else { format!("app.{app}.{client_secret}") })
+pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str, client_secret: &str) -> ApiResult<String> {
+    let token = Slots::TOKENS.draw(gateway, &format!("app.{app}.")).await?;
+    Ok(if store(gateway, storage, &token, VALID).await? { token } else { format!("app.{app}.{client_secret}") })
 }
 
 /// Writes the state of a token to every reachable host. Returns `false` if the cluster is too old for that.
-async fn store(gateway: &Gateway, token: &str, state: &str) -> ApiResult<bool> {
+async fn store(gateway: &Gateway, storage: Storage, token: &str, state: &str) -> ApiResult<bool> {
+    if storage == Storage::Provisional {
+        return Slots::TOKENS.put(gateway, token_key(token), state).await;
+    }
     let op = Operation::set_own(Collection::AppToken, Value::Text(state.parse().map_err(ApiError::internal)?));
     let client = gateway.client().on_behalf_of(token_key(token));
     Ok(if_upgraded(client.write(op).ack(AckLevel::All).await)?.is_some())

@@ -17,7 +17,7 @@ use crate::ids;
 use crate::server::app_tokens::AppToken;
 use crate::server::bearer::explicit_token;
 use crate::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
-use crate::server::rate_limits::{Principal, address};
+use crate::server::rate_limits::{LoginMark, Principal, address};
 use crate::server::state::Gateway;
 use crate::server::status_cache::StatusJson;
 use crate::token::Token;
@@ -136,6 +136,9 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         drop(lookup);
         let caller = caller?;
         let place = gateway.rate_limits.begin(caller.principal)?;
+        if let Some(login) = parts.extensions.get::<LoginMark>() {
+            login.set();
+        }
         // The tabs of a browser share one cookie, and a tab may still show the previous user.
         let shown = parts.headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
         if shown.is_some_and(|id| caller.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {

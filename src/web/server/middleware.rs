@@ -20,7 +20,7 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::error::{ApiError, ApiResult};
-use crate::server::rate_limits::{Principal, RESPONSE_PART_BYTES, address};
+use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, address};
 use crate::server::state::{Gateway, Routes};
 use crate::server::{bearer, rate_headers};
 use gaggle_base::convert::to_usize;
@@ -166,8 +166,10 @@ async fn rate_limit_headers(State(gateway): State<Arc<Gateway>>, request: Reques
 }
 
 /// Limits the memory that clients can hold by not reading large responses.
-async fn limit_responses(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> ApiResult {
+async fn limit_responses(State(gateway): State<Arc<Gateway>>, mut request: Request, next: Next) -> ApiResult {
     let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
+    let login = LoginMark::default();
+    request.extensions_mut().insert(login.clone());
     let response = next.run(request).await;
     if response.headers().values().map(HeaderValue::len).sum::<usize>() > RESPONSE_HEADERS_MAX {
         return Err(ApiError::unprocessable("The request is too long to be repeated in a link"));
@@ -178,7 +180,7 @@ async fn limit_responses(State(gateway): State<Arc<Gateway>>, request: Request, 
     }
     let (parts, body) = response.into_parts();
     let bytes = to_bytes(body, usize::MAX).await.map_err(ApiError::internal)?;
-    Ok(Response::from_parts(parts, gateway.rate_limits.response(addr, bytes)?.into()))
+    Ok(Response::from_parts(parts, gateway.rate_limits.response(addr, &login, bytes)?.into()))
 }
 
 /// Converts axum's own errors, which are empty or plain text, to JSON. Most apps can parse nothing else.

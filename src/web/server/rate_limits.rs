@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use axum::body::Bytes;
@@ -43,6 +43,16 @@ pub(crate) enum Principal {
     Browsers(UserId),
 }
 
+/// A request extension through which the middleware learns that the handler has authenticated a user.
+#[derive(Debug, Clone, Default)]
+pub(super) struct LoginMark(Arc<OnceLock<()>>);
+
+impl LoginMark {
+    pub(super) fn set(&self) {
+        self.0.get_or_init(|| ());
+    }
+}
+
 /// The remaining allowance of every user and address.
 pub(crate) struct RateLimits {
     start: Instant,
@@ -54,9 +64,9 @@ pub(crate) struct RateLimits {
     registrations: Mutex<Budget<IpAddr>>,
     /// App registrations per address. Some apps register at every login.
     apps: Mutex<Budget<IpAddr>>,
-    /// Tokens that apps obtain for themselves, per address. They are stored forever, but a bot may ask at every start.
+    /// Tokens that apps obtain for themselves, per address. A bot may ask at every start.
     app_tokens: Mutex<Budget<IpAddr>>,
-    /// Sign-ups and app registrations of all addresses together, because they are stored forever. One address can use half.
+    /// Sign-ups without an invite and app registrations, of all addresses together. One address can use half.
     all_new: Mutex<Budget<()>>,
     /// Login attempts per address: a burst of 300, then one a second.
     logins: Mutex<Budget<IpAddr>>,
@@ -180,6 +190,11 @@ impl RateLimits {
         self.take(&self.all_new, ())
     }
 
+    /// Counts a sign-up with an invite, which other addresses cannot crowd out.
+    pub(crate) fn invited_registration(&self, addr: IpAddr) -> ApiResult<()> {
+        self.take(&self.registrations, addr)
+    }
+
     /// Counts an app registration.
     pub(crate) fn app(&self, addr: IpAddr) -> ApiResult<()> {
         self.take(&self.apps, addr)?;
@@ -201,9 +216,12 @@ impl RateLimits {
         self.take(&self.new_passwords, token)
     }
 
-    /// Wraps a response body so that it counts against this address until it has been sent.
-    pub(crate) fn response(&self, addr: IpAddr, bytes: Bytes) -> ApiResult<Bytes> {
-        let parts = (0..bytes.len() / RESPONSE_PART_BYTES).map(|_| self.responses.take(addr));
+    /// Wraps a response body so that it counts against this address until it has been sent. Half of the memory is reserved
+    /// for logged-in users.
+    pub(super) fn response(&self, addr: IpAddr, login: &LoginMark, bytes: Bytes) -> ApiResult<Bytes> {
+        let reserved = if login.0.get().is_some() { 0 } else { ALL_RESPONSE_PARTS_MAX / 2 };
+        let parts = (0..bytes.len() / RESPONSE_PART_BYTES)
+            .map(|_| self.responses.take(addr).filter(|_| self.responses.free() >= reserved));
         let _places = parts.collect::<Option<_>>().ok_or_else(|| ApiError::rate_limited(10))?;
         Ok(Bytes::from_owner(Counted { bytes, _places }))
     }
@@ -303,11 +321,21 @@ mod tests {
     #[test]
     fn large_responses_count_until_they_are_sent() {
         let (rate_limits, large) = (RateLimits::new(300), Bytes::from(vec![0; 10 << 20]));
-        let answer = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), large.clone());
+        let answer = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), &LoginMark::default(), large.clone());
         let mut unread: Vec<_> = (0..10).map_while(|_| answer(1).ok()).collect();
         assert_eq!((unread.len(), answer(2).is_ok()), (3, true));
         unread.pop();
         assert!(answer(1).is_ok());
+    }
+
+    #[test]
+    fn anonymous_clients_leave_users_half_of_the_memory_for_responses() {
+        let (rate_limits, large, login) = (RateLimits::new(300), Bytes::from(vec![0; 8 << 20]), LoginMark::default());
+        let respond = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), &login, large.clone()).ok();
+        let anonymous: Vec<_> = (0..100).map_while(respond).collect();
+        login.set();
+        let users: Vec<_> = (100..200).map_while(respond).collect();
+        assert_eq!([anonymous.len(), users.len()], [16, 16]);
     }
 
     #[test]

@@ -212,6 +212,11 @@ impl Gateway {
         }
     }
 
+    /// Drops the cached tokens of an account whose name the caller does not know.
+    pub(crate) fn forget_tokens_of(&self, user: UserId) {
+        self.tokens.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, (_, owner)| owner.user != user);
+    }
+
     /// Drops a user from the caches, after a profile change or a revoked token.
     pub(crate) fn forget(&self, name: &str) {
         self.accounts.forget(name);

@@ -30,6 +30,7 @@ const ACTIONS = {
   review_account: "reviewed",
   revoke_invite: "revoked an invite",
   revoke_role: "revoked the role of",
+  send_invite: "e-mailed an invite",
   suspend_account: "suspended",
   unassign_report: "unassigned a report about",
   unsuspend_account: "unsuspended",

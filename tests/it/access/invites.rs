@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Browser, PASSWORD, admin, start};
+use super::{Browser, PASSWORD, admin, parameter, start};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
@@ -91,4 +91,45 @@ async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
     // An invite needs no approval.
     cat.sign_up("cat", json!({"invite_code": ann.post(INVITES, json!({})).ok()["code"]})).ok();
     cat.me().ok();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn invites_and_reset_links_end_with_the_role_of_their_creator() {
+    let single = start("[people]\nregistration = \"invite\"\n").await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    let run = async |line: &str| single.gaggle(&Vec::from_iter(line.split(' ').chain(["--json"])), b"").await.json();
+    let invite = |staff: &mut Browser| json!({"invite_code": staff.post(INVITES, json!({"max_uses": 9})).ok()["code"]});
+    let (anns, mut bob, mut cat) = (invite(&mut ann), new(), new());
+    bob.sign_up("bob", anns.clone()).ok();
+    run("admin grant bob --moderator").await;
+    let bobs = invite(&mut bob);
+    run("admin grant bob").await;
+    cat.sign_up("cat", bobs.clone()).ok();
+    let link = bob.post(&format!("/api/gaggle/admin/accounts/{}/reset_link", text(&cat.me().ok()["id"])), json!({}));
+    let login = json!({"username": "cat", "code": parameter(&link.body, "code")});
+
+    for change in ["admin revoke bob", "admin grant bob --moderator"] {
+        run(change).await;
+        new().sign_up("dan", bobs.clone()).is(422, "expired");
+        new().post("/login", login.clone()).is(400, "invalid_grant");
+        assert_eq!(ann.get(INVITES).ok()["invites"].as_array().unwrap().len(), 1);
+    }
+    let bobs = invite(&mut bob);
+    new().sign_up("dan", bobs.clone()).ok();
+    run("suspend bob").await;
+    new().sign_up("eve", bobs).is(422, "expired");
+    new().sign_up("eve", anns).ok();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_credentials_login_and_sign_up_reveal_neither_names_nor_suspensions() {
+    let single = start("[people]\nregistration = \"invite\"\n").await;
+    let (_ann, new) = (admin(&single).await, || Browser::at(&single));
+    single.gaggle(&["suspend", "ann", "--json"], b"").await.json();
+    let [known, unknown] = ["ann", "zoe"].map(|name| {
+        let by_code = new().post("/login", json!({"username": name, "code": "abcd-efgh-ijkl-mnop"}));
+        [new().log_in(name, "wrong", ""), by_code, new().sign_up(name, json!({"invite_code": "abcd-efgh-ijkl-mnop"}))]
+    });
+    assert_eq!(known, unknown);
+    new().log_in("ann", PASSWORD, "").is(403, "suspended");
 }

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::totp::turn_on;
 use super::{Browser, PASSWORD, admin, parameter, start};
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{PATIENCE, skip};
 
 /// Requires a login, defers the first message for `late@`, and prints its port and then each message as a line of JSON.
@@ -66,13 +67,18 @@ impl Smtp {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
-    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+async fn start_with_mail(port: &str) -> Single {
     let email = format!("from = \"Club <club@example.org>\"\nsmtp = \"smtp://127.0.0.1:{port}\"\nusername = \"club\"");
     let single =
         start(&format!("[people]\nregistration = \"invite\"\n[email]\n{email}\npassword_file = \"smtp\"\n")).await;
     std::fs::write(single.path("smtp"), "sesame\n").unwrap();
+    single
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start_with_mail(&port).await;
     let (mut ann, mut bob, new) = (admin(&single).await, Browser::at(&single), || Browser::at(&single));
 
     ann.post("/api/gaggle/admin/invites", json!({"email": "late@example.org"})).ok();
@@ -136,4 +142,24 @@ async fn a_device_cannot_confirm_an_address_without_the_e_mail() {
         let error = client.query(query, Some).await.unwrap_err();
         assert!(error.to_string().contains("operators"), "{error}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start_with_mail(&port).await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    ann.post("/api/gaggle/admin/invites", json!({"email": "bob@example.org"})).ok();
+    let invite = parameter(&smtp.next("bob@example.org").await, "invite");
+    single.gaggle(&["admin", "revoke", "ann", "--json"], b"").await.json();
+    new().sign_up("bob", json!({"invite_code": invite})).is(422, "expired");
+
+    ann.send("PUT", "/api/gaggle/email", &json!({"email": "old@example.org", "current_password": PASSWORD})).ok();
+    let code = parameter(&smtp.next("old@example.org").await, "confirm");
+    ann.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
+    new().post("/forgot", json!({"account": "ann"})).is(200, "on its way");
+    let code = parameter(&smtp.next("old@example.org").await, "code");
+    ann.send("PUT", "/api/gaggle/email", &json!({"email": "new@example.org", "current_password": PASSWORD})).ok();
+    new().post("/reset", json!({"username": "ann", "code": code, "password": "battery staple"})).is(400, "expired");
+    assert!(ann.is_logged_in());
 }

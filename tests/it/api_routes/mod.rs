@@ -2,6 +2,7 @@
 //!
 //! Each test has one process behind a declared proxy, so that its base URL is HTTPS.
 
+mod abuse;
 mod admin;
 mod cache;
 mod decoding;

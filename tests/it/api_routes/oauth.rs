@@ -87,12 +87,31 @@ fn check_redirects(anonymous: &App, cookie: &str) {
     ] {
         let path = format!("/oauth/authorize?{client}&redirect_uri=https://app.example/back&state=s&{wrong}");
         let reply = send(anonymous, "GET", &path, &[], "");
-        let target = reply.header("location");
-        assert!(
-            target.starts_with(&format!("https://app.example/back?error={error}&")) && target.ends_with("&state=s"),
-            "{reply:?}"
-        );
+        assert_eq!((reply.status, reply.header("location")), (400, ""), "only the user may leave the site");
+        let mut page = anonymous.agent.get(format!("http://{}{path}", anonymous.doors[0])).call().unwrap();
+        let page = page.body_mut().read_to_string().unwrap();
+        assert!(page.contains(&format!("href=\"https://app.example/back?error={error}&amp;")), "{page}");
+        assert!(page.contains("&amp;state=s\">return to <b>app.example</b>"), "{page}");
     }
+}
+
+fn check_reused_code(anonymous: &App, cookie: &str) {
+    let [app, other] = [(); 2].map(|()| register_app(anonymous, "urn:x", "read"));
+    let [first, second] = [(); 2]
+        .map(|()| format!("grant_type=authorization_code&code={}", code_of(&authorize(anonymous, cookie, &app))));
+    let tokens = [&first, &second].map(|grant| with_token(anonymous, &token(anonymous, &format!("{app}&{grant}"))));
+    let devices = || {
+        send(anonymous, "GET", "/api/gaggle/access", &[("cookie", cookie)], "").json["devices"]
+            .as_array()
+            .unwrap()
+            .len()
+    };
+    let before = devices();
+    for (client, expected) in [(&other, [200, 200]), (&app, [401, 200]), (&app, [401, 200])] {
+        assert_eq!(post(anonymous, "/oauth/token", &format!("{client}&{first}")).error(), (400, "invalid_grant"));
+        assert_eq!(tokens.each_ref().map(|token| send(token, "GET", ME, &[], "").status), expected);
+    }
+    assert_eq!(devices(), before - 1);
 }
 
 fn check_token_endpoint(anonymous: &App) {
@@ -151,15 +170,23 @@ fn check_cookies(ann: &App, anonymous: &App) {
     assert_eq!(set(&login), [format!("{cookie}; Path=/; Max-Age=31536000; HttpOnly; SameSite=Lax; Secure")]);
     let me = |cookie: &str| send(anonymous, "GET", ME, &[("cookie", cookie)], "");
     let older = cookie.strip_prefix("__Host-").unwrap();
-    assert_eq!(set(&me(older)), set(&login), "the older name is honoured, and renewed under the newer one");
     let planted = cookie_of(&log_in(&App { name: "bob".to_owned(), ..anonymous.clone() }, "")).replace("__Host-", "");
     assert_eq!(me(&format!("{planted}; {cookie}")).json["acct"], "ann");
+    assert_eq!((me(&planted).status, set(&me(&planted))), (401, vec![]), "a sibling domain can set the older name");
+    let resume = |page, cookie| {
+        send(anonymous, "POST", "/login/resume", &[page, ("cookie", cookie)], format!("account={}", ann.id))
+    };
+    assert_eq!(
+        [resume(OWN_PAGE, planted.as_str()).status, resume(("sec-fetch-site", "same-site"), older).status],
+        [401, 403]
+    );
+    assert_eq!(set(&resume(OWN_PAGE, older)), set(&login), "the browser's own session moves to the newer name");
     let logout = send(anonymous, "POST", "/logout", &[OWN_PAGE, ("cookie", &format!("{older}; {cookie}"))], "");
     assert!(
         set(&logout).len() == 2 && set(&logout).iter().all(|cookie| cookie.contains("=; Path=/; Max-Age=0;")),
         "{logout:?}"
     );
-    assert_eq!(me(older).status, 401);
+    assert_eq!([me(&cookie).status, resume(OWN_PAGE, older).status], [401; 2]);
 }
 
 fn check_rate_limits(ann: &App, anonymous: &App) {
@@ -188,6 +215,7 @@ async fn oauth_and_http_follow_their_standards() {
         let ann = App::register(anonymous.doors.clone(), "ann");
         check_revocation(&anonymous);
         check_redirects(&anonymous, &cookie_of(&log_in(&ann, "")));
+        check_reused_code(&anonymous, &cookie_of(&log_in(&ann, "")));
         check_token_endpoint(&anonymous);
         check_bearer(&ann, &anonymous);
         check_cookies(&ann, &anonymous);

@@ -3,12 +3,12 @@
 //! The earliest claim of a name owns it. Another account's claim of the same name, which is possible only during a
 //! partition, is shown with a suffix. An account has one name: that of the earliest registration of its key.
 
-use crate::social::auth::invites;
+use crate::social::auth::{devices, invites};
 use crate::social::context::{Context, Source};
 use crate::social::model::account::{Login, Register};
 use crate::social::tables::names;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::EntryId;
+use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::time::Hlc;
 
 /// The held registration that a login only confirms, whatever its request id was.
@@ -16,6 +16,16 @@ pub(crate) fn done_before(cx: Context<'_>, login: &Login) -> Option<(EntryId, Hl
     let (at, row) = names::registration(cx.rows, cx.user)?;
     let is_same = row.cause.entries.any_in(cx.held, at.origin) && row.registered.name.folded() == login.name.folded();
     is_same.then_some((EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc))
+}
+
+/// Rejects a key without an account, and an account that apps cannot tell from an earlier one, and so cannot block.
+pub(crate) fn check_writer(cx: Context<'_>, user: UserId) -> Result<(), Refusal> {
+    if names::short_id_owner(cx.rows, user) == Some(user) {
+        return Ok(());
+    }
+    names::registration(cx.rows, user).ok_or_else(devices::not_registered)?;
+    let message = "this account's key is too similar to an earlier account's: register again with a new key";
+    if cx.is_import() { Ok(()) } else { Err(Refusal::new(ErrorCode::Suspended, message)) }
 }
 
 /// Admits a registration.
@@ -43,8 +53,12 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
                 "commands would read the name {name} as an option: choose one that does not start with '-'"
             ));
         }
-        // This comes before the invite: the name's owner needs none on another device.
+        // This comes before the invite: in the CLI, the name's owner sends the same request from another device.
         if names::owner(cx.rows, &folded).is_some() {
+            // On the web, only those who may register learn which names exist.
+            if cx.rules.source == Source::Door {
+                invites::check_registration(cx, invite.as_ref())?;
+            }
             let proof = match cx.rules.source {
                 Source::Door => "its password or a code from another device",
                 Source::Person | Source::Import => {

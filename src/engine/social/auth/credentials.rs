@@ -7,6 +7,7 @@ use crate::social::model::access::InviteTerms;
 use crate::social::model::account::Login;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
+use crate::social::model::query::Query;
 use crate::social::model::record::{Record, RecordKey, Value};
 use gaggle_base::id::{InvalidName, PostText, PublicKey, RequestId, UserId};
 use gaggle_base::time::Wall;
@@ -81,6 +82,14 @@ impl Record<String> {
     }
 }
 
+impl Query {
+    /// The expiry of an invite, in decimal. Only for operators.
+    #[doc(hidden)]
+    pub fn invite_expiry(text: &str) -> Self {
+        Self::Record(Collection::Invite, RecordKey::Id(invite_key(text)))
+    }
+}
+
 impl Operation {
     /// Lets whoever presents this code add a key to the caller's account, until the given time.
     pub fn offer_code(code: &str, until: Wall) -> Result<Self, InvalidName> {
@@ -132,6 +141,12 @@ impl Operation {
     /// Revokes one of the caller's devices.
     pub fn revoke_device(key: UserId) -> Self {
         Self::set(Collection::Device, RecordKey::Id(key), Value::Off)
+    }
+
+    /// Revokes the device that was added with this code. Only for a gateway that writes as the account.
+    #[doc(hidden)]
+    pub fn revoke_device_of(code: &str) -> Self {
+        Self::revoke_device(code_key(code))
     }
 
     /// Lets one user register with this text, until the given time. Only for operators.

@@ -7,12 +7,14 @@
 use super::credentials::{GRANT, code_id, code_key, factors};
 use super::invites::{self, last_lockout};
 use super::totp;
-use crate::replica::keys::Timestamp;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::account::Device;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::job_account;
+use crate::social::model::payload::Payload;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::moderation;
 use crate::social::tables::{names, records};
@@ -144,16 +146,16 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if code.starts_with(GRANT) && cx.rules.source != Source::Door {
                 return Err(wrong_code());
             }
-            if request.collection != Collection::Password {
-                return if is_offered(cx, user, code) { Ok(added(cx)) } else { Err(wrong_code()) };
+            if request.collection == Collection::Password {
+                check_password(cx, user, code)?;
+            } else if !is_offered(cx, user, code) {
+                return Err(wrong_code());
             }
-            let (proof, second_factor) = factors(code);
-            match password(cx.rows, user).is_some_and(|stored| stored.as_str() == code_key(proof).to_string()) {
-                true => totp::check(cx, user, second_factor).map(|()| added(cx)),
-                false => reject(ErrorCode::WrongCode, "this name or password is wrong"),
-            }
+            // This comes last, so that only the account's owner learns of a suspension.
+            moderation::check_active(cx.rows, user).map(|()| added(cx))
         }
         (RecordKey::Id(key), Value::Off) => {
+            let key = &added_with_code(cx, *key).filter(|_| cx.is_job()).unwrap_or(*key);
             if !is_device(cx.rows, cx.user, *key) {
                 return reject(ErrorCode::NotJoined, "this is not one of your devices: nothing to revoke");
             }
@@ -166,6 +168,21 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
         }
         (_, _) => Err(bad_request("a device is added by a code and revoked by its id")),
     }
+}
+
+/// Rejects a wrong password, and a missing or wrong two-factor code.
+fn check_password(cx: Context<'_>, user: UserId, presented: &str) -> Result<(), Refusal> {
+    let (proof, second_factor) = factors(presented);
+    match password(cx.rows, user).is_some_and(|stored| stored.as_str() == code_key(proof).to_string()) {
+        true => totp::check(cx, user, second_factor),
+        false => Err(Refusal::new(ErrorCode::WrongCode, "this name or password is wrong")),
+    }
+}
+
+/// The device that the code with this hash has added to the caller's account.
+fn added_with_code(cx: Context<'_>, hash: UserId) -> Option<UserId> {
+    let request = RequestRow::<Payload>::get(cx.rows, cx.user, &code_id(hash))?;
+    keys::parse_user(request.subject.get(1..)?)
 }
 
 /// The stored hash of an account's password, unless a lockout has revoked it.

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::time::Duration;
 
-use super::credentials::{invite_id, invite_key, recovery_text};
+use super::credentials::{GRANT, invite_id, invite_key, recovery_text};
+use super::issuers;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -46,14 +47,20 @@ pub(super) fn credential(rows: &dyn Rows, user: UserId, collection: Collection) 
 
 /// Whether this is a valid recovery code for an account. A later password ends it: somebody else may have the old link.
 pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> bool {
-    let password = records::last(cx.rows, user, Collection::Password, &RecordKey::Own).map(|(at, _)| at);
+    let changed = |collection| records::last(cx.rows, user, collection, &RecordKey::Own).map(|(at, _)| at);
+    // An e-mailed link depends on the address that it went to, and any other on whoever created it.
+    let is_withdrawn = |issued| match code.starts_with(GRANT) {
+        true => changed(Collection::EmailAddress) > Some(issued),
+        false => issuers::is_reset_link_void(cx.rows, user),
+    };
     // In capitals it would have another request id, and so allow a second use.
     let is_canonical = code == code.trim().to_lowercase();
     invite(cx.rows, invite_key(&recovery_text(user, code))).is_some_and(|(at, row)| {
         is_canonical
             && row.is_valid_at(at, INVITE_MAX, cx.wall)
             && at.hlc > last_lockout(cx.rows, user)
-            && password.is_none_or(|password| password < at)
+            && changed(Collection::Password) < Some(at)
+            && !is_withdrawn(at)
     })
 }
 
@@ -77,8 +84,10 @@ pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Re
             "this invite is not known here: check it for typos, or try again later, because this host may be cut off from the one that created it",
         );
     };
-    let is_valid =
-        *cx.id == invite_id(hash) && row.is_valid_at(at, INVITE_MAX, cx.wall) && used_up_by(cx.view(), hash).is_none();
+    let is_valid = *cx.id == invite_id(hash)
+        && row.is_valid_at(at, INVITE_MAX, cx.wall)
+        && used_up_by(cx.view(), hash).is_none()
+        && !issuers::is_invite_void(cx.rows, hash);
     if is_valid { Ok(()) } else { reject("this invite has expired or was used: ask for a new one") }
 }
 
@@ -109,7 +118,13 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
         let (at, row) = invite(view.rows, id).filter(|(at, row)| row.is_valid_at(*at, INVITE_MAX, now))?;
         let (terms, until) = (value.get::<InviteTerms>()?, row.record.value.into_text()?.as_str().parse().ok()?);
         let uses = u32::try_from(used_by(view, &invite_id(id)).len()).ok().filter(|uses| *uses < terms.max_uses)?;
-        Some(OpenInvite { id, terms, created: at.hlc, until: Wall(until), uses })
+        (!issuers::is_invite_void(view.rows, id)).then_some(OpenInvite {
+            id,
+            terms,
+            created: at.hlc,
+            until: Wall(until),
+            uses,
+        })
     };
     let next = |after: Option<&RecordKey>| view.next_key(operator_id(), Collection::InviteTerms, after);
     let mut all: Vec<OpenInvite> = successors(next(None), |key| next(Some(key))).filter_map(open).collect();

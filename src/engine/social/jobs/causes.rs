@@ -2,6 +2,7 @@
 
 use super::embeds;
 use super::push;
+use super::twins;
 use crate::replica::entry::backdated;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::Entry;
@@ -16,5 +17,6 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     } else {
         jobs.extend(push::jobs(view, entry));
     }
+    jobs.extend(twins::jobs(view, entry));
     jobs
 }

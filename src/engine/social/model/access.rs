@@ -110,3 +110,15 @@ pub struct Security {
     #[n(1)]
     pub email: Option<EmailAddress>,
 }
+
+/// The registration or a token of an app that no user has authorized. A newer one may take its place.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct AppSlot {
+    /// The hash of the client secret or of the token.
+    #[n(0)]
+    pub key: PublicKey,
+    /// What its permanent record would hold.
+    #[n(1)]
+    pub text: String,
+}

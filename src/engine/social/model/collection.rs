@@ -335,6 +335,8 @@ collections! {
     HiddenFollows: Own, Toggle, Owner(ANY), Public, ("hide", "hidden"), limits::VERSION_9;
     /// Picture descriptions, attribution domains and further profile fields.
     ProfileExtras: Own, large::<ProfileExtras>(), Owner(ANY), Private, ("describe", "described"), limits::VERSION_9;
+    /// The registration or a token of an app that no user has authorized. Each slot is an owner without a name.
+    AppSlot: Own, large::<access::AppSlot>(), Owner(ANY), Local, ("register", "registered"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

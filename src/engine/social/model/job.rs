@@ -37,6 +37,9 @@ pub enum Task {
     /// Finishes the deletion of an account. Since cluster version 9.
     #[n(95)]
     DeleteAccount(#[n(0)] UserId),
+    /// Suspends an account whose short id belongs to an earlier one. Since cluster version 10.
+    #[n(140)]
+    SuspendTwin(#[n(0)] UserId),
 }
 
 impl Task {
@@ -62,7 +65,9 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub fn is_perishable(&self) -> bool {
         match self {
-            Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) => false,
+            Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
+                false
+            }
             Self::Push(..) | Self::Preview(..) => true,
         }
     }

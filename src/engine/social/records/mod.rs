@@ -22,7 +22,10 @@ pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
     // An app has no account, and a user sets the password before registering. Only a gateway may write these, because it
     // limits them per address: any other client could generate keys without end.
     let precedes_account = source == Source::Door
-        && matches!(request.collection, Collection::App | Collection::AppToken | Collection::Password);
+        && matches!(
+            request.collection,
+            Collection::App | Collection::AppToken | Collection::AppSlot | Collection::Password
+        );
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
 

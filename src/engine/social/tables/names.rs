@@ -162,20 +162,37 @@ fn parts(text: &str) -> Option<(String, Option<String>)> {
     Some((base.parse::<UserName>().ok()?.folded(), digits))
 }
 
-/// The account whose id starts with these hexadecimal digits.
+/// The earliest account whose id starts with these hexadecimal digits.
 fn by_id(rows: &dyn Rows, digits: &str) -> Option<UserId> {
     let prefix = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok().filter(|prefix| prefix.len() >= ID_BYTES_MIN)?;
-    let mut found = None;
-    rows.ascend(Table::Users, &prefix, &keys::end(&prefix), &mut |key, _| {
-        found = parse_user_key(key).map(|(user, _)| user);
-        Walk::Stop
-    });
-    found
+    with_prefix(rows, &prefix).first().copied()
 }
 
-/// Whether another account's id has the same prefix. An attacker can generate two such keys of their own.
+/// The account of each registration whose id starts with these bytes, the earliest first.
+fn with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Vec<UserId> {
+    let mut found = Vec::new();
+    rows.ascend(Table::Users, prefix, &keys::end(prefix), &mut |key, _| {
+        found.extend(parse_user_key(key));
+        Walk::On
+    });
+    found.sort_by_key(|(_, at)| *at);
+    found.into_iter().map(|(user, _)| user).collect()
+}
+
+/// The account that apps mean by the short form of this id. Like a name, that belongs to the earliest registration.
+pub(crate) fn short_id_owner(rows: &dyn Rows, user: UserId) -> Option<UserId> {
+    with_prefix(rows, &user.0[..ID_BYTES_MIN]).first().copied()
+}
+
+/// Whether the short form of this id belongs to another account. An attacker can generate two such keys of their own.
 pub(crate) fn has_twin(rows: &dyn Rows, user: UserId) -> bool {
-    by_id(rows, &HEXLOWER_PERMISSIVE.encode(&user.0[..ID_BYTES_MIN])).is_some_and(|other| other != user)
+    short_id_owner(rows, user).is_some_and(|owner| owner != user)
+}
+
+/// The accounts that have the same short id as this one, and do not own it. Different hosts registered them.
+pub(crate) fn later_twins(rows: &dyn Rows, user: UserId) -> Vec<UserId> {
+    let all = with_prefix(rows, &user.0[..ID_BYTES_MIN]);
+    all.iter().copied().filter(|twin| Some(twin) != all.first()).collect()
 }
 
 /// Resolves a name, ignoring case: `ann` is its owner, `ann~3f2a` a later claimant, and `~3f2a...` an account id.

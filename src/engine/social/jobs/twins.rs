@@ -1,0 +1,17 @@
+//! Finds accounts that share their short id with an earlier one. Apps cannot block or report them, so they are suspended.
+
+use crate::replica::meta;
+use crate::social::model::job::{Job, Task};
+use crate::social::model::payload::{Entry, Payload};
+use crate::social::tables::names;
+use crate::social::tables::view::View;
+use gaggle_base::limits;
+
+/// The jobs of a registration. It may be the earlier one, if that arrives last.
+pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
+    if !matches!(entry.payload, Payload::Register(_)) || meta::version(view.rows) < limits::VERSION_10 {
+        return Vec::new();
+    }
+    let job = |twin| Job::new(Task::SuspendTwin(twin), entry.hlc.wall());
+    names::later_twins(view.rows, entry.user).into_iter().map(job).collect()
+}

@@ -1,0 +1,62 @@
+//! Bounded storage for what anonymous clients create: the registrations and tokens of apps that no user has authorized.
+//!
+//! Each kind has a fixed number of slots, and an item's id selects one. A new item overwrites an old one, so nothing has
+//! to expire and no tombstones accumulate. The gateway draws several secrets for it, and takes the first whose slot is
+//! free, or else the one whose slot is oldest. A site with few apps therefore keeps them all.
+
+use crate::error::ApiResult;
+use crate::server::state::Gateway;
+use crate::token::secret;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::access::AppSlot;
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
+use gaggle_client::{AckLevel, token_key};
+
+/// The slots of each kind. Stored items cannot be found if this changes.
+const SLOTS: u16 = 1 << 14;
+/// The most secrets that are drawn for one item.
+const DRAWS_MAX: usize = 8;
+
+/// The slots of one kind of item.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Slots(&'static str);
+
+impl Slots {
+    pub(crate) const APPS: Self = Self("app");
+    pub(crate) const TOKENS: Self = Self("token");
+
+    /// The key that owns the slot for this id.
+    fn owner(self, UserId([first, second, ..]): UserId) -> PublicKey {
+        token_key(&format!("{} slot {}", self.0, u16::from_be_bytes([first, second]) % SLOTS))
+    }
+
+    async fn read(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<(Hlc, Value)>> {
+        let (client, owner) = (gateway.client(), UserId::of(&self.owner(id)));
+        Ok(if_upgraded(client.dated_account_record(owner, Collection::AppSlot, RecordKey::Own).await)?.flatten())
+    }
+
+    /// The item with this id, unless another has replaced it.
+    pub(crate) async fn get(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<AppSlot>> {
+        let item = self.read(gateway, id).await?.and_then(|(_, value)| value.get::<AppSlot>());
+        Ok(item.filter(|item| UserId::of(&item.key) == id))
+    }
+
+    /// A new secret with this prefix, whose slot is free or old.
+    pub(crate) async fn draw(self, gateway: &Gateway, prefix: &str) -> ApiResult<String> {
+        let mut oldest = (Hlc(u64::MAX), String::new());
+        for _ in 0..DRAWS_MAX {
+            let text = format!("{prefix}{}", secret()?);
+            let Some((written, _)) = self.read(gateway, UserId::of(&token_key(&text))).await? else { return Ok(text) };
+            oldest = oldest.min((written, text));
+        }
+        Ok(oldest.1)
+    }
+
+    /// Stores an item at every reachable host. Returns `false` before cluster version 10.
+    pub(crate) async fn put(self, gateway: &Gateway, key: PublicKey, text: &str) -> ApiResult<bool> {
+        let op = Operation::set_own(Collection::AppSlot, Value::of(&AppSlot { key, text: text.to_owned() }));
+        let client = gateway.client().on_behalf_of(self.owner(UserId::of(&key)));
+        Ok(if_upgraded(client.write(op).ack(AckLevel::All).await)?.is_some())
+    }
+}
