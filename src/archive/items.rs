@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Read};
 use serde::de::{self, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-use super::container::Allowance;
+use super::allowance::Allowance;
 use super::report::Error;
 
 /// The bytes of one item. The longest real posts have a tenth of it.

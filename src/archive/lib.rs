@@ -6,6 +6,7 @@
 
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
+mod allowance;
 mod container;
 mod destination;
 mod html;
@@ -15,6 +16,7 @@ mod lists;
 mod long_tweets;
 mod mastodon;
 mod old_post;
+mod old_profile;
 mod options;
 mod posts;
 mod profile;

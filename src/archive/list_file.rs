@@ -1,7 +1,6 @@
 //! Parses Mastodon's CSV lists, also as a spreadsheet saves them.
 
-use std::fs::File;
-use std::io::Seek;
+use std::io::{Read, Seek};
 
 use csv::{ReaderBuilder, Trim};
 use unicode_normalization::UnicodeNormalization;
@@ -43,7 +42,7 @@ pub(super) struct ListFile {
 type Table = Vec<(u64, Vec<String>)>;
 
 /// Reads a list.
-pub(super) fn read(mut file: File, options: &Options) -> Result<ListFile, Error> {
+pub(super) fn read(mut file: impl Read + Seek, options: &Options) -> Result<ListFile, Error> {
     let content = file.rewind().and_then(|()| text::read(file, limits::LIST_FILE_BYTES_MAX));
     let content =
         content.map_err(|error| Error::Invalid(format!("this is neither an archive nor a CSV list: {error}")))?;

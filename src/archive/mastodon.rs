@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::html;
 use super::items::{list, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
-use super::profile::OldProfile;
+use super::old_profile::OldProfile;
 use gaggle_client::v2::Visibility;
 
 /// The file with the posts.

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value as Json, json};
 
+use super::old_profile::OldProfile;
 use super::report::{Error, Report};
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
@@ -14,21 +15,6 @@ use gaggle_client::{ClientError, ErrorCode};
 pub(super) const IMPORTED: &str = "a part of the profile was imported";
 pub(super) const KEPT: &str = "a part of the profile is already set here, and was not replaced";
 pub(super) const LEFT_OUT: &str = "a part of the profile was left out";
-
-/// A profile on another site.
-#[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
-pub(super) struct OldProfile {
-    pub(super) display_name: String,
-    pub(super) bio: String,
-    pub(super) fields: Vec<(String, String)>,
-    pub(super) is_locked: bool,
-    pub(super) is_unindexed: bool,
-    /// The preferences that were turned off.
-    pub(super) opt_outs: Vec<&'static str>,
-    /// The paths of the avatar and the header in the archive.
-    pub(super) pictures: [Option<String>; 2],
-}
 
 /// Writes everything but the pictures.
 pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, report: &mut Report) -> Result<(), Error> {

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::container::Container;
 use super::old_post::{OldPost, Skipped};
-use super::profile::OldProfile;
+use super::old_profile::OldProfile;
 use super::report::{Error, Report};
 use super::twitter::Tweets;
 use super::{items, mastodon, twitter};
@@ -34,7 +34,11 @@ impl Source {
             let history = archive.read(twitter::PROTECTED_HISTORY)?.0;
             items::each(twitter::PROTECTED_HISTORY, history, &mut |_| Err(Error::Invalid(message.to_owned())))?;
         }
-        Ok((Self::Twitter(Tweets::read(archive)?), names))
+        let mut tweets = Tweets::default();
+        for name in Vec::from_iter(archive.names().filter(|name| twitter::describes_tweets(name)).map(str::to_owned)) {
+            tweets.add_file(&name, archive.read(&name)?.0)?;
+        }
+        Ok((Self::Twitter(tweets), names))
     }
 
     /// The post of an item in this file; `None` if it is imported from another file.
@@ -58,7 +62,7 @@ impl Source {
             Self::Mastodon => mastodon::profile(&read("actor.json")),
             Self::Twitter(_) => {
                 let files = ["account.js", "profile.js", "user_details.js"].map(read);
-                twitter::profile(archive, &files)
+                twitter::profile(&Vec::from_iter(archive.names()), &files)
             }
         }
     }

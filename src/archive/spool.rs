@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use super::container::{Container, check_space};
 use super::items;
 use super::old_post::{OldPost, Skipped};
-use super::profile::OldProfile;
+use super::old_profile::OldProfile;
 use super::report::{Error, Outcome, Report};
 use super::source::Source;
 use gaggle_client::v2::Visibility;

@@ -1,14 +1,14 @@
 //! The items of `tweets.js` in a Twitter or X archive.
 
 use std::collections::BTreeSet;
+use std::io::Read;
 
 use serde_json::Value;
 
-use super::container::Container;
 use super::items::{self, list, text};
 use super::long_tweets::{LongTweets, is_cut};
 use super::old_post::{OldMedia, OldPost, Skipped, printable, with_domain};
-use super::profile::OldProfile;
+use super::old_profile::OldProfile;
 use super::report::Error;
 use super::tweet_fields::{micros, unescaped, with_full_links};
 use gaggle_client::v2::Visibility;
@@ -34,6 +34,11 @@ fn is_restricted(name: &str) -> bool {
     matches!(stem(name).trim_end_matches('s'), "twitter-circle-tweet" | "community-tweet")
 }
 
+/// Whether a file has the audience or the whole text of tweets in other files.
+pub(super) fn describes_tweets(name: &str) -> bool {
+    is_restricted(name) || stem(name) == "note-tweet"
+}
+
 fn uri_of(id: &str) -> String {
     format!("https://{DOMAIN}/i/status/{id}")
 }
@@ -57,20 +62,16 @@ pub(super) struct Tweets {
 }
 
 impl Tweets {
-    pub(super) fn read(archive: &mut Container) -> Result<Self, Error> {
-        let mut tweets = Self::default();
-        for name in archive.names().map(str::to_owned).collect::<Vec<_>>() {
-            if is_restricted(&name) {
-                items::each(&name, archive.read(&name)?.0, &mut |item| {
-                    let id = text(&tweet_of(&item)["id_str"]).parse();
-                    tweets.restricted.insert(id.map_err(|_| Error::damaged(format!("{name}: a tweet has no id")))?);
-                    Error::check_posts(tweets.restricted.len() as u64)
-                })?;
-            } else if stem(&name) == "note-tweet" {
-                items::each(&name, archive.read(&name)?.0, &mut |item| tweets.long.add(&item["noteTweet"]))?;
-            }
+    /// Reads a file for which [`describes_tweets`] holds.
+    pub(super) fn add_file(&mut self, name: &str, input: impl Read) -> Result<(), Error> {
+        if !is_restricted(name) {
+            return items::each(name, input, &mut |item| self.long.add(&item["noteTweet"]));
         }
-        Ok(tweets)
+        items::each(name, input, &mut |item| {
+            let id = text(&tweet_of(&item)["id_str"]).parse();
+            self.restricted.insert(id.map_err(|_| Error::damaged(format!("{name}: a tweet has no id")))?);
+            Error::check_posts(self.restricted.len() as u64)
+        })
     }
 
     fn restricts(&self, id: &Value) -> bool {
@@ -130,7 +131,7 @@ impl Tweets {
 }
 
 /// The profile in `account.js` and `profile.js`, or in `user_details.js` of the monthly layout.
-pub(super) fn profile(archive: &Container, [account, profile, details]: &[Value; 3]) -> OldProfile {
+pub(super) fn profile(files: &[&str], [account, profile, details]: &[Value; 3]) -> OldProfile {
     let (account, profile) = (&account["account"], &profile["profile"]);
     let about = profile.get("description").unwrap_or(details);
     let fields = [("Location", "location"), ("Website", "website")];
@@ -138,7 +139,7 @@ pub(super) fn profile(archive: &Container, [account, profile, details]: &[Value;
     // A file is named after the account and its URL, which lacks the extension of a header.
     let path = |key: &str| {
         let start = format!("{}-{}", text(&account["accountId"]), profile[key].as_str()?.rsplit('/').next()?);
-        Some(archive.names().find(|name| name.starts_with(&start)).unwrap_or(&start).to_owned())
+        Some(files.iter().copied().find(|name| name.starts_with(&start)).unwrap_or(&start).to_owned())
     };
     OldProfile {
         display_name: printable(text(account.get("accountDisplayName").unwrap_or(&details["full_name"]))),

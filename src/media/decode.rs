@@ -117,3 +117,9 @@ pub(super) fn to_srgb(profile: &ColorProfile, samples: &[u8]) -> Option<Vec<u8>>
     let mut converted = vec![0; samples.len()];
     transform.transform(samples, &mut converted).ok().map(|()| converted)
 }
+
+impl From<image::ImageError> for MediaError {
+    fn from(error: image::ImageError) -> Self {
+        Self::damaged(error)
+    }
+}

@@ -10,7 +10,7 @@ use moxcms::{ColorProfile, DataColorSpace};
 
 use super::decode::{Decoded, check_size, profile};
 use super::ffmpeg::{self, Outcome};
-use super::heif::{Primary, Reader, Tiles, primary, property};
+use super::heif::{Primary, Reader, Tiles, crop, primary};
 use super::model::MediaError;
 
 /// The codes of ITU-T H.273 for colour primaries and for matrices.
@@ -62,22 +62,6 @@ pub(super) fn decode(bytes: &[u8], pixels_max: u64, pixels_needed: u64, folder: 
         });
     }
     Ok(Decoded { pixels: pixels.into_rgba8(), orientation: Orientation::NoTransforms, profile })
-}
-
-/// The left, top, width and height of the part that is displayed. The file gives its size and the offset of its centre.
-fn crop(picture: &Primary<'_>) -> Option<[u32; 4]> {
-    let (full_width, full_height) = picture.size;
-    let Some(aperture) = property(&picture.properties, b"clap") else { return Some([0, 0, full_width, full_height]) };
-    let mut reader = Reader(aperture);
-    let mut halves = || (2 * i64::from(reader.number(4)?.cast_signed())).checked_div(reader.number(4)?.into());
-    let (width, height, x, y) = (halves()? / 2, halves()? / 2, halves()?, halves()?);
-    let span = |full: u32, length: i64, offset: i64| {
-        let length = u32::try_from(length).ok().filter(|length| (1..=full).contains(length))?;
-        let slack = i64::from(full - length);
-        Some((u32::try_from(((slack + offset) / 2).clamp(0, slack)).ok()?, length))
-    };
-    let ((left, width), (top, height)) = (span(full_width, width, x)?, span(full_height, height, y)?);
-    Some([left, top, width, height])
 }
 
 /// The options with which `ffmpeg` converts to RGB, and the profile of the result. Without options it follows the frames.

@@ -87,6 +87,22 @@ pub(super) fn primary(file: &[u8]) -> Option<Primary<'_>> {
     Some(Primary { colour, alpha: items.alpha(id), size, properties })
 }
 
+/// The left, top, width and height of the part that is displayed. The file gives its size and the offset of its centre.
+pub(super) fn crop(picture: &Primary<'_>) -> Option<[u32; 4]> {
+    let (full_width, full_height) = picture.size;
+    let Some(aperture) = property(&picture.properties, b"clap") else { return Some([0, 0, full_width, full_height]) };
+    let mut reader = Reader(aperture);
+    let mut halves = || (2 * i64::from(reader.number(4)?.cast_signed())).checked_div(reader.number(4)?.into());
+    let (width, height, x, y) = (halves()? / 2, halves()? / 2, halves()?, halves()?);
+    let span = |full: u32, length: i64, offset: i64| {
+        let length = u32::try_from(length).ok().filter(|length| (1..=full).contains(length))?;
+        let slack = i64::from(full - length);
+        Some((u32::try_from(((slack + offset) / 2).clamp(0, slack)).ok()?, length))
+    };
+    let ((left, width), (top, height)) = (span(full_width, width, x)?, span(full_height, height, y)?);
+    Some([left, top, width, height])
+}
+
 /// The content of the first property of a type.
 pub(super) fn property<'a>(properties: &[Property<'a>], kind: &[u8; 4]) -> Option<&'a [u8]> {
     properties.iter().find(|(found, _)| found == kind).map(|(_, content)| *content)

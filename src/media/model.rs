@@ -141,9 +141,3 @@ impl From<std::io::Error> for MediaError {
         }
     }
 }
-
-impl From<image::ImageError> for MediaError {
-    fn from(error: image::ImageError) -> Self {
-        Self::damaged(error)
-    }
-}
