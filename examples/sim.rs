@@ -11,7 +11,7 @@
 
 #![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{IsTerminal, stderr};
 use std::process::ExitCode;
 use std::str::FromStr;
@@ -183,7 +183,7 @@ fn main() -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
     let begun = Instant::now();
     let (mut failures, mut runs, mut events, mut micros, mut longest) = (0_u64, 0_u64, 0, 0, 0);
-    let (mut broken, mut privacy, mut private_runs) = (BTreeMap::new(), Tally::default(), 0);
+    let (mut repaired, mut privacy, mut private_runs) = (0, Tally::default(), 0);
     let seeds = arguments.seeds.unwrap_or(if arguments.scenario == Scenario::Week { 1 } else { 100 });
     for seed in arguments.start..arguments.start + seeds {
         // Known before the run: in release a panic of the node ends the process.
@@ -199,9 +199,7 @@ fn main() -> ExitCode {
         privacy += outcome.privacy;
         private_runs += u64::from(outcome.privacy.restricted > 0);
         longest = longest.max(outcome.healed_in);
-        for promise in &outcome.broken {
-            *broken.entry(promise.clone()).or_insert(0_u64) += 1;
-        }
+        repaired += u64::from(outcome.counts.repaired > 0);
         for case in &outcome.lived {
             println!("{case}");
         }
@@ -218,9 +216,7 @@ fn main() -> ExitCode {
             }
         }
     }
-    for (promise, runs) in broken {
-        println!("{promise} broke in {runs} runs");
-    }
+    println!("P13: replicas diverged and were repaired in {repaired} seeds");
     show_privacy(privacy, private_runs);
     let seconds = begun.elapsed().as_secs_f64();
     println!(

@@ -7,6 +7,7 @@ mod archives;
 mod commands;
 mod evidence;
 mod profiles;
+mod repair;
 mod versions;
 
 use std::time::Duration;
@@ -15,6 +16,7 @@ pub use archives::*;
 pub use commands::*;
 pub use evidence::*;
 pub use profiles::*;
+pub use repair::*;
 pub use versions::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].
@@ -166,7 +168,7 @@ pub const CLIENT_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - TOKEN_ORIGINS_
 pub const TOKEN_ORIGINS_MAX: usize = 16 * HOSTS_MAX;
 /// A longer vector is not even put in order: thousands of origins take a millisecond.
 pub const DECODED_ORIGINS_MAX: usize = 4 * TOKEN_ORIGINS_MAX;
-/// So many origins raise an alarm: there is time to find out why disks are lost. A vector of so many still fits into a heartbeat.
+/// An alarm is raised when a token has space for only so many more origins.
 pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
 /// Bytes of one encoded origin and its sequence number: a host's name, an incarnation and the number.
 const ORIGIN_BYTES_MAX: usize = 17 + 5 + 10;

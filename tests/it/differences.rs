@@ -24,7 +24,7 @@ async fn entries_that_differ_under_one_name_are_an_alarm_that_names_hosts_and_bl
     }
     let found = |status: &Status| -> BTreeSet<String> {
         let alarms = status.alarms.iter().filter(|alarm| alarm.contains("different entries"));
-        alarms.filter_map(|alarm| Some(alarm.split_once(", so one of them is wrong: ")?.0.to_owned())).collect()
+        alarms.filter_map(|alarm| Some(alarm.split_once(": the hosts repair ")?.0.to_owned())).collect()
     };
     let alarm = |other| {
         let end = 2 * limits::LOG_BLOCK_ENTRIES;

@@ -16,17 +16,19 @@ fn replay(seed: u64) -> String {
 /// Runs seeds up to the first that fails, and shows its last lines. Together they must give the checker for P12 every
 /// kind of case.
 fn assert_promises_hold(seeds: std::ops::Range<u64>) {
-    let mut tally = Tally::default();
+    let (mut tally, mut repaired) = (Tally::default(), 0);
     for seed in seeds {
         let _guard = NameSeed(seed);
         let outcome = run(options(seed));
         tally += outcome.privacy;
+        repaired += outcome.counts.repaired;
         let failure = outcome.failure.map(|failure| {
             let lines = run(Options { trace: 150, ..options(seed) }).trace.join("\n");
             format!("seed {seed} {failure}\nlast lines:\n{lines}\nreplay: {}", replay(seed))
         });
         assert!(failure.is_none(), "{}", failure.unwrap_or_default());
     }
+    assert!(repaired > 0, "no seed needed a repair");
     let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands } = tally;
     let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required, commands];
     assert!(cases.iter().all(|count| *count >= 20) && unjudged <= permitted / 100, "{tally:?}");
@@ -53,14 +55,11 @@ fn promises_hold_in_the_second_seeds() {
     assert_promises_hold(1_000..1_100);
 }
 
-/// `docs/how-to/back-up.md` says which guarantees break then.
 #[test]
-fn a_disk_put_back_while_all_others_are_down_breaks_no_fence_and_is_always_found() {
+fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_repair() {
     for seed in 0..40 {
         let outcome = run(Options { scenario: Scenario::PutBackAlone, ..Options::new(seed) });
-        assert_eq!(outcome.failure, None, "seed {seed}");
-        let kept = ["P1", "P2"].iter().find(|promise| outcome.broken.contains(**promise));
-        assert_eq!(kept, None, "seed {seed}: {:?}", outcome.broken);
+        assert_eq!((outcome.failure, outcome.counts.repaired), (None, 0), "seed {seed}");
     }
 }
 
@@ -102,12 +101,12 @@ fn every_mutant_of_the_first_half_is_found() {
 
 #[test]
 fn every_mutant_of_the_second_half_is_found() {
-    assert_eq!(living(&Mutant::ALL[9..19]), []);
+    assert_eq!(living(&Mutant::ALL[9..22]), []);
 }
 
 #[test]
 fn every_leak_is_found_as_a_breach_of_p12() {
-    for mutant in &Mutant::ALL[19..] {
+    for mutant in &Mutant::ALL[22..] {
         let failure = (0..100).find_map(|seed| run(Options { mutant: Some(*mutant), ..Options::new(seed) }).failure);
         assert_eq!(failure.map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P12"), "{mutant:?}");
     }

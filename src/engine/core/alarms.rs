@@ -213,7 +213,6 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
     let next = "locate the loss with `ip -s link` and `ping`";
     alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| match (odd, lost.abs()) {
         (Odd::One(host), lost) => {
-            let next = format!("{next}, and check that no second machine uses its keys");
             format!("the network of {host} loses {lost} % of all packets: {next}")
         }
         (Odd::Pair(one, other), lost) => format!("{lost} % of the packets between {one} and {other} are lost: {next}"),
@@ -269,12 +268,12 @@ fn date_alarm(hosts: &[HostView]) -> Option<String> {
     }
 }
 
-/// A host begins a new log when its disk was lost or put back, and every vector names every log that ever was.
+/// Hosts continue retired origins long before this. But nobody continues those of a host that was removed.
 fn origins_alarm(hosts: &[HostView]) -> Option<String> {
     let origins = hosts.iter().map(|view| view.record.vector.len()).max().unwrap_or(0);
-    (origins >= limits::ORIGINS_ALARM).then(|| {
+    (origins + limits::ORIGINS_ALARM >= limits::TOKEN_ORIGINS_MAX).then(|| {
         format!(
-            "lost or restored disks have created {origins} origins: with more than {}, client requests are rejected",
+            "removed hosts and lost disks have left {origins} origins: with more than {}, client requests are rejected",
             limits::TOKEN_ORIGINS_MAX
         )
     })
@@ -295,24 +294,20 @@ fn difference_alarms(
             states.insert((one, other));
         } else {
             let block = format!("in the block that ends at {}", seq.0);
-            alarms.push(format!(
-                "{one} and {other} hold different entries of {origin} {block}, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
-            ));
+            alarms.push(format!("{one} and {other} hold different entries of {origin} {block}: {REPAIRING}"));
         }
     }
     let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
     alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| match odd {
-        Odd::One(host) => format!(
-            "{host} has diverged from the other hosts, although it holds the same entries: {KEEP_DATA}. Then, {REPLACE_DATA}"
-        ),
-        Odd::Pair(one, other) => format!(
-            "{one} and {other} hold the same entries but different state, so one of them is wrong: {KEEP_DATA}. Then, {REPLACE_DATA}"
-        ),
+        Odd::One(host) => {
+            format!("{host} has diverged from the other hosts, although it holds the same entries: {REPAIRING}")
+        }
+        Odd::Pair(one, other) => format!("{one} and {other} hold the same entries but different state: {REPAIRING}"),
     }));
 }
 
-/// What only the wrong host has goes with its data.
-const KEEP_DATA: &str = "save the wrong host's data with `gaggle export --via HOST`";
+/// What to do about replicas that differ.
+const REPAIRING: &str = "the hosts repair this once all run the current release (see `gaggle events`). If it lasts, run `gaggle doctor` on their machines";
 
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use crate::core::share::Share;
+use crate::replica::repair::{Finding, RepairRequest};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
 use crate::service::feed::{FeedStep, StreamStep, StreamSubscription, Subscription};
@@ -301,6 +302,16 @@ pub enum Input {
         /// The pulse.
         pulse: Pulse,
     },
+    /// The result of `ReadRepair`.
+    #[doc(hidden)]
+    RepairRead {
+        /// The process that sent the request.
+        asker: ProcessId,
+        /// The id of the request.
+        id: u64,
+        /// The result.
+        finding: Finding,
+    },
 }
 
 /// What a node wants done, in order.
@@ -452,6 +463,14 @@ pub enum Output {
     /// Add an event to the cluster's history.
     #[doc(hidden)]
     Record(Event),
+    /// Evaluate a request of a repair, as a long read; followed by `RepairRead`. It may be dropped under load.
+    #[doc(hidden)]
+    ReadRepair {
+        /// The process that sent it.
+        asker: ProcessId,
+        /// The request.
+        request: RepairRequest,
+    },
 }
 
 /// The ordered list of what a node wants done.

@@ -7,6 +7,7 @@
 mod alarms;
 mod blockers;
 mod clock_error;
+mod clones;
 mod detector;
 mod director;
 mod duties;
@@ -23,6 +24,7 @@ mod person_reads;
 mod primary;
 mod process_reports;
 mod relay;
+mod repair;
 mod replica_progress;
 mod replication_receiver;
 mod replication_sender;

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use crate::core::blockers::StoppedReaders;
 use crate::core::clock_error::ClockError;
+use crate::core::clones::Clones;
 use crate::core::director::Director;
 use crate::core::duties::Duties;
 use crate::core::election::Verdict;
@@ -48,6 +49,7 @@ mod clients;
 mod health;
 mod heartbeats;
 mod peers;
+mod repairs;
 mod schedule;
 mod versions;
 
@@ -121,6 +123,7 @@ pub struct Node {
     stopped_readers: StoppedReaders,
     monitor: Monitor,
     hearing: Hearing,
+    clones: Clones,
     clock_error: ClockError,
     steady_clock: SteadyClock,
     heartbeats: schedule::Schedule,
@@ -154,6 +157,7 @@ impl Node {
             stopped_readers: StoppedReaders::default(),
             monitor: Monitor::new(at),
             hearing: Hearing::default(),
+            clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
             steady_clock: SteadyClock::new(now),
             heartbeats: schedule::Schedule::new(at),
@@ -290,6 +294,7 @@ impl Node {
                     out.push(Output::Send { to: asker, message: PeerMessage::VectorResponse { vector } });
                 }
             }
+            Input::RepairRead { asker, id, finding } => repairs::respond(asker, id, finding, out),
             Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read, out),
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),

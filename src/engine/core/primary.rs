@@ -8,6 +8,7 @@
 //! exactly once. What a primary holds in memory it has learnt in its own epoch: promotion starts from the store.
 
 mod feeds;
+mod repairs;
 mod requests;
 mod results;
 mod settings;
@@ -20,6 +21,7 @@ use crate::core::io::{Output, Outputs, WriteSequencer};
 use crate::core::pending_acks::PendingAcks;
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
+use crate::core::repair::Repairs;
 use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
@@ -68,6 +70,8 @@ pub(crate) struct Primary {
     store_state: StoreState,
     progress: ReplicaProgress,
     receiver: ReplicationReceiver,
+    repairs: Repairs,
+    elected_at: Instant,
     feeds: Feeds,
     at_store: BTreeMap<WriteId, AtStore>,
     /// Whose those are.
@@ -102,6 +106,8 @@ impl Primary {
             writer: WriteSequencer::new(epoch),
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
             receiver: ReplicationReceiver::new(&store_state),
+            repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
+            elected_at: now.mono,
             feeds: Feeds::new(epoch, settings.readers),
             at_store: BTreeMap::new(),
             writers: Counts::default(),
@@ -180,7 +186,7 @@ impl Primary {
 
     /// The store has committed writes.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
-        let Committed { outcomes, store_state, proved, made: _ } = committed;
+        let Committed { outcomes, store_state, mut proved, made: _ } = committed;
         assert!(store_state.vector.covers(&self.store_state.vector), "the store went back");
         let before = std::mem::replace(&mut self.store_state, store_state).vector;
         self.beginning.take_if(|origin| self.store_state.origin == Some(*origin));
@@ -189,9 +195,11 @@ impl Primary {
         if let Some(origin) = self.beginning.filter(|_| was_refused) {
             self.writer.persist(Write::SetOrigin(origin), out);
         }
+        proved.retain(|&origin, held| self.receiver.is_from_maker(EntryId { origin, seq: held.get(origin) }));
         self.progress.on_proved(&proved);
         self.progress.on_committed(&self.store_state.vector);
         for (id, outcome) in &outcomes {
+            self.repairs.on_outcome(now.mono, *id, Some(outcome), out);
             if let Some(request) = self.back_from_store(*id) {
                 self.on_admission(now.mono, request, outcome, &before, out);
             }
@@ -199,7 +207,7 @@ impl Primary {
         self.expect_copies(now);
         self.receiver.on_persisted(now.mono, &outcomes, &self.store_state, &mut self.writer, out);
         self.on_progress(out);
-        self.cut_log(out);
+        self.cut_log(now.mono, out);
         if let Some((step, until)) = &mut self.tidying
             && let Some((_, outcome)) = outcomes.iter().find(|(id, _)| id == step)
         {
@@ -215,9 +223,9 @@ impl Primary {
     }
 
     /// Has the log cut below what it need not hold.
-    fn cut_log(&mut self, out: &mut Outputs) {
+    fn cut_log(&mut self, now: Instant, out: &mut Outputs) {
         self.cut.merge(&self.store_state.cut);
-        if let Some(cut) = self.progress.next_cut(self.settings.retention, &self.cut) {
+        if let Some(cut) = self.progress.next_cut(self.settings.retention, &self.cut, now.since(self.elected_at)) {
             self.cut.merge(&cut);
             self.writer.persist(Write::Truncate(cut), out);
         }
@@ -321,6 +329,7 @@ impl Primary {
         self.cut.clone_from(&self.store_state.cut);
         self.tidying.take_if(|(step, _)| writes.contains(step));
         for id in writes {
+            self.repairs.on_outcome(now.mono, *id, None, out);
             if let Some(request) = self.back_from_store(*id) {
                 self.refuse(request.client, request.number, self.disk_full(), out);
             }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::core::clones::CLONED;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::heartbeat::Life;
@@ -32,6 +33,8 @@ pub(crate) struct ProcessReports {
     others: BTreeMap<ProcessId, (Instant, ProcessReport)>,
     /// The version of the store, while this process is the primary.
     store_version: Option<u16>,
+    /// The alarms about cloned machines that this process hears.
+    clones: Vec<Alarm>,
 }
 
 fn version_in(report: &ProcessReport) -> Option<u64> {
@@ -49,11 +52,13 @@ fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
 
 impl ProcessReports {
     pub(crate) fn new(host: HostId) -> Self {
-        Self { host, own: None, others: BTreeMap::new(), store_version: None }
+        Self { host, own: None, others: BTreeMap::new(), store_version: None, clones: Vec::new() }
     }
 
     /// Stores this process's report. Returns it if it must be passed on at once.
     pub(crate) fn set_own(&mut self, mut report: ProcessReport) -> Option<ProcessReport> {
+        report.alarms.retain(|alarm| alarm.code != CLONED);
+        report.alarms.extend(self.clones.iter().cloned());
         report.gauges.retain(|gauge| gauge.name != VERSION_GAUGE);
         report
             .gauges
@@ -69,6 +74,14 @@ impl ProcessReports {
             return None;
         }
         self.set_own(self.own.clone()?)
+    }
+
+    /// Sets the alarms about cloned machines in this process's report.
+    pub(crate) fn set_clones(&mut self, clones: Vec<Alarm>) {
+        self.clones = clones;
+        if let Some(own) = self.own.take() {
+            self.set_own(own);
+        }
     }
 
     /// The version that a primary has reported for its store.

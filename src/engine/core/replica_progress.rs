@@ -8,10 +8,12 @@
 //! what enough hosts hold is too, and so is the high watermark (P4).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::core::retention::Retention;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, HostId, Origin, Seq, VersionVector};
+use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
 
 /// What each host holds, as far as this primary knows.
@@ -76,6 +78,11 @@ impl ReplicaProgress {
         &self.high_watermark
     }
 
+    /// What another host is known to hold.
+    pub(crate) fn of(&self, host: HostId) -> Option<&VersionVector> {
+        self.others.get(&host)
+    }
+
     /// What this host holds.
     pub(crate) fn own(&self) -> &VersionVector {
         &self.own
@@ -115,12 +122,15 @@ impl ReplicaProgress {
         entries.is_empty() || self.hosts.iter().all(|host| *host == self.me || holds(host))
     }
 
-    /// How far the log may be cut now.
-    pub(crate) fn next_cut(&self, retention: Retention, cut: &VersionVector) -> Option<VersionVector> {
-        retention.next_cut(&self.own, cut, &self.others, self.host_count(), |origin| self.has_ended(origin))
+    /// How far the log may be cut by a primary of this age.
+    pub(crate) fn next_cut(&self, retention: Retention, cut: &VersionVector, age: Duration) -> Option<VersionVector> {
+        let is_unread = |origin: Origin| age >= limits::RETIRED_LOG_KEPT || !self.hosts.contains(&origin.host);
+        retention.next_cut(&self.own, cut, &self.others, self.host_count(), |origin| {
+            self.has_ended(origin) && is_unread(origin)
+        })
     }
 
-    /// Whether a log gets no more entries: its host is gone, or has begun another one after a loss of its disk.
+    /// Whether a log gets no more entries: its host is gone, or writes under another origin.
     fn has_ended(&self, origin: Origin) -> bool {
         let is_next = |next: &Origin| next.host == origin.host && *next != origin;
         !self.hosts.contains(&origin.host) || (self.growing.iter().any(is_next) && !self.growing.contains(&origin))

@@ -223,6 +223,15 @@ impl ReplicationReceiver {
         self.parts_at_store.insert(id);
     }
 
+    /// Whether the host that made an entry has sent it, in a batch that is still at the store. A forwarded entry does not
+    /// prove that its maker holds it: that host may have lost its disk since.
+    pub(crate) fn is_from_maker(&self, EntryId { origin, seq }: EntryId) -> bool {
+        let direct = self.streams.values().filter(|stream| stream.host == origin.host);
+        let has_it =
+            |item: &Item| matches!(item, Item::Batch(_, batch) if batch.origin == origin && batch.last() >= seq);
+        direct.flat_map(|stream| &stream.persisting).any(|(_, item)| has_it(item))
+    }
+
     /// The store committed: `outcomes` may hold some of ours. Acknowledges, and tries again what waited.
     pub(crate) fn on_persisted(
         &mut self,

@@ -97,6 +97,21 @@ impl Reports {
         }
     }
 
+    /// Where this host is known to differ from another.
+    pub(crate) fn mismatches(&self, with: HostId) -> Vec<EntryId> {
+        self.differing.iter().filter(|one| one.with == with).map(|one| one.upto).collect()
+    }
+
+    /// A repair that began with these mismatches has finished.
+    pub(crate) fn on_repaired(&mut self, with: HostId, mismatches: &[EntryId]) {
+        for set in [&mut self.differing, &mut self.seen_held] {
+            set.retain(|one| one.with != with || !mismatches.contains(&one.upto));
+        }
+        if mismatches.contains(&self.state_difference(with).upto) {
+            self.state_differs.remove(&with);
+        }
+    }
+
     /// A row of this host's data is damaged.
     pub(crate) fn on_damaged(&mut self) {
         self.differing.insert(self.state_difference(self.host));

@@ -4,18 +4,18 @@
 //! no timeout there, so it is watched from here: a stopped sibling that may hold the lock is killed at once, the last
 //! primary after `LOCK_HOLDER_TIMEOUT`.
 //!
-//! A host goes on with its log after a restart, whoever else is down: everything that ever left it is on its disk. Only an
-//! empty disk or a restored backup has no log to go on with, and begins a new incarnation. A disk may also have been put back
-//! to an older state by hand, and then the next entries would get the names of lost ones. So the first primary after its
-//! whole host was down asks the other hosts what they hold of its log, and begins a new incarnation if one holds more. It
-//! waits only for hosts that can be reached (`docs/how-to/back-up.md` says what that means for operators). A host that finds another one in
-//! its lane (`Origin::lane`) begins a new one, too.
+//! A disk may have been rolled back, and then the next entries would reuse sequence numbers. So the first primary after
+//! its whole host was down asks the other hosts what they hold of its log. It continues that log only if all of them
+//! respond in time and none holds more. Otherwise it writes under another incarnation (see [`origins`]), as does an empty
+//! disk, a restored backup and a host that finds another in its lane (`Origin::lane`).
+
+mod origins;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::SeedableRng;
 
 use crate::core::blockers;
 use crate::core::health::Monitor;
@@ -25,8 +25,9 @@ use crate::core::primary::{Primary, PrimarySettings};
 use crate::service::commit::{Committed, StoreState, WriteId};
 use crate::wire::heartbeat::{Fitness, HostView, PrimaryStatus};
 use crate::wire::peer::PeerMessage;
+use crate::wire::repair::RepairMessage;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{Digest, Epoch, HostId, Origin, ProcessId, Seq, VersionVector};
+use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now};
 use gaggle_base::topology::Topology;
@@ -78,6 +79,8 @@ struct Leadership {
     /// Hosts that claim more of this host's log than this process knows of, with their vectors. A commit may just not be reported yet, so
     /// an empty write goes to the store. If they still hold more when it returns, this machine was put back.
     doubt: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
+    /// What the store held when the host started, until a rollback is noticed. Origins written since have no end here.
+    held_at_start: Option<VersionVector>,
 }
 
 /// Whether the store finishes what it is asked to write.
@@ -241,6 +244,7 @@ impl Serving {
             answered: BTreeSet::new(),
         });
         let mut leadership = Leadership {
+            held_at_start: comparison.as_ref().and(store_state.origin).map(|_| store_state.vector.clone()),
             primary: Primary::new(now, self.settings.clone(), store_state),
             comparison,
             disk: Disk::Works,
@@ -311,19 +315,23 @@ impl Serving {
     /// moment while it ran: the next entries must not have the names of those that it wrote then.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
         let refusal = self.no_longer();
-        let Some(leadership) = self.leadership_mut() else { return };
+        let State::Leading(leadership) = &mut self.state else { return };
         // After a full disk a later write answers.
         let doubt = leadership.doubt.take_if(|(asked, _)| committed.outcomes.iter().any(|(id, _)| *id >= *asked));
         leadership.primary.on_persisted(now, committed, out);
+        leadership.notice_rollback(self.settings.host, out);
         let heard = doubt.map(|(_, heard)| heard).unwrap_or_default();
         let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
         if is_put_back {
-            tracing::warn!("another host holds more of this host's log: was this machine rolled back?");
+            origins::record_rollback(self.settings.host, out);
+            // It may have reused sequence numbers already.
+            let hints = heard.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
+            out.extend(hints.map(|message| Output::Send { to: self.me, message }));
             heard.values().for_each(|vector| leadership.wanted.merge(vector));
         } else {
             heard.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
         }
-        if is_put_back || self.has_wrong_lane() {
+        if is_put_back || self.has_wrong_lane() || self.has_needless_origin() {
             self.primary_mut().into_iter().for_each(|primary| primary.hand_back(&refusal, out));
             self.begin_incarnation(out);
         }
@@ -358,48 +366,11 @@ impl Serving {
         }
         let State::Leading(leadership) = &mut self.state else { return };
         let is_new = leadership.primary.store_state().origin.is_none();
-        let begins = is_new || leadership.holds_more(&leadership.wanted);
-        leadership.comparison = None;
-        if begins {
+        let is_unconfirmed = leadership.comparison.take().is_some_and(|asked| asked.answered.len() < self.others.len());
+        if is_new || is_unconfirmed || leadership.holds_more(&leadership.wanted) {
             self.begin_incarnation(out);
         }
         self.note_incarnation();
-    }
-
-    /// The lanes in which other hosts have written, with their names.
-    fn taken_lanes(&self) -> impl Iterator<Item = (u32, HostId)> {
-        let vectors = self.leadership().map(|one| [&one.primary.store_state().vector, &one.wanted]);
-        let known = vectors.into_iter().flatten().flat_map(VersionVector::iter).map(|(origin, _)| origin);
-        known.filter(|origin| self.others.contains_key(&origin.host)).map(|origin| (origin.lane(), origin.host))
-    }
-
-    fn free_lane(&self) -> u32 {
-        free_lane(self.settings.place(), &self.taken_lanes().map(|(lane, _)| lane).collect())
-    }
-
-    /// Whether this host has to leave its lane to another one: a new machine takes one before it can hear the others. If both have written
-    /// there, only one leaves.
-    fn has_wrong_lane(&self) -> bool {
-        let settled = self.leadership().filter(|one| one.comparison.is_none() && one.primary.has_begun());
-        let Some(own) = settled.map(|one| one.primary.store_state()) else { return false };
-        let Some(origin) = own.origin else { return false };
-        let is_empty = own.vector.get(origin) == Seq::ZERO;
-        let has_to_leave = |(lane, host)| lane == origin.lane() && (is_empty || host < origin.host);
-        self.taken_lanes().any(has_to_leave) && self.free_lane() != origin.lane()
-    }
-
-    fn begin_incarnation(&mut self, out: &mut Outputs) {
-        let lane = self.free_lane();
-        let State::Leading(leadership) = &mut self.state else { return };
-        let own = leadership.primary.store_state();
-        let mut draw = || Origin::new(self.settings.host, lane, self.incarnations.next_u32());
-        let mut origin = draw();
-        // A machine that is put back with its memory draws the same again.
-        while own.vector.get(origin).max(leadership.wanted.get(origin)) > Seq::ZERO {
-            origin = draw();
-        }
-        tracing::info!(%origin, "started a new log for this host");
-        leadership.primary.begin(origin, out);
     }
 
     /// Notes that the incarnation is settled, once the store has begun it.
@@ -516,13 +487,6 @@ impl Serving {
             }
         }
     }
-}
-
-/// The lane for the origin of the host at this place. The other hosts keep theirs when the topology changes, so one that joins
-/// later may find its own taken. It then looks from the end, where no other host has its place.
-fn free_lane(place: u32, taken: &BTreeSet<u32>) -> u32 {
-    let others = (0..Origin::LANES).map(|back| (2 * Origin::LANES - 1 - place - back) % Origin::LANES);
-    std::iter::once(place).chain(others).find(|lane| !taken.contains(lane)).unwrap_or(place)
 }
 
 #[cfg(test)]

@@ -13,9 +13,9 @@ use crate::replica::log_digest::RunningSums;
 use crate::replica::meta::{Cursor, Meta, StoreState};
 use crate::replica::payload::Payload;
 use crate::replica::rows::{RowsMut, Table};
-use crate::replica::snapshot::{self, Part};
+use crate::replica::snapshot::{self, ChunkError, Part};
 use crate::replica::trim::{self, RetentionLimits};
-use crate::replica::{keys, merge, sweep};
+use crate::replica::{fork, keys, merge, sweep};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -187,10 +187,10 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Merges a part of a snapshot, and records in the same transaction where the next part begins, so that any later
     /// primary can continue there. After the last part, each log continues after what all parts held.
-    pub(crate) fn apply_part(&mut self, part: &Part) -> Result<(), String> {
+    pub(crate) fn apply_part(&mut self, part: &Part) -> Result<(), ChunkError> {
         let vector = part.vector_after(self.meta.snapshot.as_ref())?;
-        if let Some((origin, seq)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
-            return Err(format!("{origin} {seq:?}: no log is that long"));
+        if let Some((origin, _)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
+            return Err(ChunkError::EndlessLog(origin));
         }
         snapshot::merge_chunk::<P>(&mut self.rows, &mut self.meta, &part.bytes)?;
         self.meta.unheld.add(&part.vector);
@@ -207,6 +207,20 @@ impl<'a, P: Payload> Commit<'a, P> {
             }
         }
         Ok(())
+    }
+
+    /// Merges a chunk that a repair has fetched. Returns the number of requests that this replica lacked.
+    pub(crate) fn repair(&mut self, chunk: &[u8]) -> Result<u64, ChunkError> {
+        let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, chunk)?;
+        self.truncate_fork(&gained.unlogged);
+        Ok(gained.requests)
+    }
+
+    /// Truncates logs that have only one branch of a fork, so that their readers use the tables. Their digests would
+    /// differ from other hosts' for ever, and are dropped.
+    pub(crate) fn truncate_fork(&mut self, upto: &VersionVector) {
+        self.truncate(upto);
+        upto.iter().for_each(|(origin, _)| self.sums.forget(&mut self.rows, origin));
     }
 
     /// Gives this host's further entries a new origin.

@@ -227,22 +227,45 @@ pub fn is_whole(rows: &dyn Rows, from: &VersionVector, upto: &VersionVector) -> 
     upto.iter().all(|(origin, seq)| from.get(origin) >= seq.min(cut.get(origin)))
 }
 
+/// The number of entries that the log should have and lacks. No checksum or digest shows that a disk has dropped them.
+pub fn missing_entries(rows: &dyn Rows) -> u64 {
+    let cut = meta::cut(rows);
+    let missing = |(origin, last): (Origin, Seq)| {
+        let key_after = |seq| keys::after(&keys::log(EntryId { origin, seq }));
+        let mut left = last.0.saturating_sub(cut.get(origin).0);
+        rows.ascend(Table::Log, &key_after(cut.get(origin)), &key_after(last), &mut |_, _| {
+            left = left.saturating_sub(1);
+            Walk::On
+        });
+        left
+    };
+    meta::held(rows).iter().map(missing).fold(0, u64::saturating_add)
+}
+
 /// Reads entries after each of these places, in causal order: at most so many bytes and `BATCH_PARTS_MAX` batches, but at
 /// least one entry.
 pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max: usize) -> LogRead {
-    let store_state = Meta::load(rows).store_state::<P>(rows);
+    let mut store_state = Meta::load(rows).store_state::<P>(rows);
+    for (origin, seq) in after.iter().copied().filter(|(origin, seq)| *seq < store_state.vector.get(*origin)) {
+        // To its reader, an entry that the disk has dropped is the same as a truncated one.
+        if rows.get(Table::Log, &keys::log(EntryId { origin, seq: seq.next() })).is_none() {
+            store_state.cut.raise(origin, seq.next());
+        }
+    }
     let (cut, whole): (Vec<_>, Vec<_>) =
         after.iter().copied().partition(|(origin, seq)| *seq < store_state.cut.get(*origin));
     let places = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
     let mut batches: Vec<EntryBatch> = Vec::new();
-    let mut bytes = 0;
-    for LogRecord { id, bytes: entry, .. } in LogReader::new(rows, places) {
+    let (mut bytes, mut newest) = (0, Hlc::ZERO);
+    for LogRecord { id, hlc, bytes: entry } in LogReader::new(rows, places) {
         if bytes > 0 && bytes + entry.len() > bytes_max {
             break;
         }
         bytes += entry.len();
         let count = batches.len();
-        match batches.last_mut().filter(|batch| batch.origin == id.origin) {
+        // Timestamps must rise within a batch. They fall where a log changes to the other branch of a fork.
+        let rises = std::mem::replace(&mut newest, hlc) < hlc;
+        match batches.last_mut().filter(|batch| batch.origin == id.origin && rises) {
             Some(batch) => batch.entries.push(entry),
             None if count >= limits::BATCH_PARTS_MAX => break,
             None => batches.push(EntryBatch { origin: id.origin, from: id.seq, entries: vec![entry] }),

@@ -81,6 +81,14 @@ impl RunningSums {
         }
     }
 
+    /// Drops all digests of an origin. They resume with its next block.
+    pub(crate) fn forget(&mut self, rows: &mut dyn RowsMut, origin: Origin) {
+        self.by_origin.insert(origin, None);
+        rows.delete(Table::Meta, &sum_key(origin));
+        let blocks = [BLOCK, &keys::origin(origin)].concat();
+        rows::delete_range(rows, Table::Meta, &blocks, &keys::end(&blocks));
+    }
+
     /// Writes the sums, so that the next transaction can continue them.
     pub(crate) fn save(self, rows: &mut dyn RowsMut) {
         for (origin, sum) in self.by_origin {

@@ -56,7 +56,8 @@ pub(crate) fn merge<P: Payload>(
         Some(old) => old.union(other),
         None => other,
     };
-    let new = new.without_gone(trim);
+    let mut new = new.without_gone(trim);
+    super::fork::avoid_collision(rows, user, id, &mut new);
     if old.as_ref() != Some(&new) {
         replace(rows, user, id, old.as_ref(), new);
     }

@@ -7,6 +7,7 @@
 pub mod commit;
 pub(crate) mod digest;
 pub mod entry;
+mod fork;
 pub mod keys;
 pub mod log;
 pub mod log_digest;
@@ -15,6 +16,7 @@ pub(crate) mod memory_tables;
 pub(crate) mod merge;
 pub mod meta;
 pub mod payload;
+pub mod repair;
 pub(crate) mod request_age;
 pub(crate) mod requests;
 pub mod rows;

@@ -69,6 +69,11 @@ impl<P: Payload> RequestRow<P> {
         (&self.entries, &self.revisions)
     }
 
+    /// The entries that carry the request or one of its revisions.
+    pub(crate) fn carriers(&self) -> impl Iterator<Item = &Carrier> {
+        self.entries.iter().chain(self.revisions.iter().map(|revision| &revision.entry))
+    }
+
     /// Identifies the effect of the first entry.
     pub(crate) fn first_effect(&self, user: UserId) -> Option<Effect<'_, P::Kind>> {
         Some(Effect { user, kind: self.kind, subject: &self.subject, at: self.entries.first()?.timestamp() })

@@ -17,9 +17,26 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, merge};
 use gaggle_base::convert;
-use gaggle_base::id::{RequestId, Seq, UserId, VersionVector};
+use gaggle_base::id::{Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+
+/// Why a chunk was rejected. Nothing of it is merged.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ChunkError {
+    #[error("a part of a snapshot that leads nowhere")]
+    NoProgress,
+    #[error("a part of a snapshot that does not follow what is here")]
+    OutOfOrder,
+    #[error("{0}: no log is that long")]
+    EndlessLog(Origin),
+    #[error("a chunk of {0} bytes is longer than a frame")]
+    TooLong(usize),
+    #[error("not a chunk: {0}")]
+    Malformed(String),
+    #[error("request {request} of {user}: {reason}")]
+    Request { user: UserId, request: RequestId, reason: &'static str },
+}
 
 /// A part of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,14 +65,14 @@ pub struct Part {
 
 impl Part {
     /// What all parts up to this one held, if this is a first part or follows the cursor.
-    pub(crate) fn vector_after(&self, cursor: Option<&Cursor>) -> Result<VersionVector, String> {
+    pub(crate) fn vector_after(&self, cursor: Option<&Cursor>) -> Result<VersionVector, ChunkError> {
         if self.next.as_ref().is_some_and(|next| *next <= self.at || next.len() > limits::SNAPSHOT_KEY_BYTES_MAX) {
-            return Err("a part of a snapshot that leads nowhere".into());
+            return Err(ChunkError::NoProgress);
         }
         match cursor {
             _ if self.at.is_empty() => Ok(self.vector.clone()),
             Some(cursor) if cursor.at == self.at => Ok(cursor.vector.common(&self.vector)),
-            Some(_) | None => Err("a part of a snapshot that does not follow what is here".into()),
+            Some(_) | None => Err(ChunkError::OutOfOrder),
         }
     }
 }
@@ -72,27 +89,37 @@ struct ChunkRows<P: Payload> {
 /// All that is known about one request of one user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "")]
-struct KnownRequest<P: Payload> {
+pub(super) struct KnownRequest<P: Payload> {
     user: UserId,
     request: RequestId,
-    row: RequestRow<P>,
+    pub(super) row: RequestRow<P>,
 }
 
 /// Reads the chunk that begins at `at` (empty: the first).
 pub fn read_chunk<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
-    let trim = meta::trim(rows);
     let held = meta::has_unheld(rows).then(|| meta::held(rows));
+    read_range::<P>(rows, (at, &[]), bytes_max, |key, value| read_request(rows, held.as_ref(), key, value))
+}
+
+/// Reads the first chunk of a range of keys. `read` decodes a row, or leaves it out.
+pub(super) fn read_range<P: Payload>(
+    rows: &dyn Rows,
+    (from, to): (&[u8], &[u8]),
+    bytes_max: usize,
+    read: impl Fn(&[u8], &[u8]) -> Option<KnownRequest<P>>,
+) -> Chunk {
+    let trim = meta::trim(rows);
     let mut requests: Vec<KnownRequest<P>> = Vec::new();
     let (mut bytes, mut looked) = (0, 0);
     let mut next = None;
-    rows.ascend(Table::Requests, at, &[], &mut |key, value| {
+    rows.ascend(Table::Requests, from, to, &mut |key, value| {
         // Many rows that are left out may stand together.
         if (bytes >= bytes_max && !requests.is_empty()) || looked == limits::SWEEP_ROWS_MAX {
             next = Some(key.to_vec());
             return Walk::Stop;
         }
         looked += 1;
-        if let Some(known) = read_request(rows, held.as_ref(), key, value) {
+        if let Some(known) = read(key, value) {
             bytes += key.len() + rows::encode(&known.row).len();
             requests.push(known);
         }
@@ -103,14 +130,15 @@ pub fn read_chunk<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> C
 }
 
 /// Reads what is known of a request. `held` is given if there may be rows of entries that are not held: these are left out.
-fn read_request<P: Payload>(
+pub(super) fn read_request<P: Payload>(
     rows: &dyn Rows,
     held: Option<&VersionVector>,
     key: &[u8],
     value: &[u8],
 ) -> Option<KnownRequest<P>> {
     let (user, request) = keys::parse_request(key)?;
-    let row = rows::decode::<RequestRow<P>>(value)?.with_payload(rows, user);
+    // After a fork, another request may have taken the key of a deleted effect.
+    let row = rows::decode::<RequestRow<P>>(value)?.with_payload(rows, user).without_gone(Hlc::ZERO);
     let row = match held {
         Some(held) => row.held_in(rows, held).ok()??,
         None => row,
@@ -119,13 +147,16 @@ fn read_request<P: Payload>(
 }
 
 /// Merges a chunk. Rejects bytes that are not one, and then changes nothing.
-pub(crate) fn merge_chunk<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta, bytes: &[u8]) -> Result<(), String> {
+pub(crate) fn merge_chunk<P: Payload>(
+    rows: &mut Digested<'_>,
+    meta: &mut Meta,
+    bytes: &[u8],
+) -> Result<(), ChunkError> {
     let chunk = decode_chunk::<P>(bytes)?;
     merge::raise_trim::<P>(rows, &mut meta.trim, chunk.trim);
     meta.hlc = meta.hlc.max(chunk.trim);
     for KnownRequest { user, request, row } in chunk.requests {
-        let revisions = row.revisions.iter().map(|revision| &revision.entry);
-        for entry in row.entries.iter().chain(revisions) {
+        for entry in row.carriers() {
             meta.hlc = meta.hlc.max(entry.hlc);
             meta.version = meta.version.max(if entry.is_backdated { limits::VERSION_9 } else { 0 });
         }
@@ -135,31 +166,36 @@ pub(crate) fn merge_chunk<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta, 
     Ok(())
 }
 
+/// The requests in a chunk.
+pub(super) fn requests_in<P: Payload>(bytes: &[u8]) -> Result<Vec<(UserId, RequestId)>, ChunkError> {
+    Ok(decode_chunk::<P>(bytes)?.requests.into_iter().map(|known| (known.user, known.request)).collect())
+}
+
 /// Reads a chunk and checks all of it.
-fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, String> {
+fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, ChunkError> {
     if bytes.len() > limits::FRAME_BYTES_MAX {
-        return Err(format!("a chunk of {} bytes is longer than a frame", bytes.len()));
+        return Err(ChunkError::TooLong(bytes.len()));
     }
-    let chunk: ChunkRows<P> = convert::decode(bytes).map_err(|error| format!("not a chunk: {error}"))?;
+    let chunk: ChunkRows<P> = convert::decode(bytes).map_err(ChunkError::Malformed)?;
     if rows::encode(&chunk) != bytes {
-        return Err("not a chunk: not in canonical form".into());
+        return Err(ChunkError::Malformed("not in canonical form".into()));
     }
     if chunk.trim > HLC_MAX {
-        return Err("not a chunk: a trim of what is to come".into());
+        return Err(ChunkError::Malformed("a trim of the future".into()));
     }
     chunk.requests.iter().try_for_each(|known| {
-        check(known).map_err(|reason| format!("request {} of {}: {reason}", known.request, known.user))
+        check(known).map_err(|reason| ChunkError::Request { user: known.user, request: known.request.clone(), reason })
     })?;
     Ok(chunk)
 }
 
-fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static str> {
+/// Rejects a request that no set of valid entries gives.
+pub(super) fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static str> {
     let KnownRequest { user, row, .. } = known;
     if !row.entries.is_sorted_by(|one, next| one < next) || !row.revisions.is_sorted_by(|one, next| one < next) {
         return Err("entries out of order");
     }
-    let revisions = row.revisions.iter().map(|revision| &revision.entry);
-    if row.entries.iter().chain(revisions).any(|entry| entry.seq == Seq::ZERO || entry.hlc > HLC_MAX) {
+    if row.carriers().any(|entry| entry.seq == Seq::ZERO || entry.hlc > HLC_MAX) {
         return Err("a sequence number or clock that no entry has");
     }
     let (first, payload) = match (row.entries.first(), &row.payload) {

@@ -2,6 +2,7 @@
 
 use crate::replica::log::{self, LogRead};
 use crate::replica::meta::{Meta, StoreState};
+use crate::replica::repair::{self, Finding, RepairRequest};
 use crate::replica::rows::Rows;
 use crate::replica::snapshot::{self, Chunk};
 use crate::social::cache::Cache;
@@ -29,6 +30,13 @@ pub fn read_log(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max: usize) -> L
 /// Reads the chunk of a snapshot that starts at `at`. An empty key gives the first chunk.
 pub fn read_chunk(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
     snapshot::read_chunk::<Payload>(rows, at, bytes_max)
+}
+
+impl RepairRequest {
+    /// Performs this read.
+    pub fn evaluate(&self, rows: &dyn Rows) -> Finding {
+        repair::evaluate::<Payload>(rows, self)
+    }
 }
 
 impl QueryRequest {

@@ -54,6 +54,10 @@ pub enum Write {
     Operation(OperationRequest),
     /// A compound request of a client.
     Command(CommandRequest),
+    /// A chunk of another host's requests, from a range in which the two replicas differ.
+    Repair(Vec<u8>),
+    /// Removes the entries up to this vector from logs that differ from another host's, and drops their digests.
+    TruncateFork(VersionVector),
 }
 
 impl Write {
@@ -62,6 +66,7 @@ impl Write {
     pub fn is_retried(&self) -> bool {
         match self {
             Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index => true,
+            Self::Repair(_) | Self::TruncateFork(_) => true,
             Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
             Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
         }
@@ -87,6 +92,8 @@ pub enum WriteOutcome {
     Refused(String),
     /// The result of a compound request.
     Command(Result<Performed, Refusal>),
+    /// The chunk of a repair is merged. This replica lacked so many of its requests, wholly or in part.
+    Repaired(u64),
 }
 
 /// The result of a commit.
@@ -163,7 +170,15 @@ impl Writer<'_> {
                 Ok(Some(missing)) => return WriteOutcome::Waits { on: missing },
                 result => result.map(drop),
             },
-            Write::Snapshot(part) => commit.apply_part(part),
+            Write::Snapshot(part) => commit.apply_part(part).map_err(|error| error.to_string()),
+            Write::Repair(chunk) => match commit.repair(chunk) {
+                Ok(gained) => return WriteOutcome::Repaired(gained),
+                Err(error) => Err(error.to_string()),
+            },
+            Write::TruncateFork(upto) => {
+                commit.truncate_fork(upto);
+                Ok(())
+            }
             Write::Trim(keep) => commit.trim(keep),
             Write::Sweep => commit.sweep(),
             Write::SetOrigin(origin) => {

@@ -16,6 +16,8 @@ pub mod frame;
 pub mod health;
 pub mod heartbeat;
 pub mod peer;
+#[doc(hidden)]
+pub mod repair;
 pub mod report;
 pub(crate) mod v1;
 

@@ -8,10 +8,11 @@ use crate::replica::snapshot::Part;
 use crate::social::model::tagged;
 use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Duty, HostView};
+use crate::wire::repair::RepairMessage;
 use crate::wire::report::{HeardHost, HostReport};
 use crate::wire::{VERSION_OLDEST, Versions};
 use gaggle_base::id::{Epoch, HostId, VersionVector};
-use gaggle_base::limits::VERSION_5;
+use gaggle_base::limits::{VERSION_5, VERSION_10};
 use gaggle_base::time::Hlc;
 
 /// The first frame in each direction of a connection between processes.
@@ -103,6 +104,9 @@ pub enum PeerMessage {
     Heard(Vec<HeardHost>),
     /// Process to its relay, about itself; relay to other relays, about its host; relay to siblings, about all processes.
     ProcessReports(#[serde(with = "tagged::lenient")] Vec<ProcessReport>),
+    /// A step of a repair between replicas.
+    #[doc(hidden)]
+    Repair(#[serde(with = "tagged::lenient")] RepairMessage),
 }
 
 /// What the sending end of a replication stream says.
@@ -160,6 +164,7 @@ impl PeerMessage {
             Self::FromSender { message, .. } => message.since(),
             Self::Report(_) | Self::Heard(_) => 1,
             Self::ProcessReports(_) => VERSION_5,
+            Self::Repair(_) => VERSION_10,
         }
     }
 
@@ -168,6 +173,7 @@ impl PeerMessage {
         let bulk = matches!(
             self,
             Self::Committed { made: Some(_), .. }
+                | Self::Repair(_)
                 | Self::FromSender { message: SenderMessage::Batch { .. } | SenderMessage::SnapshotPart(_), .. }
         );
         if bulk { Lane::Bulk } else { Lane::Control }

@@ -399,6 +399,11 @@ impl Driver {
                     Input::StreamsRead { read, epoch: commit::epoch(rows), result }
                 });
             }
+            Output::ReadRepair { asker, request } => {
+                let read =
+                    move |rows: &dyn Rows| Input::RepairRead { asker, id: request.id, finding: request.evaluate(rows) };
+                drop(self.channels.readers.read(Length::Long, Box::new(read)));
+            }
             Output::Kill { process } => {
                 if self.channels.watcher.try_send(Command::Kill(process)).is_err() {
                     tracing::warn!(%process, "cannot kill the process: the watcher's queue is full");

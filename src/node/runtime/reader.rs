@@ -15,6 +15,7 @@ use crate::store::{Store, StoreError};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::limits;
 use gaggle_engine::core::io::{Input, Length};
+use gaggle_engine::replica::repair::Finding;
 use gaggle_engine::service::rows::Rows;
 
 /// A read in one short transaction. Its result is an input of the node.
@@ -113,6 +114,10 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
         (Err(StoreError::Damaged(_)), Some(Input::DigestsRead { .. } | Input::DigestsCompared { .. })) => {
             Event::Input(Input::Damaged)
         }
+        // Only rows with valid checksums travel.
+        (Err(StoreError::Damaged(_)), Some(Input::RepairRead { asker, id, .. })) => {
+            Event::Input(Input::RepairRead { asker, id, finding: Finding::Unavailable })
+        }
         (Ok(()), None) => Event::Failed("the store has read nothing".to_owned()),
         (Err(error), _) => Event::Failed(error.to_string()),
     }
@@ -162,6 +167,9 @@ mod tests {
         assert!(matches!(&event, Event::Input(input) if *input == refused), "{event:?}");
         let event = perform(&store, clock, &|_| Input::DigestsRead { read: ReadId(5), digests: vec![] });
         assert!(matches!(event, Event::Input(Input::Damaged)), "{event:?}");
+        let fetched = |finding| Input::RepairRead { asker: "W1".parse().unwrap(), id: 6, finding };
+        let event = perform(&store, clock, &|_| fetched(Finding::Rows(vec![0], None)));
+        assert!(matches!(&event, Event::Input(input) if *input == fetched(Finding::Unavailable)), "{event:?}");
         let event = perform(&store, clock, &|_| Input::Terminate);
         assert!(matches!(event, Event::Failed(_)), "what the process itself needs: {event:?}");
     }

@@ -16,7 +16,7 @@ use gaggle_engine::service::feed;
 use gaggle_engine::service::kind::Payload;
 use gaggle_engine::service::log;
 use gaggle_engine::service::log_digest;
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::service::rows::{Rows, Table};
 use gaggle_engine::service::snapshot;
 use gaggle_engine::service::tables::{Changes, Tables, Transaction};
 
@@ -77,6 +77,8 @@ struct Running {
 #[derive(Debug, Default)]
 pub(crate) struct Disk {
     pub(crate) tables: Tables,
+    /// Every entry that was ever appended to its log.
+    pub(crate) logged: Vec<Vec<u8>>,
     running: Option<Running>,
     waiting: VecDeque<(usize, u32)>,
     pub(crate) store_state: Option<StoreState>,
@@ -108,7 +110,12 @@ impl Disk {
 
     /// What a backup of it holds.
     pub(crate) fn backup(&self) -> Self {
-        Self { tables: self.tables.clone(), store_state: self.store_state.clone(), ..Self::default() }
+        Self {
+            tables: self.tables.clone(),
+            logged: self.logged.clone(),
+            store_state: self.store_state.clone(),
+            ..Self::default()
+        }
     }
 }
 
@@ -297,6 +304,8 @@ impl World {
             | Write::Trim(_)
             | Write::RaiseVersion(_)
             | Write::Sweep
+            | Write::Repair(_)
+            | Write::TruncateFork(_)
             | Write::Index => None,
         });
         let rows = rows.next_back()?;
@@ -307,6 +316,7 @@ impl World {
     fn check_commit(&mut self, host: usize, proc: usize, epoch: Epoch, ids: &[WriteId], committed: &Committed) {
         let verdict = self.history.on_commit(host, (proc, self.procs[proc].life), epoch);
         self.judge(verdict);
+        self.check_repairs(host, committed);
         if committed.store_state.epoch != epoch {
             self.fail(format!("a commit under {epoch:?} while the store is at {:?}", committed.store_state.epoch));
         }
@@ -367,6 +377,8 @@ impl World {
         self.counts.commits += 1;
         self.counts.snapshots += u64::from(running.snapshot == Some(SnapshotRows::Last));
         let disk = &mut self.disks[host];
+        let appended = running.changes.iter().filter(|(table, ..)| *table == Table::Log);
+        disk.logged.extend(appended.filter_map(|(.., entry)| entry.clone()));
         disk.tables.redo(running.changes);
         let holding = HostState::at_commit(disk.store_state.as_ref(), &store_state);
         let (before, trim) = disk
@@ -443,6 +455,9 @@ impl World {
                 let compared = log_digest::compare(rows, told);
                 Input::DigestsCompared { with: *with, compared }
             }
+            Output::ReadRepair { asker, request } => {
+                Input::RepairRead { asker: *asker, id: request.id, finding: request.evaluate(rows) }
+            }
             Output::Query { client, number, high_watermark, readers, query, .. } => Input::QueryDone {
                 client: *client,
                 number: *number,
@@ -483,9 +498,6 @@ impl World {
     fn finish_read(&mut self, proc: usize, life: u32, input: Input) {
         let host = self.procs[proc].host;
         if let Input::DigestsCompared { with, compared } = &input {
-            if !compared.differing.is_empty() {
-                self.alarmed.insert(host);
-            }
             let verdict = self.blame_differences(host, *with, &compared.differing);
             self.judge(verdict);
         }

@@ -17,6 +17,7 @@ use gaggle_engine::wire::heartbeat::Duty;
 use super::dice::SeededRng;
 use super::drains::{self, End};
 use super::people::Memory;
+use super::rollbacks::{self, Accident};
 use super::world::{Event, State, World, micros};
 use super::{Mutant, Options, Scenario, upgrades};
 
@@ -56,6 +57,8 @@ pub(crate) enum Kind {
     PutBack,
     /// The same, while every other host is down.
     PutBackAlone,
+    /// A host returns to an earlier state, or loses rows ([`rollbacks`]).
+    Accident(Accident),
     /// The next sync fails.
     SyncFails,
     /// SIGTERM, and an operator starts it again.
@@ -176,6 +179,7 @@ impl Faults {
         }
         let (drains, drained) = drains::draw(options);
         plan.extend(drained);
+        plan.extend(rollbacks::draw(options, hosts));
         plan.extend(upgrades::draw(options, topology.hosts.iter().map(|host| host.processes.len()).sum()));
         plan.sort_by_key(|fault| (fault.at, fault.index));
         Self {
@@ -280,6 +284,7 @@ impl World {
             Kind::Restore => self.back_up_or_restore(),
             Kind::PutBack => self.copy_or_put_back(),
             Kind::PutBackAlone => self.copy_or_put_back_alone(),
+            Kind::Accident(accident) => self.suffer(accident, dice),
             Kind::SyncFails => self.disks[host].sync_fails = true,
             Kind::Leave if self.procs[any].state == State::Dead => {}
             Kind::Leave => self.leave(any, dice.between(500_000, 4_000_000)),

@@ -10,7 +10,7 @@ use gaggle_engine::service::commit;
 use super::Mutant;
 use super::disk::Disk;
 use super::faults::Undo;
-use super::history::{Facts, Guarantee, Violation};
+use super::history::Facts;
 use super::world::{Proc, State, World};
 
 /// No other fault comes before the host is back and the others have answered it, in microseconds.
@@ -18,7 +18,7 @@ const QUIET_AFTER_PUT_BACK: u64 = 4_000_000;
 
 /// A backup, and what is known of the disk that it makes.
 #[derive(Debug)]
-pub(crate) struct Backup(Disk, Facts);
+pub(crate) struct Backup(pub(crate) Disk, pub(crate) Facts);
 
 impl World {
     /// The host's folder is emptied while none of its processes lives.
@@ -55,24 +55,10 @@ impl World {
             self.kill_host(other);
             self.undo_after(2_000_000, Undo::Light { host: other });
         }
+        // A single host has no peer from which it could learn of the rollback.
+        self.rollbacks.is_forked |= self.disks.len() == 1;
         self.kill_host(host);
         self.replace_disk(host, disk, facts);
-    }
-
-    /// After such a scenario: everything is served and relayed again, and if logs differ, a host has found it.
-    pub(crate) fn settle_apart(&mut self) -> u64 {
-        let begun = self.clock;
-        while self.step(begun + 20_000_000) {}
-        let is_manned = self.moment().is_manned();
-        self.judge(is_manned);
-        // `status` also compares the state of hosts that hold the same entries.
-        let held: Vec<_> = self.moment().held.into_iter().flatten().collect();
-        let is_seen = held.iter().any(|(one, state)| held.iter().any(|(other, found)| one == other && state != found));
-        if self.compare_logs().is_err() && self.alarmed.is_empty() && !is_seen {
-            let what = "logs differ, and no host has found it".to_owned();
-            self.judge(Err(Violation { promise: Guarantee::P7, what }));
-        }
-        self.clock - begun
     }
 
     /// Whether every other host can be reached, none of its processes is about to end, and all that this one ever made is elsewhere, too.
@@ -106,7 +92,7 @@ impl World {
         found
     }
 
-    fn replace_disk(&mut self, host: usize, new: Disk, facts: Facts) {
+    pub(crate) fn replace_disk(&mut self, host: usize, new: Disk, facts: Facts) {
         let (before, kept) = (self.disks[host].vector(), new.vector());
         self.note(|| format!("host {host} is put back from {before:?} to {kept:?}"));
         let old = std::mem::replace(&mut self.disks[host], new);

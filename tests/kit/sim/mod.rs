@@ -31,6 +31,7 @@ mod pages;
 mod people;
 mod process;
 mod queue;
+mod rollbacks;
 mod shape;
 mod upgrades;
 mod week;
@@ -49,8 +50,7 @@ pub use world::{Failure, seconds};
 pub enum Scenario {
     /// Those that its seed draws: all promises must hold.
     Drawn,
-    /// A host's disk is put back to an older state by hand while all other hosts are down. Not all promises hold then: the run
-    /// tells which broke ([`losses`]).
+    /// A host's disk is rolled back while all other hosts are down ([`losses`]).
     PutBackAlone,
     /// What operators live through in a week, one case after the other ([`week`]).
     Week,
@@ -152,8 +152,6 @@ pub struct Outcome {
     pub fingerprint: u64,
     /// What went wrong.
     pub failure: Option<Failure>,
-    /// Promises that broke and were not promised in this scenario.
-    pub broken: BTreeSet<String>,
     pub trace: Vec<String>,
     /// How each case of a week went.
     pub lived: Vec<IncidentReport>,
@@ -172,9 +170,10 @@ pub fn run(options: Options) -> Outcome {
         world.heal();
         while world.step(world.calls_until) {}
         world.go_on_calling();
-        healed_in = if scenario == Scenario::PutBackAlone { world.settle_apart() } else { settle(&mut world) };
+        healed_in = settle(&mut world);
     }
-    if world.failure.is_none() && scenario != Scenario::PutBackAlone {
+    if world.failure.is_none() {
+        world.check_survivors();
         world.check_end();
         world.audit();
     }
@@ -185,7 +184,6 @@ pub fn run(options: Options) -> Outcome {
         healed_in,
         fingerprint: world.fingerprint,
         failure: world.failure.take(),
-        broken: std::mem::take(&mut world.broken),
         trace: world.trace.drain(..).collect(),
         lived,
     }
@@ -204,7 +202,7 @@ fn settle(world: &mut World) -> u64 {
         if world.failure.is_some() {
             return 0;
         }
-        match world.history.on_moment(&world.moment()) {
+        match world.is_whole() {
             Ok(()) => return world.clock - begun,
             Err(Violation { promise, what }) if world.clock >= deadline => {
                 let what = format!("{} after the faults: {what}", seconds(WHOLE_WITHIN));

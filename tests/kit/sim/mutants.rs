@@ -8,6 +8,7 @@ use std::ops::{Deref, DerefMut};
 
 use gaggle_base::id::{HostId, Origin, PostText, RequestId, Seq, VersionVector};
 use gaggle_base::time::Hlc;
+use gaggle_engine::replica::repair::Finding;
 use gaggle_engine::service::entry::Entry;
 use gaggle_engine::service::kind::Payload;
 use gaggle_engine::service::post::{Post, Presentation};
@@ -15,10 +16,12 @@ use gaggle_engine::service::query::{Answer, QueryResult};
 use gaggle_engine::service::rows::{Rows, RowsMut, Table, Walk};
 use gaggle_engine::wire::heartbeat::Duty;
 use gaggle_engine::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
+use gaggle_engine::wire::repair::RepairMessage;
 
 use super::faults::Kind;
 use super::leaks::Leak;
 use super::named;
+use super::rollbacks::Accident;
 use super::shape::{Logs, Posts};
 use super::world::World;
 
@@ -64,12 +67,18 @@ pub enum Mutant {
     DeafToCopies,
     /// The cursor of a page stands behind posts that had no room in it (P8).
     PassesOver,
+    /// A host that no peer responds to continues its log (P5).
+    TrustsItsDisk,
+    /// A comparison of two replicas never finds a difference (P13).
+    BlindRepair,
+    /// Rows travel only towards the host that was reverted, as if the others were right (P13).
+    OneWayRepair,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
 }
 
 impl Mutant {
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 33] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -89,6 +98,9 @@ impl Mutant {
         Self::OtherBytes,
         Self::DeafToCopies,
         Self::PassesOver,
+        Self::TrustsItsDisk,
+        Self::BlindRepair,
+        Self::OneWayRepair,
         Self::Leak(Leak::StreamIgnoresAudience),
         Self::Leak(Leak::IgnoresBlocks),
         Self::Leak(Leak::IgnoresLocks),
@@ -123,6 +135,9 @@ impl Mutant {
             Self::OtherBytes => "other-bytes",
             Self::DeafToCopies => "deaf-to-copies",
             Self::PassesOver => "passes-over",
+            Self::TrustsItsDisk => "trusts-its-disk",
+            Self::BlindRepair => "blind-repair",
+            Self::OneWayRepair => "one-way-repair",
             Self::Leak(leak) => leak.name(),
         }
     }
@@ -145,6 +160,9 @@ impl Mutant {
             | Self::ForgetsTheTrim
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],
+            Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],
+            Self::BlindRepair => &[Kind::Accident(Accident::LostRows)],
+            Self::OneWayRepair => &[Kind::Accident(Accident::Revert)],
             Self::NoCausalGate => &[Kind::CutOneWay, Kind::Stop],
             Self::NoFence
             | Self::FenceOutside
@@ -210,10 +228,11 @@ impl World {
         {
             *vector = VersionVector::new();
         }
-        if self.is(Mutant::OldIncarnation)
-            && let PeerMessage::VectorResponse { vector } = &mut message
+        if (self.is(Mutant::BlindRepair)
+            || (self.is(Mutant::OneWayRepair) && self.procs[proc].host == self.history.losses.host))
+            && let PeerMessage::Repair(RepairMessage::Response(_, Finding::Differing(spans))) = &mut message
         {
-            *vector = VersionVector::new();
+            spans.clear();
         }
         if self.is(Mutant::SnapshotOfTheEnd)
             && let PeerMessage::FromSender { message: SenderMessage::SnapshotPart(part), .. } = &mut message

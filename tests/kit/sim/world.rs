@@ -1,6 +1,6 @@
 //! The world: every process, disk, link and person of one simulation, and the loop that moves its clock.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
@@ -27,6 +27,7 @@ use super::members::ReadFor;
 use super::network::{Datagram, Link};
 use super::people::{Conn, Person};
 use super::queue::Queue;
+use super::rollbacks::Rollbacks;
 use super::shape::{Logs, Posts, first_version};
 use super::{Mutant, Options, Scenario};
 
@@ -188,6 +189,8 @@ pub struct Counts {
     pub snapshots: u64,
     /// Times that a host was trimmed.
     pub trims: u64,
+    /// Requests that a repair brought to a host.
+    pub repaired: u64,
 }
 
 /// Everything.
@@ -220,10 +223,7 @@ pub(crate) struct World {
     rush: (u64, u64),
     pub(crate) next_id: u64,
     pub(crate) failure: Option<Failure>,
-    /// Promises that broke where they are not kept.
-    pub(crate) broken: BTreeSet<String>,
-    /// Hosts whose nodes have found that their log differs from another's.
-    pub(crate) alarmed: BTreeSet<usize>,
+    pub(crate) rollbacks: Rollbacks,
     /// Folds every event, so that two runs of a seed can be compared.
     pub(crate) fingerprint: u64,
     pub(crate) trace: VecDeque<String>,
@@ -267,8 +267,7 @@ impl World {
             counts: Counts::default(),
             next_id: 1,
             failure: None,
-            broken: BTreeSet::new(),
-            alarmed: BTreeSet::new(),
+            rollbacks: Rollbacks::default(),
             rush: (0, 0),
             fingerprint: 0xcbf2_9ce4_8422_2325,
             trace: VecDeque::new(),
@@ -298,16 +297,13 @@ impl World {
 
     /// Records the first thing that went wrong; the loop ends.
     pub(crate) fn fail(&mut self, what: impl Into<String>) {
-        self.judge(Err(Violation { promise: Guarantee::Rules, what: what.into() }));
+        let breach = Violation { promise: Guarantee::Rules, what: what.into() };
+        self.failure.get_or_insert(Failure { at: self.clock, breach });
     }
 
     /// Records what the judge found, if it is the first.
     pub(crate) fn judge(&mut self, verdict: Verdict) {
-        if let (Err(breach), Scenario::PutBackAlone) = (&verdict, self.options.scenario)
-            && !matches!(breach.promise, Guarantee::P6 | Guarantee::P7)
-        {
-            self.note(|| format!("BROKEN {breach}"));
-            self.broken.insert(breach.promise.to_string());
+        if verdict.as_ref().is_err_and(|breach| self.rollbacks.excuses(breach.promise)) {
             return;
         }
         if let (Err(breach), None) = (verdict, &self.failure) {
@@ -515,6 +511,9 @@ impl World {
             self.note(|| format!("{id} -> {}", short(format!("{output:?}"))));
         }
         match output {
+            Output::Send { to, message: PeerMessage::VectorRequest } if self.skips_confirmation(proc) => {
+                self.confirm_blindly(proc, to);
+            }
             Output::Send { to, message } => self.send(proc, to, self.changed_on_its_way(proc, message)),
             Output::Heartbeat { to, heartbeat } => self.beat(proc, to, Datagram::Heartbeat(Box::new(heartbeat))),
             Output::Pulse { to, pulse } => self.beat(proc, to, Datagram::Pulse(self.procs[proc].boot_id, pulse)),
@@ -531,6 +530,7 @@ impl World {
             | Output::ReadSnapshot { .. }
             | Output::ReadDigests { .. }
             | Output::CompareDigests { .. }
+            | Output::ReadRepair { .. }
             | Output::Query { .. }
             | Output::Evaluate { .. }
             | Output::ReadFeeds { .. }

@@ -133,6 +133,7 @@ impl Node {
             let record = heartbeat.view.as_ref().map(|view| &view.record);
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
+            self.clones.on_heard(now.mono, (from, host), heartbeat.boot_id, out);
             self.on_relay_heard(now, host, heartbeat.boot_id, Pulse { number: heartbeat.number, is_quiet });
         }
         if let Some(view) = heartbeat.view {
@@ -145,6 +146,7 @@ impl Node {
     pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
         let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
         self.hearing.on_heartbeat(now, host, pulse.number, None);
+        self.clones.on_heard(now.mono, (from, host), boot_id, out);
         self.on_relay_heard(now, host, boot_id, pulse);
         let is_relay = self.members.view(host).is_some_and(|view| view.record.relaying == Some(from));
         if is_relay && self.members.on_remote_relay(now.mono, host) == Changed::Yes {
@@ -167,18 +169,23 @@ impl Node {
         if !self.reports.take_due(now.mono) {
             return;
         }
+        self.process_reports.set_clones(self.clones.alarms(now.mono));
         if self.relay.is_active()
             && let Some(to) = self.duties.leader(Duty::Serve)
         {
             let mut heard = self.hearing.report(now.mono);
+            // Two machines take the connection from each other, which is no fault of the network.
+            heard.retain(|heard| !self.clones.is_cloned(heard.host));
             heard.extend(self.members.silent_hosts(now.mono).map(HeardHost::silent));
             out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
         }
         if self.serving.primary().is_some() {
+            self.conclude_repairs(out);
             let own = self.own_record(now);
             let others = self.members.views().filter(|view| view.up).map(|view| &view.record);
             self.reports.compare_states(now.mono, &own, others.clone());
             self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
+            self.start_repairs(now.mono, out);
             self.report_own(now);
             self.reports.tell_own(&self.members, out);
             let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);

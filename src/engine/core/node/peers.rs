@@ -60,6 +60,7 @@ impl Node {
                 }
             }
             PeerMessage::ProcessReports(reports) => self.on_process_reports(now, from, reports, out),
+            PeerMessage::Repair(message) => self.on_repair(now.mono, from, message, out),
             PeerMessage::Heard(heard) => {
                 if self.duties.leader(Duty::Relay) == Some(from) {
                     self.monitor.on_heard(now.mono, heard);
@@ -212,6 +213,7 @@ fn bears_on_duties(message: &PeerMessage) -> bool {
         | PeerMessage::VectorRequest
         | PeerMessage::Report(_)
         | PeerMessage::ProcessReports(_)
+        | PeerMessage::Repair(_)
         | PeerMessage::Heard(_) => false,
     }
 }

@@ -37,7 +37,9 @@ impl Primary {
             WriteOutcome::Request(Err(error)) | WriteOutcome::Command(Err(error)) => {
                 return self.refuse(client, number, error, out);
             }
-            WriteOutcome::Done | WriteOutcome::Waits { .. } | WriteOutcome::Refused(_) => return,
+            WriteOutcome::Done | WriteOutcome::Waits { .. } | WriteOutcome::Refused(_) | WriteOutcome::Repaired(_) => {
+                return;
+            }
         };
         // A retry was charged already.
         if let Some(bytes) = bytes.filter(|_| created > 0) {

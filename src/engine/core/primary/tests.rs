@@ -516,3 +516,24 @@ fn a_host_that_catches_up_keeps_one_more_post_for_each_entry_that_it_lacks() {
     // A full host takes no entries, and must make room.
     assert_eq!([8, 3, 1].map(|quarters| kept(limits::DISK_RESERVE / 4 * quarters)), [Some(510), Some(510), Some(10)]);
 }
+
+/// Its maker may have lost its disk.
+#[test]
+fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
+    let [b, c] = ["b", "c"].map(|name| name.parse().unwrap());
+    let entry = EntryId { origin: Origin { host: b, incarnation: 1 }, seq: Seq(1) };
+    let copies = |sender: HostId| {
+        let (mut primary, mut out) = (alone_but_for(&[b, c], store_state(1, None)), Outputs::new());
+        let batch = crate::service::commit::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
+        for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![batch] }] {
+            primary.handle_sender(at(1).mono, ("C1".parse().unwrap(), sender), 1, message, &mut out);
+        }
+        let Some(Output::Persist { id, .. }) = out.pop() else { panic!("{out:?}") };
+        let vector: VersionVector = [(entry.origin, entry.seq)].into_iter().collect();
+        let proved = [(entry.origin, vector.clone())].into();
+        let done = committed(vec![(id, WriteOutcome::Done)], StoreState { vector, ..store_state(1, None) });
+        primary.on_persisted(at(2), Committed { proved, ..done }, &mut out);
+        primary.progress.count(entry)
+    };
+    assert_eq!([copies(b), copies(c)], [2, 1]);
+}

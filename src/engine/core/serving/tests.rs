@@ -6,7 +6,7 @@ use crate::core::testing::{at, committed, id, pair, record, store_state, two_hos
 use crate::service::commit::{Write, WriteId, WriteOutcome};
 use crate::service::snapshot::Cursor;
 use crate::wire::heartbeat::{Duty, Heartbeat, HostRecord, Life};
-use gaggle_base::id::Seq;
+use gaggle_base::id::{Origin, Seq};
 use gaggle_base::time::Hlc;
 
 /// W1 of host a, and what it knows of others: nothing.
@@ -85,18 +85,54 @@ fn a_host_of_whose_log_another_holds_more_begins_a_new_incarnation() {
     assert!(begun(&rig.answered(10, 4)).is_some());
 }
 
-/// Its primary had no link yet, and went on with a log of which another host held more.
 #[test]
 fn a_host_whose_relay_hears_that_another_holds_more_begins_a_new_incarnation() {
-    let wait = u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap();
     let begins = |seq| {
         let mut rig = Rig::new();
         rig.leads(store_state(1, Some(origin())));
         rig.serving.on_held(host("b"), &upto(seq), &mut Outputs::new());
-        assert_eq!(begun(&rig.timeout(wait - 1)), None, "the host itself may know of more");
-        begun(&rig.timeout(wait)).is_some()
+        begun(&rig.answered(10, 3)).is_some()
     };
     assert_eq!([begins(3), begins(4)], [false, true]);
+}
+
+/// A process with its own random numbers.
+fn started(seed: u64) -> Rig {
+    Rig { serving: Serving::new(&two_hosts(), id("W1"), host("a"), seed), ..Rig::new() }
+}
+
+#[test]
+fn any_number_of_unconfirmed_starts_leaves_a_bounded_vector() {
+    let mut state = store_state(1, Some(origin()));
+    for seed in 0..1_000 {
+        let mut rig = started(seed);
+        rig.leads(state.clone());
+        let next = begun(&rig.timeout(1_000)).unwrap();
+        assert_ne!(state.origin.replace(next), Some(next));
+        state.vector.raise(next, state.vector.get(next).next());
+    }
+    assert_eq!(state.vector.len(), limits::HOST_ORIGINS_MAX);
+}
+
+#[test]
+fn any_number_of_lost_disks_leaves_a_bounded_vector() {
+    let mut vector = VersionVector::new();
+    for seed in 0..300 {
+        let (mut rig, mut out) = (started(seed), Outputs::new());
+        rig.leads(store_state(1, None));
+        rig.serving.on_vector(at(1).mono, host("b"), vector.clone(), &mut out);
+        let fresh = begun(&out).unwrap();
+        let mut refill = |vector: VersionVector| {
+            let (state, mut out) = (StoreState { vector, ..store_state(1, Some(fresh)) }, Outputs::new());
+            rig.serving.on_persisted(at(2), committed(Vec::new(), state), &mut out);
+            begun(&out)
+        };
+        let partly = vector.iter().map(|(origin, _)| (origin, Seq(1))).collect();
+        assert_eq!(refill(partly), None, "the other host holds more of each");
+        let next = refill(vector.clone()).unwrap_or(fresh);
+        vector.raise(next, vector.get(next).next().next());
+    }
+    assert_eq!(vector.len(), limits::CROWDED_ORIGINS);
 }
 
 /// A virtual machine was put back, with its memory, to an earlier moment. Other hosts seemed to have copies of what it then wrote.
@@ -145,7 +181,7 @@ fn what_hosts_say_while_the_store_is_asked_is_not_forgotten() {
 }
 
 #[test]
-fn a_host_whose_disk_is_whole_goes_on_with_its_log_whoever_is_down() {
+fn a_host_that_cannot_confirm_its_position_serves_under_a_new_incarnation() {
     let connect = u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap();
     let answer = u64::try_from(limits::RECOVERY_WAIT.as_millis()).unwrap();
     for (is_linked, wait) in [(false, connect), (true, answer)] {
@@ -156,7 +192,7 @@ fn a_host_whose_disk_is_whole_goes_on_with_its_log_whoever_is_down() {
         }
         assert_eq!(begun(&rig.timeout(wait - 1)), None);
         assert_eq!(rig.serving.open_epoch(), None, "it may answer yet");
-        assert_eq!(begun(&rig.timeout(wait)), None);
+        assert!(begun(&rig.timeout(wait)).is_some_and(|next| next != origin() && next.lane() == origin().lane()));
         assert_eq!(rig.serving.open_epoch(), Some(Epoch(1)));
     }
 }

@@ -85,7 +85,7 @@ fn apply_all<'a>(rows: &mut Tables, entries: impl IntoIterator<Item = &'a Entry>
     entries.into_iter().for_each(|entry| rows.apply(entry));
 }
 
-fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), String> {
+fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), crate::replica::snapshot::ChunkError> {
     let before = Meta::load(rows);
     let mut after = before.clone();
     let mut digested = Digested::new(rows, Table::Posts);

@@ -45,6 +45,7 @@ pub enum Guarantee {
     P7,
     P8,
     P12,
+    P13,
     /// A rule of the service or of the node's dealings with the world, whatever is promised.
     Rules,
 }
@@ -57,7 +58,7 @@ impl fmt::Display for Guarantee {
             Self::P3(Session::MonotonicWrites) => f.write_str("P3 (monotonic writes)"),
             Self::P3(Session::WritesFollowReads) => f.write_str("P3 (writes follow reads)"),
             Self::Rules => f.write_str("rules"),
-            Self::P1 | Self::P2 | Self::P4 | Self::P5 | Self::P6 | Self::P7 | Self::P8 | Self::P12 => {
+            Self::P1 | Self::P2 | Self::P4 | Self::P5 | Self::P6 | Self::P7 | Self::P8 | Self::P12 | Self::P13 => {
                 write!(f, "{self:?}")
             }
         }

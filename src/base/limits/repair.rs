@@ -1,0 +1,26 @@
+//! Repair between replicas, and the origins of a host.
+
+use std::time::Duration;
+
+/// Requests that one read of a repair hashes. Other long reads wait for it.
+pub const REPAIR_ROWS_MAX: usize = 4_096;
+/// Requests per hash in the first pass over a table. Fewer cost more traffic where nothing differs.
+pub const REPAIR_COARSE_ROWS: usize = 256;
+/// Requests per hash within a range that differs. One missing request makes so many travel.
+pub const REPAIR_FINE_ROWS: usize = 8;
+/// The first wait for a response, and the first pause between two repairs. Each doubles while it brings nothing.
+pub const REPAIR_WAIT: Duration = Duration::from_secs(1);
+/// The longest such wait or pause.
+pub const REPAIR_WAIT_MAX: Duration = Duration::from_secs(600);
+/// A primary compares its replica with every other this long after its election, and then daily.
+pub const REPAIR_ROUTINE_DELAY: Duration = Duration::from_secs(3_600);
+/// A host with so many origins continues a retired one. More would make a collision rarer, and every vector longer.
+pub const HOST_ORIGINS_MAX: usize = 8;
+/// With so many origins in the cluster, even a host that has lost its disk continues a retired one.
+pub const CROWDED_ORIGINS: usize = super::TOKEN_ORIGINS_MAX / 2;
+/// A new primary keeps the logs of retired origins this long: jobs and streams from before a restart still read them.
+pub const RETIRED_LOG_KEPT: Duration = Duration::from_secs(600);
+/// Two starts of one process that are both heard for this long run on two machines. No packet is that late.
+pub const CLONE_OVERLAP: Duration = Duration::from_secs(3);
+/// The alarm about a cloned machine ends this long after one of the two falls silent.
+pub const CLONE_MEMORY: Duration = Duration::from_secs(10);

@@ -1,0 +1,97 @@
+//! Finds cloned machines: two that run with the keys of one host.
+//!
+//! A process draws a boot id at each start, so its ids follow each other. If two are heard side by side, it runs twice.
+
+use std::collections::BTreeMap;
+
+use crate::core::io::{Output, Outputs};
+use crate::wire::events::{Event, EventKind};
+use crate::wire::health::Alarm;
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::time::Instant;
+
+/// The code of the alarm.
+pub(crate) const CLONED: &str = "cloned_machine";
+/// The starts that are remembered of one process. The one that was heard least recently is dropped.
+const STARTS_MAX: usize = 4;
+
+/// When one start of a process was heard.
+#[derive(Debug, Clone, Copy)]
+struct Start {
+    boot_id: u64,
+    first: Instant,
+    last: Instant,
+}
+
+/// The other hosts' relays, as this relay hears them.
+#[derive(Debug, Default)]
+pub(crate) struct Clones {
+    starts: BTreeMap<ProcessId, Vec<Start>>,
+    /// When both machines of a host were last heard.
+    cloned: BTreeMap<HostId, Instant>,
+}
+
+fn problem(host: HostId) -> String {
+    format!("{host} was cloned, and two machines run with its keys")
+}
+
+impl Clones {
+    pub(crate) fn on_heard(
+        &mut self,
+        now: Instant,
+        (from, host): (ProcessId, HostId),
+        boot_id: u64,
+        out: &mut Outputs,
+    ) {
+        let starts = self.starts.entry(from).or_default();
+        let first = starts.iter().find(|start| start.boot_id == boot_id).map_or(now, |start| start.first);
+        starts.retain(|start| start.boot_id != boot_id && now.since(start.last) < limits::CLONE_MEMORY);
+        let twin = starts.iter().find(|other| other.last >= first.max(other.first) + limits::CLONE_OVERLAP);
+        if twin.is_some_and(|twin| self.cloned.insert(host, twin.last).is_none()) {
+            let done = "raised an alarm; only the machine at the topology's address replicates";
+            out.push(Output::Record(Event::new(EventKind::Repair, problem(host), done)));
+        }
+        starts.insert(0, Start { boot_id, first, last: now });
+        starts.truncate(STARTS_MAX);
+    }
+
+    /// The alarms about the hosts that still run twice.
+    pub(crate) fn alarms(&mut self, now: Instant) -> Vec<Alarm> {
+        self.cloned.retain(|_, last| now.since(*last) < limits::CLONE_MEMORY);
+        let next = "stop Gaggle on the copy. If users wrote there, first save their posts with `gaggle export`";
+        self.cloned.keys().map(|host| Alarm::new(CLONED, problem(*host), next)).collect()
+    }
+
+    pub(crate) fn is_cloned(&self, host: HostId) -> bool {
+        self.cloned.contains_key(&host)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::core::testing::{at, id};
+
+    /// Hears these boot ids, one a second. Returns the number of events, and that of the alarms at the end.
+    fn hear(boot_ids: &[u64]) -> (usize, usize) {
+        let (mut clones, mut out, mut alarms) = (Clones::default(), Outputs::new(), 0);
+        for (second, boot_id) in (0..).zip(boot_ids) {
+            clones.on_heard(at(second * 1_000).mono, (id("W2"), "b".parse().unwrap()), *boot_id, &mut out);
+            alarms = clones.alarms(at(second * 1_000).mono).len();
+        }
+        (out.len(), alarms)
+    }
+
+    #[test]
+    fn restarts_and_late_packets_are_no_clone() {
+        assert_eq!(hear(&[1, 1, 1, 1, 2, 1, 2, 2, 2, 2, 3, 4, 5, 6, 7, 7]), (0, 0));
+    }
+
+    #[test]
+    fn two_starts_side_by_side_are_a_clone_until_one_stops() {
+        let both = [1, 2].repeat(6);
+        assert_eq!(hear(&both), (1, 1));
+        assert_eq!(hear(&[both, vec![1; 11]].concat()), (1, 0));
+    }
+}

@@ -1,0 +1,54 @@
+//! The node's part in repairs: any process reads for them, and the primary runs them.
+
+use super::Node;
+use crate::core::io::{Output, Outputs};
+use crate::core::repair::Pairing;
+use crate::replica::repair::Finding;
+use crate::wire::heartbeat::Duty;
+use crate::wire::peer::PeerMessage;
+use crate::wire::repair::RepairMessage;
+use gaggle_base::id::ProcessId;
+use gaggle_base::time::Instant;
+
+/// Returns the result of a read to the primary that asked for it.
+pub(super) fn respond(asker: ProcessId, id: u64, finding: Finding, out: &mut Outputs) {
+    out.push(Output::Send { to: asker, message: PeerMessage::Repair(RepairMessage::Response(id, finding)) });
+}
+
+impl Node {
+    pub(super) fn on_repair(&mut self, now: Instant, from: ProcessId, message: RepairMessage, out: &mut Outputs) {
+        match (message, self.serving.primary_mut()) {
+            (RepairMessage::Request(request), _) => out.push(Output::ReadRepair { asker: from, request }),
+            (RepairMessage::Response(id, finding), Some(primary)) => primary.on_repair_response(now, id, finding, out),
+            (RepairMessage::Response(..), None) => {}
+            (RepairMessage::Hint(host), Some(primary)) => primary.on_repair_hint(now, host),
+            (hint @ RepairMessage::Hint(_), None) => {
+                let primary = self.duties.leader(Duty::Serve).filter(|_| self.host_of(from) != Some(self.host));
+                out.extend(primary.map(|to| Output::Send { to, message: PeerMessage::Repair(hint) }));
+            }
+        }
+    }
+
+    /// As the primary: forgets the mismatches that repairs have dealt with. One that remains is found again.
+    pub(super) fn conclude_repairs(&mut self, out: &mut Outputs) {
+        let Some(primary) = self.serving.primary_mut() else { return };
+        for finished in primary.take_finished_repairs(out) {
+            self.reports.on_repaired(finished.with, &finished.mismatches);
+            if finished.gained > 0 {
+                let hint = PeerMessage::Repair(RepairMessage::Hint(self.host));
+                out.extend(self.members.remote_relays().map(|to| Output::Send { to, message: hint.clone() }));
+            }
+        }
+    }
+
+    /// As the primary: starts the repairs that are due. They ask relays, because replication keeps those links open.
+    pub(super) fn start_repairs(&mut self, now: Instant, out: &mut Outputs) {
+        let Some(primary) = self.serving.open_primary() else { return };
+        for record in self.members.views().filter(|view| view.up).map(|view| &view.record) {
+            let Some((relay, held)) = record.relaying.zip(primary.held_by(record.host)) else { continue };
+            let (common, mismatches) =
+                (held.common(&primary.store_state().vector), self.reports.mismatches(record.host));
+            primary.repair_from(now, record.host, Pairing { me: self.config.me, relay, common, mismatches }, out);
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! When a primary repairs its replica from another host's.
+//!
+//! A repair only pulls, and both hosts see a mismatch, so rows travel both ways and nobody decides which replica is
+//! right. Busy hosts rarely hold the same entries at one moment, so their digests may never be comparable. A host that
+//! has gained rows therefore sends all others a hint, and every pair also compares daily.
+//!
+//! Nothing here outlives an epoch: a new primary sees the mismatch again. See `docs/design/repair.md`.
+
+mod round;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use self::round::{Next, Round};
+use crate::core::io::{Output, Outputs, WriteSequencer};
+use crate::replica::repair::{Finding, RepairQuery, RepairRequest};
+use crate::service::commit::{Write, WriteId, WriteOutcome};
+use crate::wire::events::{Event, EventKind};
+use crate::wire::peer::PeerMessage;
+use crate::wire::repair::RepairMessage;
+use gaggle_base::id::{EntryId, Epoch, HostId, ProcessId, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Instant;
+
+/// How another host's replica can be compared with this one.
+#[derive(Debug, Clone)]
+pub(crate) struct Pairing {
+    /// The process that reads this host's store.
+    pub(crate) me: ProcessId,
+    /// The process that reads the other one.
+    pub(crate) relay: ProcessId,
+    /// The entries that both hold.
+    pub(crate) common: VersionVector,
+    /// The blocks of the log whose digests differ. Sequence number 0 means the digest of the state.
+    pub(crate) mismatches: Vec<EntryId>,
+}
+
+/// A repair that has compared the whole table.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Finished {
+    pub(crate) with: HostId,
+    /// The mismatches that were known at its start.
+    pub(crate) mismatches: Vec<EntryId>,
+    /// The requests that this replica lacked, wholly or in part.
+    pub(crate) gained: u64,
+}
+
+/// The repairs of one primary.
+#[derive(Debug)]
+pub(crate) struct Repairs {
+    host: HostId,
+    schedules: BTreeMap<HostId, Schedule>,
+    running: BTreeMap<HostId, Running>,
+    finished: Vec<Finished>,
+    last_id: u64,
+}
+
+/// When the next repair from one host may start.
+#[derive(Debug)]
+struct Schedule {
+    /// From then on it starts without a mismatch.
+    due: Instant,
+    not_before: Instant,
+    pause: Duration,
+}
+
+#[derive(Debug)]
+struct Running {
+    pairing: Pairing,
+    round: Round,
+    awaited: Awaited,
+    gained: u64,
+}
+
+#[derive(Debug)]
+enum Awaited {
+    Nothing,
+    Response { request: RepairRequest, sent_at: Instant, wait: Duration },
+    Commit(WriteId),
+}
+
+impl Repairs {
+    pub(crate) fn new(now: Instant, epoch: Epoch, host: HostId, hosts: &[HostId]) -> Self {
+        let schedule = || Schedule { due: now + limits::REPAIR_ROUTINE_DELAY, not_before: now, pause: Duration::ZERO };
+        let schedules = hosts.iter().filter(|other| **other != host).map(|other| (*other, schedule())).collect();
+        Self { host, schedules, running: BTreeMap::new(), finished: Vec::new(), last_id: epoch.0 << 32 }
+    }
+
+    /// A host may have rows that this one lacks.
+    pub(crate) fn on_hint(&mut self, now: Instant, host: HostId) {
+        if let Some(schedule) = self.schedules.get_mut(&host) {
+            schedule.due = now;
+        }
+    }
+
+    /// Starts a repair from a host if one is due, or repeats a request that may be lost. Called about once a second
+    /// while that host is reachable.
+    pub(crate) fn tick(&mut self, now: Instant, host: HostId, pairing: Pairing, out: &mut Outputs) {
+        if let Some(running) = self.running.get_mut(&host) {
+            let has_moved = running.pairing.relay != pairing.relay;
+            (running.pairing.relay, running.pairing.common) = (pairing.relay, pairing.common);
+            if let Awaited::Response { request, sent_at, wait } = &mut running.awaited
+                && (has_moved || now >= *sent_at + *wait)
+            {
+                (*sent_at, *wait) = (now, doubled(*wait));
+                send(&running.pairing, request, out);
+            }
+            return;
+        }
+        let Some(schedule) = self.schedules.get_mut(&host).filter(|schedule| now >= schedule.not_before) else {
+            return;
+        };
+        if now >= schedule.due || !pairing.mismatches.is_empty() {
+            schedule.due = now + limits::DAY;
+            self.running.insert(host, Running { pairing, round: Round::new(), awaited: Awaited::Nothing, gained: 0 });
+            self.continue_round(now, host, out);
+        } else if now >= schedule.not_before + schedule.pause {
+            schedule.pause = Duration::ZERO;
+        }
+    }
+
+    /// A store has evaluated a request.
+    pub(crate) fn on_response(
+        &mut self,
+        now: Instant,
+        (id, finding): (u64, Finding),
+        writer: &mut WriteSequencer,
+        out: &mut Outputs,
+    ) {
+        let awaited = self.running.iter_mut().find_map(|(host, running)| match &running.awaited {
+            Awaited::Response { request, .. } if request.id == id => Some((*host, request.common.clone(), running)),
+            Awaited::Response { .. } | Awaited::Nothing | Awaited::Commit(_) => None,
+        });
+        let Some((host, common, running)) = awaited else { return };
+        match running.round.on_finding(finding) {
+            // Both sides must leave out the same entries.
+            Next::Compare(query) => self.request(now, host, common, query, out),
+            Next::Merge(chunk) => running.awaited = Awaited::Commit(writer.persist(Write::Repair(chunk), out)),
+            Next::Continue => self.continue_round(now, host, out),
+            Next::Abandon => self.abandon(now, host, out),
+        }
+    }
+
+    /// The store has committed a write, or had no space for it.
+    pub(crate) fn on_outcome(&mut self, now: Instant, id: WriteId, outcome: Option<&WriteOutcome>, out: &mut Outputs) {
+        let awaits = |running: &Running| matches!(running.awaited, Awaited::Commit(awaited) if awaited == id);
+        let Some((&host, running)) = self.running.iter_mut().find(|(_, running)| awaits(running)) else { return };
+        if let Some(WriteOutcome::Repaired(gained)) = outcome {
+            running.gained += gained;
+            self.continue_round(now, host, out);
+        } else {
+            tracing::warn!(%host, ?outcome, "cannot store the rows of a repair");
+            self.abandon(now, host, out);
+        }
+    }
+
+    /// Takes the repairs that have finished, and truncates the logs whose digests differed.
+    pub(crate) fn take_finished(&mut self, writer: &mut WriteSequencer, out: &mut Outputs) -> Vec<Finished> {
+        let mut forked = VersionVector::new();
+        self.finished.iter().flat_map(|one| &one.mismatches).for_each(|block| forked.raise(block.origin, block.seq));
+        if !forked.is_empty() {
+            writer.persist(Write::TruncateFork(forked), out);
+        }
+        std::mem::take(&mut self.finished)
+    }
+
+    fn continue_round(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
+        let Some(running) = self.running.get_mut(&host) else { return };
+        let common = running.pairing.common.clone();
+        if let Some(query) = running.round.next_query() {
+            return self.request(now, host, common, query, out);
+        }
+        let Some(Running { pairing, gained, .. }) = self.running.remove(&host) else { return };
+        let finished = Finished { with: host, mismatches: pairing.mismatches, gained };
+        // A mismatch lasts until the other host has pulled too. The repairs until then are not news.
+        let is_first = self.schedules.get(&host).is_some_and(|schedule| schedule.pause.is_zero());
+        if gained > 0 || (is_first && !finished.mismatches.is_empty()) {
+            self.record(&finished, out);
+        }
+        self.pause(now, host, gained);
+        self.finished.push(finished);
+    }
+
+    fn request(&mut self, now: Instant, host: HostId, common: VersionVector, query: RepairQuery, out: &mut Outputs) {
+        let Some(running) = self.running.get_mut(&host) else { return };
+        self.last_id += 1;
+        let request = RepairRequest { id: self.last_id, common, query };
+        send(&running.pairing, &request, out);
+        running.awaited = Awaited::Response { request, sent_at: now, wait: limits::REPAIR_WAIT };
+    }
+
+    /// Ends a repair that cannot continue. It starts again after a pause.
+    fn abandon(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
+        let Some(Running { pairing, gained, .. }) = self.running.remove(&host) else { return };
+        if gained > 0 {
+            self.record(&Finished { with: host, mismatches: pairing.mismatches, gained }, out);
+        }
+        self.pause(now, host, gained);
+        self.on_hint(now, host);
+    }
+
+    fn pause(&mut self, now: Instant, host: HostId, gained: u64) {
+        if let Some(schedule) = self.schedules.get_mut(&host) {
+            schedule.pause = if gained > 0 { limits::REPAIR_WAIT } else { doubled(schedule.pause) };
+            schedule.not_before = now + schedule.pause;
+        }
+    }
+
+    fn record(&self, Finished { with, mismatches, gained }: &Finished, out: &mut Outputs) {
+        let host = self.host;
+        let found = match mismatches.iter().find(|block| block.seq > Seq::ZERO) {
+            Some(EntryId { origin, seq }) => {
+                format!("{host} and {with} held different entries of {origin} in the block that ends at {}", seq.0)
+            }
+            None => format!("the replicas of {host} and {with} differed"),
+        };
+        let done = match gained {
+            0 => format!("compared them: {host} lacked no write"),
+            1 => format!("copied 1 write from {with}"),
+            _ => format!("copied {gained} writes from {with}"),
+        };
+        out.push(Output::Record(Event::new(EventKind::Repair, found, done)));
+    }
+}
+
+fn doubled(wait: Duration) -> Duration {
+    (wait * 2).clamp(limits::REPAIR_WAIT, limits::REPAIR_WAIT_MAX)
+}
+
+fn send(pairing: &Pairing, request: &RepairRequest, out: &mut Outputs) {
+    let to = if matches!(request.query, RepairQuery::Summarize(..)) { pairing.me } else { pairing.relay };
+    out.push(Output::Send { to, message: PeerMessage::Repair(RepairMessage::Request(request.clone())) });
+}

@@ -1,0 +1,70 @@
+//! One pass over the table of requests: a depth-first search for the spans in which two replicas differ.
+
+use crate::replica::repair::{Finding, RepairQuery, Span};
+use gaggle_base::limits;
+
+/// What is to be done with a span.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Coarse,
+    Fine,
+    Fetch,
+}
+
+/// What follows from a finding.
+#[derive(Debug)]
+pub(super) enum Next {
+    /// Send this to the other host.
+    Compare(RepairQuery),
+    /// Merge this chunk, and continue.
+    Merge(Vec<u8>),
+    /// Continue with the next query.
+    Continue,
+    Abandon,
+}
+
+/// The state of the search.
+#[derive(Debug)]
+pub(super) struct Round {
+    /// The spans that are left, the next one last. It holds the findings of at most one comparison per stage.
+    stack: Vec<(Stage, Span)>,
+    /// The stage of the span that is being read.
+    stage: Stage,
+}
+
+impl Round {
+    pub(super) fn new() -> Self {
+        Self { stack: vec![(Stage::Coarse, Span::default())], stage: Stage::Coarse }
+    }
+
+    /// The query for the next span; `None` at the end of the table.
+    pub(super) fn next_query(&mut self) -> Option<RepairQuery> {
+        let (stage, span) = self.stack.pop()?;
+        self.stage = stage;
+        Some(match stage {
+            Stage::Coarse => RepairQuery::Summarize(span, limits::REPAIR_COARSE_ROWS),
+            Stage::Fine => RepairQuery::Summarize(span, limits::REPAIR_FINE_ROWS),
+            Stage::Fetch => RepairQuery::Fetch(span),
+        })
+    }
+
+    pub(super) fn on_finding(&mut self, finding: Finding) -> Next {
+        let stage = self.stage;
+        match finding {
+            Finding::Summary(parts, rest) => {
+                self.stack.extend(rest.map(|rest| (stage, rest)));
+                Next::Compare(RepairQuery::Compare(parts))
+            }
+            Finding::Differing(spans) if stage != Stage::Fetch && spans.len() <= limits::REPAIR_ROWS_MAX => {
+                let deeper = if stage == Stage::Coarse { Stage::Fine } else { Stage::Fetch };
+                self.stack.extend(spans.into_iter().rev().map(|span| (deeper, span)));
+                Next::Continue
+            }
+            Finding::Rows(chunk, rest) => {
+                self.stack.extend(rest.map(|rest| (stage, rest)));
+                Next::Merge(chunk)
+            }
+            Finding::Differing(_) | Finding::Unavailable => Next::Abandon,
+        }
+    }
+}

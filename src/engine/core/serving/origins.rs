@@ -1,0 +1,116 @@
+//! Which origin a host writes under.
+//!
+//! A host that cannot confirm its position leaves its origin, which thereby retires. Every vector names every origin
+//! with an entry, so a host that has many continues a retired one instead of adding another. It draws that at random:
+//! a disk that was rolled back then collides only if its lost future drew the same one, and a repair merges both.
+
+use std::collections::BTreeSet;
+
+use rand_chacha::rand_core::RngCore;
+
+use super::{Leadership, Serving, State};
+use crate::core::io::{Output, Outputs};
+use crate::wire::events::{Event, EventKind};
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::{HostId, Origin, Seq, VersionVector};
+use gaggle_base::limits;
+
+impl Serving {
+    /// The lanes in which other hosts have written, with their names.
+    fn taken_lanes(&self) -> impl Iterator<Item = (u32, HostId)> {
+        let vectors = self.leadership().map(|one| [&one.primary.store_state().vector, &one.wanted]);
+        let known = vectors.into_iter().flatten().flat_map(VersionVector::iter).map(|(origin, _)| origin);
+        known.filter(|origin| self.others.contains_key(&origin.host)).map(|origin| (origin.lane(), origin.host))
+    }
+
+    fn free_lane(&self) -> u32 {
+        free_lane(self.settings.place(), &self.taken_lanes().map(|(lane, _)| lane).collect())
+    }
+
+    /// The origin that this host writes under, and its length, unless that is being decided.
+    fn current_origin(&self) -> Option<(Origin, Seq)> {
+        let settled = self.leadership().filter(|one| one.comparison.is_none() && one.primary.has_begun())?;
+        let own = settled.primary.store_state();
+        own.origin.map(|origin| (origin, own.vector.get(origin)))
+    }
+
+    /// Whether this host must leave its lane to another: a new machine takes one before it can hear the others. If both
+    /// have written there, only one leaves.
+    pub(super) fn has_wrong_lane(&self) -> bool {
+        let Some((origin, length)) = self.current_origin() else { return false };
+        let has_to_leave = |(lane, host)| lane == origin.lane() && (length == Seq::ZERO || host < origin.host);
+        self.taken_lanes().any(has_to_leave) && self.free_lane() != origin.lane()
+    }
+
+    /// Whether this host should give up an origin without entries. An empty disk learns of the retired ones only later.
+    pub(super) fn has_needless_origin(&self) -> bool {
+        let unused = self.current_origin().filter(|(_, length)| *length == Seq::ZERO);
+        let is_crowded = self.leadership().is_some_and(Leadership::is_crowded);
+        is_crowded && unused.is_some_and(|(origin, _)| !self.retired_origins(origin.lane()).is_empty())
+    }
+
+    /// This host's former origins in a lane, except those of which another host is known to hold more.
+    fn retired_origins(&self, lane: u32) -> Vec<Origin> {
+        let Some(Leadership { primary, wanted, .. }) = self.leadership() else { return Vec::new() };
+        let own = primary.store_state();
+        let known = || self.others.keys().filter_map(|host| primary.held_by(*host)).chain([wanted, &own.unheld]);
+        let whole = own.vector.iter().filter(|(origin, seq)| known().all(|vector| vector.get(*origin) <= *seq));
+        let former = whole.map(|(origin, _)| origin).filter(|origin| Some(*origin) != own.origin);
+        former.filter(|origin| origin.host == self.settings.host && origin.lane() == lane).collect()
+    }
+
+    pub(super) fn begin_incarnation(&mut self, out: &mut Outputs) {
+        let current = self.current_origin().filter(|_| !self.has_wrong_lane());
+        let lane = current.map_or_else(|| self.free_lane(), |(origin, _)| origin.lane());
+        let retired = self.retired_origins(lane);
+        let State::Leading(leadership) = &mut self.state else { return };
+        let own = leadership.primary.store_state();
+        // A restored backup has no origin. It is known to be old, so any of its origins may have continued.
+        let has_many = own.origin.is_some() && retired.len() + 1 >= limits::HOST_ORIGINS_MAX;
+        let origin = if has_many || (leadership.is_crowded() && !retired.is_empty()) {
+            retired[to_usize(self.incarnations.next_u32()) % retired.len()]
+        } else {
+            loop {
+                // A machine that is reverted with its memory draws the same again.
+                let origin = Origin::new(self.settings.host, lane, self.incarnations.next_u32());
+                if own.vector.get(origin).max(leadership.wanted.get(origin)) == Seq::ZERO {
+                    break origin;
+                }
+            }
+        };
+        tracing::info!(%origin, "started a new log for this host");
+        leadership.primary.begin(origin, out);
+    }
+}
+
+impl Leadership {
+    fn is_crowded(&self) -> bool {
+        self.primary.store_state().vector.len() >= limits::CROWDED_ORIGINS
+    }
+
+    /// Records a rollback once other hosts have returned entries that this host made and did not have at its start.
+    pub(super) fn notice_rollback(&mut self, host: HostId, out: &mut Outputs) {
+        let own = self.primary.store_state();
+        let Some(at_start) = &mut self.held_at_start else { return };
+        if let Some(origin) = own.origin.filter(|_| self.comparison.is_none() && self.primary.has_begun()) {
+            at_start.raise(origin, Seq(u64::MAX));
+        }
+        if own.vector.iter().any(|(origin, seq)| origin.host == host && seq > at_start.get(origin)) {
+            self.held_at_start = None;
+            record_rollback(host, out);
+        }
+    }
+}
+
+pub(super) fn record_rollback(host: HostId, out: &mut Outputs) {
+    let found = format!("{host} lacked entries that it had made, as after a rollback of its disk");
+    let done = "continued under another incarnation, and fetched them from the other hosts";
+    out.push(Output::Record(Event::new(EventKind::Repair, found, done)));
+}
+
+/// The lane for the origin of the host at this place. The other hosts keep theirs when the topology changes, so one that
+/// joins later may find its own taken. It then searches from the end, where no other host has its place.
+fn free_lane(place: u32, taken: &BTreeSet<u32>) -> u32 {
+    let others = (0..Origin::LANES).map(|back| (2 * Origin::LANES - 1 - place - back) % Origin::LANES);
+    std::iter::once(place).chain(others).find(|lane| !taken.contains(lane)).unwrap_or(place)
+}

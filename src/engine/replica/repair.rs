@@ -1,0 +1,168 @@
+//! Anti-entropy: the reads by which two replicas find the requests in which they differ.
+//!
+//! One replica [summarizes](RepairQuery::Summarize) a range of its table of requests, the other
+//! [compares](RepairQuery::Compare) the hashes with its own, and the first [fetches](RepairQuery::Fetch) the parts that
+//! differ. Those are chunks of a snapshot and merge like any other, so deletes and cutoffs stay in force.
+//!
+//! Both replicas keep committing meanwhile. A request with an entry that only one of them holds is left to the log.
+//! Each read is bounded and keeps no state; `core/repair.rs` decides their order.
+
+use minicbor::{Decode, Encode};
+
+use crate::replica::digest::row_hash;
+use crate::replica::meta::Meta;
+use crate::replica::payload::Payload;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::snapshot::{self, KnownRequest};
+use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
+
+/// The keys `from..to` of the table of requests. An empty key is the table's start or end.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Span {
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub from: Vec<u8>,
+    #[cbor(n(1), with = "minicbor::bytes")]
+    pub to: Vec<u8>,
+}
+
+/// The hash of the requests in a span.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct SpanHash {
+    #[n(0)]
+    pub span: Span,
+    #[cbor(n(1), with = "minicbor::bytes")]
+    pub hash: [u8; 16],
+}
+
+/// One read of a repair.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum RepairQuery {
+    /// Divides the start of a span into parts of so many requests, and hashes each.
+    #[n(0)]
+    Summarize(#[n(0)] Span, #[n(1)] usize),
+    /// Finds the spans whose hashes differ here.
+    #[n(1)]
+    Compare(#[n(0)] Vec<SpanHash>),
+    /// Reads the requests at the start of a span.
+    #[n(2)]
+    Fetch(#[n(0)] Span),
+}
+
+/// The result of a [`RepairQuery`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Finding {
+    /// The hashes of consecutive parts, and the rest of the span.
+    #[n(0)]
+    Summary(#[n(0)] Vec<SpanHash>, #[n(1)] Option<Span>),
+    /// The spans that differ. Adjacent ones are joined.
+    #[n(1)]
+    Differing(#[n(0)] Vec<Span>),
+    /// A chunk of a snapshot, and the rest of the span.
+    #[n(2)]
+    Rows(#[cbor(n(0), with = "minicbor::bytes")] Vec<u8>, #[n(1)] Option<Span>),
+    /// The replica is receiving a snapshot, or a row failed its checksum.
+    #[n(3)]
+    Unavailable,
+}
+
+/// A query with its context.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct RepairRequest {
+    /// The response repeats it.
+    #[n(0)]
+    pub id: u64,
+    /// The entries that both replicas hold.
+    #[n(1)]
+    pub common: VersionVector,
+    #[n(2)]
+    pub query: RepairQuery,
+}
+
+/// Evaluates a request.
+pub(crate) fn evaluate<P: Payload>(rows: &dyn Rows, request: &RepairRequest) -> Finding {
+    let meta = Meta::load(rows);
+    if meta.snapshot.is_some() || !meta.unheld.vector.is_empty() {
+        return Finding::Unavailable;
+    }
+    let replica = Replica { rows, meta, common: &request.common };
+    match &request.query {
+        RepairQuery::Summarize(span, width) => replica.summarize::<P>(span, *width),
+        RepairQuery::Compare(theirs) => replica.compare::<P>(theirs),
+        RepairQuery::Fetch(span) => {
+            let read = |key: &[u8], value: &[u8]| replica.settled::<P>(key, value);
+            let chunk = snapshot::read_range(rows, (&span.from, &span.to), limits::SNAPSHOT_BYTES_MAX, read);
+            Finding::Rows(chunk.bytes, chunk.next.map(|from| Span { from, to: span.to.clone() }))
+        }
+    }
+}
+
+/// A replica as a repair reads it.
+struct Replica<'a> {
+    rows: &'a dyn Rows,
+    meta: Meta,
+    common: &'a VersionVector,
+}
+
+impl Replica<'_> {
+    /// A request, unless the log is still bringing one of its entries to the other replica. No log brings an entry that
+    /// is not held here: a sweep could not remove it, so only a repair can spread it.
+    ///
+    /// An invalid request counts as missing, because the other replica would reject its whole chunk.
+    fn settled<P: Payload>(&self, key: &[u8], value: &[u8]) -> Option<KnownRequest<P>> {
+        let known = snapshot::read_request::<P>(self.rows, None, key, value)?;
+        let is_in_flight = |id| self.meta.vector.holds(id) && !self.common.holds(id);
+        let is_settled = !known.row.carriers().any(|carrier| is_in_flight(carrier.id()));
+        (is_settled && snapshot::check(&known).is_ok()).then_some(known)
+    }
+
+    /// Hashes the requests of a span while `left` lasts. Returns the key at which it ran out, if it did.
+    fn hash<P: Payload>(&self, span: &Span, left: &mut usize) -> ([u8; 16], Option<Vec<u8>>) {
+        let (mut sum, mut next) = (0_u128, None);
+        self.rows.ascend(Table::Requests, &span.from, &span.to, &mut |key, value| {
+            if *left == 0 {
+                next = Some(key.to_vec());
+                return Walk::Stop;
+            }
+            *left -= 1;
+            if let Some(known) = self.settled::<P>(key, value) {
+                sum = sum.wrapping_add(row_hash(Table::Requests, key, &rows::encode(&known.row)));
+            }
+            Walk::On
+        });
+        (sum.to_be_bytes(), next)
+    }
+
+    fn summarize<P: Payload>(&self, span: &Span, width: usize) -> Finding {
+        let width = width.clamp(limits::REPAIR_FINE_ROWS, limits::REPAIR_ROWS_MAX);
+        let (mut parts, mut rest) = (Vec::new(), Some(span.clone()));
+        while let Some(mut span) = rest.take_if(|_| parts.len() * width < limits::REPAIR_ROWS_MAX) {
+            let mut left = width;
+            let (hash, next) = self.hash::<P>(&span, &mut left);
+            rest = next.map(|from| Span { to: std::mem::replace(&mut span.to, from.clone()), from });
+            parts.push(SpanHash { span, hash });
+        }
+        Finding::Summary(parts, rest)
+    }
+
+    /// This replica may have far more requests in the spans. Those that it does not reach count as differing.
+    fn compare<P: Payload>(&self, theirs: &[SpanHash]) -> Finding {
+        let mut left = 2 * limits::REPAIR_ROWS_MAX;
+        let mut differing: Vec<Span> = Vec::new();
+        for SpanHash { span, hash } in theirs.iter().take(limits::REPAIR_ROWS_MAX) {
+            if self.hash::<P>(span, &mut left) == (*hash, None) {
+                continue;
+            }
+            match differing.last_mut().filter(|last| last.to == span.from) {
+                Some(last) => last.to.clone_from(&span.to),
+                None => differing.push(span.clone()),
+            }
+        }
+        Finding::Differing(differing)
+    }
+}
