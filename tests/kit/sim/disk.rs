@@ -4,7 +4,7 @@
 //! nothing; a stopped process keeps the lock; a full disk refuses the whole batch; a sync may fail, and then its batch
 //! is there or not. Not legal, and not simulated: a sync that lies (P1 would have nothing to stand on).
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use gaggle_base::id::{Epoch, VersionVector};
 use gaggle_base::limits;
@@ -378,7 +378,9 @@ impl World {
         self.counts.snapshots += u64::from(running.snapshot == Some(SnapshotRows::Last));
         let disk = &mut self.disks[host];
         let appended = running.changes.iter().filter(|(table, ..)| *table == Table::Log);
-        disk.logged.extend(appended.filter_map(|(.., entry)| entry.clone()));
+        // Only the last change of a key counts: a rejected command withdraws its entries.
+        let appended: BTreeMap<_, _> = appended.map(|(_, key, entry)| (key, entry)).collect();
+        disk.logged.extend(appended.into_values().flatten().cloned());
         disk.tables.redo(running.changes);
         let holding = HostState::at_commit(disk.store_state.as_ref(), &store_state);
         let (before, trim) = disk
