@@ -37,7 +37,7 @@ pub(crate) const SUBFOLDER: &str = "store";
 
 const IDENTITY: &str = "identity";
 const KEY_CLUSTER: &[u8] = b"cluster";
-const KEY_HOST: &[u8] = b"host";
+pub(super) const KEY_HOST: &[u8] = b"host";
 /// Says that the store has a journal: without its file, it is not whole.
 const KEY_JOURNAL: &[u8] = b"journal";
 

@@ -156,6 +156,18 @@ impl LmdbStore {
         Ok((value, StoreDisk { used: bytes, free: self.room(bytes), sync }))
     }
 
+    /// Gives a copy of a store to another host, so that a benchmark fills only one. No process may have served it.
+    #[doc(hidden)]
+    pub fn reassign(self, host: gaggle_base::id::HostId) -> Result<(), StoreError> {
+        let mut txn = self.env.write_txn().map_err(|error| self.classify(error))?;
+        let last = self.journal.last(txn.id() - 1).map_err(failed)?;
+        self.dbs
+            .identity
+            .put(&mut txn, env::KEY_HOST, host.to_string().as_bytes())
+            .map_err(|error| self.classify(error))?;
+        self.fill_tables(txn, &last.newer)
+    }
+
     /// Takes newer rows into the tables, after which the journal begins anew.
     fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
         let (dbs, history, error) = (&self.dbs, &self.history, FirstError::default());

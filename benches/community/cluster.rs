@@ -1,0 +1,156 @@
+//! Three equal hosts on free ports of loopback, each with a gateway and a copy of a seeded store.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::path::Path;
+use std::process::{Child, Command};
+use std::time::Duration;
+
+use gaggle::service::rows::Table;
+use gaggle::store::{LmdbStore, Store};
+use tempfile::TempDir;
+use tokio::time::{Instant, sleep};
+
+use crate::http::{Connection, Request};
+use crate::seed::{self, Seeder};
+use crate::{Options, Result};
+
+const HOSTS: [&str; 3] = ["a", "b", "c"];
+/// The processes of each host, as in `topology/spread.toml`.
+const ROLES: [&str; 4] = ["master", "worker", "worker", "connector"];
+const START_MAX: Duration = Duration::from_secs(120);
+
+/// The `gaggle up` of one host. Dropping it kills that, and the kernel then kills its children.
+struct Host(Child);
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+impl Host {
+    /// The contents of a file in the `/proc` folder of each of its processes.
+    fn read_all(&self, file: &str) -> Vec<String> {
+        let tasks = fs::read_dir(format!("/proc/{}/task", self.0.id())).into_iter().flatten().flatten();
+        let children: String = tasks.filter_map(|task| fs::read_to_string(task.path().join("children")).ok()).collect();
+        let pids = format!("{children} {}", self.0.id());
+        pids.split_whitespace().filter_map(|pid| fs::read_to_string(format!("/proc/{pid}/{file}")).ok()).collect()
+    }
+}
+
+pub(crate) struct Cluster {
+    hosts: Vec<Host>,
+    pub(crate) gateways: Vec<SocketAddr>,
+    folder: TempDir,
+}
+
+impl Cluster {
+    /// Seeds a store (see [`seed::store`]), starts the hosts and waits until every gateway is ready.
+    pub(crate) async fn start(
+        options: &Options,
+        store: (&str, u64),
+        fill: impl FnOnce(&mut Seeder) -> Result<()>,
+    ) -> Result<Self> {
+        let folder = TempDir::with_prefix("gaggle-community-")?;
+        let seeded = seed::store(options, folder.path(), store, fill)?;
+        eprintln!("starting three hosts");
+        for host in HOSTS {
+            let data = folder.path().join("data").join(host);
+            copy(&seeded, &data)?;
+            LmdbStore::open(&data, &seed::identity()?)?.reassign(host.parse()?)?;
+        }
+        let (topology, log) = (folder.path().join("topology.toml"), folder.path().join("up.log"));
+        let mut cluster = Self { hosts: Vec::new(), gateways: write_topology(&topology)?, folder };
+        for host in HOSTS {
+            let (mut up, log) = (
+                Command::new(fs::canonicalize(&options.gaggle)?),
+                fs::File::options().create(true).append(true).open(&log)?,
+            );
+            up.args(["up", "--host", host, "--topology"]).arg(&topology).stdout(log.try_clone()?).stderr(log);
+            cluster.hosts.push(Host(up.env("GAGGLE_HOME", cluster.folder.path().join("home")).spawn()?));
+        }
+        let deadline = Instant::now() + START_MAX;
+        for gateway in &cluster.gateways {
+            let probe = async || Connection::open(*gateway).await?.call(&Request::get(0, "/readyz")).await;
+            while !matches!(probe().await, Ok(200)) {
+                if Instant::now() > deadline || cluster.hosts.iter_mut().any(|up| !matches!(up.0.try_wait(), Ok(None)))
+                {
+                    return Err(format!("the cluster did not start:\n{}", fs::read_to_string(log)?).into());
+                }
+                sleep(Duration::from_millis(100)).await;
+            }
+        }
+        Ok(cluster)
+    }
+
+    pub(crate) fn kill_a_host(&mut self) {
+        self.hosts.pop();
+    }
+
+    /// The CPU time that all processes have used, in seconds.
+    pub(crate) fn cpu_seconds(&self) -> f64 {
+        let ticks = |stat: String| -> f64 {
+            let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
+            fields.skip(11).take(2).filter_map(|ticks| ticks.parse::<f64>().ok()).sum()
+        };
+        let all: f64 = self.hosts.iter().flat_map(|host| host.read_all("stat")).map(ticks).sum();
+        all / rustix::param::clock_ticks_per_second() as f64
+    }
+
+    /// The anonymous memory of the host that has most, in MB.
+    pub(crate) fn anonymous_megabytes(&self) -> u64 {
+        let kibibytes =
+            |status: String| status.split_once("RssAnon:")?.1.split_whitespace().next()?.parse::<u64>().ok();
+        let of_host = |host: &Host| host.read_all("status").into_iter().filter_map(kibibytes).sum::<u64>();
+        self.hosts.iter().map(of_host).max().unwrap_or(0) * 1_024 / 1_000_000
+    }
+
+    /// The writes of records that the first host stores.
+    pub(crate) fn record_rows(&self) -> Result<u64> {
+        let (store, mut count) = (LmdbStore::open_existing(&self.folder.path().join("data/a"), &seed::identity()?)?, 0);
+        store.read(&mut |rows| count = rows.count(Table::Settings))?;
+        Ok(count)
+    }
+}
+
+fn copy(from: &Path, to: &Path) -> Result<()> {
+    if from.is_file() {
+        fs::copy(from, to)?;
+        return Ok(());
+    }
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let name = entry?.file_name();
+        copy(&from.join(&name), &to.join(&name))?;
+    }
+    Ok(())
+}
+
+/// Returns the addresses of the gateways.
+fn write_topology(path: &Path) -> Result<Vec<SocketAddr>> {
+    let mut text = format!("cluster = '{}'\ndata = 'data'\ncerts = 'certs'\n", seed::identity()?.cluster);
+    text += "[web]\nbehind_proxy = true\nurl = 'https://bench.example'\n";
+    // All stay bound until the end, so that no port is chosen twice.
+    let (mut sockets, mut listeners) = (Vec::new(), Vec::new());
+    for host in HOSTS {
+        writeln!(text, "[[host]]\nname = '{host}'")?;
+        for (number, role) in ROLES.into_iter().enumerate() {
+            let socket = UdpSocket::bind("127.0.0.1:0")?;
+            writeln!(
+                text,
+                "[[host.process]]\nid = '{host}{number}'\nrole = '{role}'\naddr = '{}'",
+                socket.local_addr()?
+            )?;
+            sockets.push(socket);
+            if role == "master" {
+                let listener = TcpListener::bind("127.0.0.1:0")?;
+                writeln!(text, "http = '{}'", listener.local_addr()?)?;
+                listeners.push(listener);
+            }
+        }
+    }
+    fs::write(path, text)?;
+    listeners.iter().map(|listener| Ok(listener.local_addr()?)).collect()
+}

@@ -1,0 +1,203 @@
+//! Clients and streams. Like apps behind a load balancer, they move to another gateway when their connection breaks.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::Result;
+use crate::cluster::Cluster;
+use crate::http::{Connection, Request};
+
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
+/// How long a request may take, and the opening of all streams.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Streams that connect at once. More would overflow a gateway's backlog.
+const CONNECTING_MAX: usize = 64;
+
+/// Seeded random numbers.
+pub(crate) struct Random(ChaCha8Rng);
+
+impl Random {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    pub(crate) fn below(&mut self, end: u64) -> u64 {
+        self.0.next_u64() % end
+    }
+
+    fn fraction(&mut self) -> f64 {
+        f64::from(self.0.next_u32()) / 2_f64.powi(32)
+    }
+
+    /// A rank below `end`, whose probability falls with the exponent 0.75.
+    pub(crate) fn rank(&mut self, end: u64) -> u64 {
+        (end as f64 * self.fraction().powi(4)) as u64
+    }
+
+    /// A count from a Pareto distribution with the shape 1.5.
+    pub(crate) fn count(&mut self, mean: u64) -> u64 {
+        (mean as f64 / 3.0 * (1.0 - self.fraction()).powf(-1.0 / 1.5)).round() as u64
+    }
+}
+
+/// The gateways that a client tries in turn. The clients of a dead one spread evenly over the others.
+fn gateways_of(cluster: &Cluster, client: usize) -> Vec<SocketAddr> {
+    let (mut gateways, count) = (cluster.gateways.clone(), cluster.gateways.len());
+    gateways.rotate_left(client % count);
+    gateways[1..].rotate_left(client / count % (count - 1));
+    gateways
+}
+
+struct Client {
+    gateways: Vec<SocketAddr>,
+    connection: Option<Connection>,
+}
+
+impl Client {
+    /// Sends a request until a gateway responds. Returns the status and the connection.
+    async fn call(&mut self, request: &Request) -> (u16, Connection) {
+        loop {
+            let connection = match self.connection.take() {
+                Some(connection) => Ok(connection),
+                None => Connection::open(self.gateways[0]).await,
+            };
+            if let Ok(mut connection) = connection
+                && let Ok(status) = connection.call(request).await
+            {
+                return (status, connection);
+            }
+            self.gateways.rotate_left(1);
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Sends one request after another. Returns the latencies of the successful ones, and the number of the others.
+    async fn run(mut self, end: Instant, mut next: impl FnMut() -> Request) -> Result<(Histogram<u64>, u64)> {
+        let (mut micros, mut errors) = (Histogram::new(3)?, 0);
+        while Instant::now() < end {
+            let (request, start) = (next(), Instant::now());
+            let late = |_| format!("no response to {}", request.first_line());
+            let (status, connection) = timeout(PATIENCE, self.call(&request)).await.map_err(late)?;
+            if status == 200 {
+                micros.record(start.elapsed().as_micros() as u64)?;
+            } else if errors == 0 {
+                eprintln!("{status} for {}: {}", request.first_line(), String::from_utf8_lossy(&connection.body));
+            }
+            errors += u64::from(status != 200);
+            self.connection = Some(connection);
+        }
+        Ok((micros, errors))
+    }
+}
+
+/// Clients that are sending requests.
+pub(crate) struct Load {
+    clients: JoinSet<Result<(Histogram<u64>, u64)>>,
+    start: Instant,
+}
+
+/// The results of a [`Load`].
+pub(crate) struct Measured {
+    /// The latencies of the successful requests.
+    pub(crate) micros: Histogram<u64>,
+    pub(crate) errors: u64,
+    pub(crate) seconds: f64,
+    /// The peak of [`Cluster::anonymous_megabytes`].
+    pub(crate) megabytes: u64,
+}
+
+impl Load {
+    pub(crate) fn start(
+        cluster: &Cluster,
+        (clients, duration): (usize, Duration),
+        random: &mut Random,
+        next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
+    ) -> Self {
+        let start = Instant::now();
+        let client = |number| {
+            let mut random = Random::new(random.0.next_u64());
+            Client { gateways: gateways_of(cluster, number), connection: None }
+                .run(start + duration, move || next(&mut random))
+        };
+        Self { clients: (0..clients).map(client).collect(), start }
+    }
+
+    pub(crate) async fn finish(mut self, cluster: &Cluster) -> Result<Measured> {
+        let (mut micros, mut errors, mut megabytes) = (Histogram::new(3)?, 0, cluster.anonymous_megabytes());
+        loop {
+            match timeout(Duration::from_millis(500), self.clients.join_next()).await {
+                Ok(Some(client)) => {
+                    let (own_micros, own_errors) = client??;
+                    micros.add(own_micros)?;
+                    errors += own_errors;
+                }
+                Ok(None) => {
+                    return Ok(Measured { micros, errors, seconds: self.start.elapsed().as_secs_f64(), megabytes });
+                }
+                Err(_) => megabytes = megabytes.max(cluster.anonymous_megabytes()),
+            }
+        }
+    }
+}
+
+/// Home streams, which stay open until this is dropped. Like most apps, they reconnect without a cursor.
+#[derive(Default)]
+pub(crate) struct Streams {
+    tasks: JoinSet<()>,
+    open: Arc<AtomicU64>,
+    events: Arc<AtomicU64>,
+}
+
+impl Streams {
+    /// Returns when each of these accounts has one.
+    pub(crate) async fn open(cluster: &Cluster, accounts: impl Iterator<Item = u64>) -> Result<Self> {
+        let (mut streams, connecting) = (Self::default(), Arc::new(Semaphore::new(CONNECTING_MAX)));
+        for (number, account) in accounts.enumerate() {
+            let mut client = Client { gateways: gateways_of(cluster, number), connection: None };
+            let (open, events, connecting) =
+                (Arc::clone(&streams.open), Arc::clone(&streams.events), Arc::clone(&connecting));
+            streams.tasks.spawn(async move {
+                while let Ok(permit) = connecting.acquire().await {
+                    let (200, mut connection) = client.call(&Request::get(account, "/api/v1/streaming/user")).await
+                    else {
+                        sleep(Duration::from_secs(1)).await;
+                        continue;
+                    };
+                    drop(permit);
+                    open.fetch_add(1, Relaxed);
+                    while let Ok(count) = connection.events().await {
+                        events.fetch_add(count, Relaxed);
+                    }
+                    open.fetch_sub(1, Relaxed);
+                }
+            });
+        }
+        let deadline = Instant::now() + PATIENCE;
+        while streams.count() < streams.tasks.len() as u64 {
+            if Instant::now() > deadline {
+                return Err(format!("only {} of {} streams have opened", streams.count(), streams.tasks.len()).into());
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        Ok(streams)
+    }
+
+    /// The streams that are open now.
+    pub(crate) fn count(&self) -> u64 {
+        self.open.load(Relaxed)
+    }
+
+    /// The number of events since the last call.
+    pub(crate) fn take_events(&self) -> u64 {
+        self.events.swap(0, Relaxed)
+    }
+}

@@ -1,0 +1,77 @@
+//! Measures whether cost follows the page or the size of the community:
+//! `cargo run --profile dist -p gaggle-community -- target/dist/gaggle` (`--help` for options).
+//!
+//! It writes a store directly, copies it to three hosts on loopback, and sends all load through their gateways.
+
+#![expect(clippy::cast_possible_truncation, reason = "counts and indexes are far below 2^32")]
+
+mod cluster;
+mod community;
+mod http;
+mod load;
+mod seed;
+mod shapes;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Parser, value_parser};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+/// Seeding runs the store's code, so it gets the server's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+/// Drives a mixed load through HTTP, kills a host, and compares the results with those at a tenth of the size.
+#[derive(Debug, Parser)]
+struct Options {
+    /// The binary to measure.
+    gaggle: PathBuf,
+    /// Instead, compare the CPU time of requests at few and many likes, follows, streams and overwrites.
+    #[arg(long)]
+    quick: bool,
+    /// The size. There are ten posts per account, and one stream per twenty. The sizes of --quick are proportional.
+    #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u64).range(400..=160_000))]
+    accounts: u64,
+    /// The approximate mean of follows per account.
+    #[arg(long, default_value_t = 20, value_parser = value_parser!(u64).range(1..=500))]
+    follows: u64,
+    /// The approximate mean of likes per account.
+    #[arg(long, default_value_t = 5, value_parser = value_parser!(u64).range(1..=500))]
+    likes: u64,
+    /// The duration of each measurement [default: 15, or 2 with --quick].
+    #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]
+    seconds: Option<u64>,
+    /// The seed of the community and of the requests.
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// The cluster version of the seeded store. Lower it for an older binary.
+    #[arg(long, default_value_t = gaggle::wire::VERSION, value_parser = value_parser!(u16).range(1..=i64::from(gaggle::wire::VERSION)))]
+    cluster_version: u16,
+    /// A folder that keeps seeded stores for later runs. Seeding is fastest on tmpfs. Clusters run in TMPDIR.
+    #[arg(long)]
+    stores: Option<PathBuf>,
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> ExitCode {
+    match run(&Options::parse()).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(options: &Options) -> Result<()> {
+    if !options.gaggle.is_file() {
+        return Err(format!("{} is not a file", options.gaggle.display()).into());
+    }
+    // Each stream needs a socket.
+    let files = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+    if options.quick { shapes::run(options).await } else { community::run(options).await }
+}

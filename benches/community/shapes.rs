@@ -1,0 +1,156 @@
+//! The quick mode: the CPU time of all processes for the same request, at a small and at a large size.
+
+use std::time::Duration;
+
+use gaggle::service::set::Value;
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::Cluster;
+use crate::http::{Connection, Request};
+use crate::load::{Load, Random, Streams};
+use crate::seed::{Seeder, account_id, status_id};
+use crate::{Options, Result};
+
+/// The accounts that share each measurement, because one alone would reach its rate limit.
+const READERS: u64 = 32;
+/// The accounts below this are the readers of three sizes. The first three also wrote the liked posts.
+const CROWD: u64 = 3 * READERS;
+const PAGE: u64 = 20;
+/// One for each gateway. More would hide the cost of each commit by sharing it.
+const CLIENTS: usize = 3;
+/// While writes arrive, one of so many requests is a write.
+const WRITE_EVERY: u64 = 20;
+/// The reads of an overwritten record, which only its owner can send. They are within the rate limit's burst.
+const OWN_READS: u32 = 1_500;
+/// How long the cluster gets to collect overwritten records.
+const COMPACTION_WAIT: Duration = Duration::from_secs(60);
+
+pub(crate) async fn run(options: &Options) -> Result<()> {
+    let scaled = |size: u64| size * options.accounts.min(100_000) / 100_000;
+    let (likes, follows) = ([10, scaled(1_200), scaled(12_000)], [20, scaled(600), scaled(2_000)]);
+    let accounts = CROWD + likes[2];
+    let cluster = Cluster::start(options, ("shapes", accounts), |seeder| fill(seeder, likes, follows)).await?;
+    let meter = Meter { cluster, duration: Duration::from_secs(options.seconds.unwrap_or(2)), seed: options.seed };
+
+    let page = |random: &mut Random, group| {
+        Request::get(random.below(READERS), &format!("/api/v1/accounts/{}/statuses?limit={PAGE}", account_id(group)))
+    };
+    let like = move |random: &mut Random, group| {
+        let post = status_id(accounts, group * PAGE + random.below(PAGE));
+        let action = ["favourite", "unfavourite"][random.below(2) as usize];
+        Request::post(random.below(READERS), &format!("/api/v1/statuses/{post}/{action}"), "")
+    };
+    meter.compare("a page, by likes per post", likes, page).await?;
+    meter.compare("  while likes arrive", likes, mixed(page, like)).await?;
+    let home = |random: &mut Random, group| Request::home(group * READERS + random.below(READERS));
+    let post = move |random: &mut Random, group| Request::publish(CROWD + random.below(follows[group as usize]));
+    meter.compare("home, by follows", follows, home).await?;
+    meter.compare("  while those accounts post", follows, mixed(home, post)).await?;
+
+    let unrelated = |random: &mut Random| Request::publish(random.below(READERS));
+    let alone = meter.cost(unrelated).await?;
+    let streams = Streams::open(&meter.cluster, CROWD..CROWD + scaled(2_000)).await?;
+    report("a post, by unrelated streams", &[(0, alone), (streams.count(), meter.cost(unrelated).await?)]);
+    drop((streams, meter));
+    overwrites(options, scaled(100_000)).await
+}
+
+fn fill(seeder: &mut Seeder, likes: [u64; 3], follows: [u64; 3]) -> Result<()> {
+    (0..3 * PAGE).try_for_each(|post| seeder.post(post / PAGE))?;
+    let authors = follows[0].max(follows[2]);
+    (0..authors * 5).try_for_each(|post| seeder.post(CROWD + post % authors))?;
+    for reader in 0..CROWD {
+        (0..follows[(reader / READERS) as usize]).try_for_each(|other| seeder.follow(reader, CROWD + other))?;
+    }
+    for post in 0..3 * PAGE {
+        (0..likes[(post / PAGE) as usize]).try_for_each(|account| seeder.like(CROWD + account, post, Value::On))?;
+    }
+    Ok(())
+}
+
+/// Draws a request for one of the three sizes, which are numbered from 0.
+trait Workload: Fn(&mut Random, u64) -> Request + Copy + Send + 'static {}
+impl<T: Fn(&mut Random, u64) -> Request + Copy + Send + 'static> Workload for T {}
+
+fn mixed(read: impl Workload, write: impl Workload) -> impl Workload {
+    move |random: &mut Random, group| {
+        if random.below(WRITE_EVERY) == 0 { write(random, group) } else { read(random, group) }
+    }
+}
+
+struct Meter {
+    cluster: Cluster,
+    duration: Duration,
+    seed: u64,
+}
+
+impl Meter {
+    async fn compare(&self, name: &str, sizes: [u64; 3], workload: impl Workload) -> Result<()> {
+        let mut costs = Vec::new();
+        for (group, size) in (0..).zip(sizes) {
+            costs.push((size, self.cost(move |random| workload(random, group)).await?));
+        }
+        report(name, &costs);
+        Ok(())
+    }
+
+    /// The CPU seconds per request, after a warm-up.
+    async fn cost(&self, next: impl Fn(&mut Random) -> Request + Copy + Send + 'static) -> Result<f64> {
+        let (cluster, random) = (&self.cluster, &mut Random::new(self.seed));
+        Load::start(cluster, (CLIENTS, self.duration / 4), random, next).finish(cluster).await?;
+        let before = cluster.cpu_seconds();
+        let measured = Load::start(cluster, (CLIENTS, self.duration), random, next).finish(cluster).await?;
+        if measured.errors > 0 {
+            return Err("some requests failed".into());
+        }
+        Ok((cluster.cpu_seconds() - before) / measured.micros.len() as f64)
+    }
+}
+
+fn report(name: &str, costs: &[(u64, f64)]) {
+    let each: Vec<String> = costs.iter().map(|(size, seconds)| format!("{size}: {:.2} ms", seconds * 1e3)).collect();
+    println!("{name:<32} {:>6.2} times   {}", costs[costs.len() - 1].1 / costs[0].1, each.join(", "));
+}
+
+/// It has its own cluster, because compaction would add to the other measurements.
+async fn overwrites(options: &Options, times: u64) -> Result<()> {
+    let fill = |seeder: &mut Seeder| {
+        seeder.post(0)?;
+        for (account, times) in [(0, 1), (1, times)] {
+            for left in (0..times).rev() {
+                seeder.like(account, 0, if left.is_multiple_of(2) { Value::On } else { Value::Off })?;
+                seeder.mark_read(account + 2)?;
+            }
+        }
+        Ok(())
+    };
+    let (cluster, start) = (Cluster::start(options, (&format!("overwrites-{times}"), 4), fill).await?, Instant::now());
+    eprintln!("waiting up to {COMPACTION_WAIT:?} for compaction");
+    while cluster.record_rows()? > PAGE && start.elapsed() < COMPACTION_WAIT {
+        sleep(Duration::from_secs(1)).await;
+    }
+    println!(
+        "{} writes of 4 records take {} rows after {:.0?}",
+        2 * times + 2,
+        cluster.record_rows()?,
+        start.elapsed()
+    );
+    let mut connection = Connection::open(cluster.gateways[0]).await?;
+    for (name, path, first) in
+        [("a like", "/api/v1/favourites", 0), ("a read marker", "/api/v1/markers?timeline[]=home", 2)]
+    {
+        let mut costs = Vec::new();
+        for (account, size) in (first..).zip([1, times]) {
+            let (before, start, mut count) = (cluster.cpu_seconds(), Instant::now(), 0);
+            while count < OWN_READS && start.elapsed().as_secs() < options.seconds.unwrap_or(2) {
+                if connection.call(&Request::get(account, path)).await? != 200 {
+                    return Err(format!("{path}: {}", String::from_utf8_lossy(&connection.body)).into());
+                }
+                count += 1;
+            }
+            costs.push((size, (cluster.cpu_seconds() - before) / f64::from(count)));
+        }
+        report(&format!("{name}, by writes"), &costs);
+    }
+    Ok(())
+}
