@@ -280,7 +280,7 @@ fn survive(frame: ClientFrame) -> Vec<Output> {
     );
     for ms in [600, 2_000, 5_000] {
         match frame.clone() {
-            ClientFrame::Hello { .. } => {}
+            ClientFrame::Hello { .. } | ClientFrame::Multiplex => {}
             ClientFrame::Request(request) => node.handle_input(at(ms), Input::Client { client, request }, &mut out),
             ClientFrame::Follow { list, token, since } => {
                 let feed = FeedId(ms);

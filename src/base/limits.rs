@@ -7,6 +7,7 @@ mod archives;
 mod commands;
 mod evidence;
 mod profiles;
+mod reads;
 mod repair;
 mod versions;
 
@@ -16,6 +17,7 @@ pub use archives::*;
 pub use commands::*;
 pub use evidence::*;
 pub use profiles::*;
+pub use reads::*;
 pub use repair::*;
 pub use versions::*;
 
@@ -135,7 +137,7 @@ pub const ANSWER_NAMES_MAX: u32 = 10_000;
 pub const FEED_ENTRIES_MAX: usize = 1_024;
 /// Such a read stops once it has looked at so many rows: all others wait for it.
 pub const FEED_LOOKS_MAX: usize = 50_000;
-/// Such a read stops after this many bytes. A stalled feed holds one frame of this size.
+/// Such a read stops after this many bytes. A stalled stream holds two frames of this size.
 pub const FEED_BYTES_MAX: usize = 64 << 10;
 /// Lines in one answer to an export. The client asks again for more.
 pub const EXPORT_LINES_MAX: usize = 1_000;
@@ -227,7 +229,7 @@ pub const CLIENT_FEEDS_MAX: usize = 16;
 pub const DOOR_FEEDS_MAX: usize = 4_096;
 /// Live feeds of one person, on whatever connections. One more is refused with `Busy`.
 pub const PERSON_FEEDS_MAX: usize = 64;
-/// Live feeds of a primary. Each commit looks at all of them. One more is refused with `Busy`.
+/// Live feeds of a primary. One more is refused with `Busy`.
 pub const FEEDS_MAX: usize = 8_192;
 /// Once there are so many, only who has a name gets another one, because anybody can have many keys.
 pub const NAMELESS_FEEDS_MAX: usize = FEEDS_MAX / 2;

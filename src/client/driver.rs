@@ -17,6 +17,7 @@ use uuid::Uuid;
 
 use crate::error::ClientError;
 use crate::messages::{Command, Event, FeedBatch, FeedPermit, Shared};
+use crate::multiplex::Inboxes;
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{
     CallId, ConnId, FeedKey, Input, Login, Output, Outputs, Session, SessionConfig, StreamId, Trouble, TroubleKind,
@@ -104,6 +105,9 @@ struct ConnTask {
     /// Ends its task, wherever it is.
     stop: CancellationToken,
     open: Option<(Link, FrameSender)>,
+    inboxes: Inboxes,
+    /// Whether the server supports multiplexing, and has not been asked for it yet.
+    may_multiplex: bool,
 }
 
 /// A feed and the task of its stream.
@@ -232,6 +236,11 @@ impl Driver {
                 if let Input::Frame { frame: ServerFrame::Response { token, .. }, .. } = &input {
                     self.shared.compare_clocks(token.hlc.wall());
                 }
+                if let Input::Frame { conn, frame: ServerFrame::Hello { versions, .. } } = &input
+                    && let Some(task) = self.conns.get_mut(conn)
+                {
+                    task.may_multiplex = versions.knows(limits::VERSION_10);
+                }
                 if let Input::ConnectFailed { conn, .. } | Input::Disconnected { conn, .. } = &input {
                     self.conns.remove(conn);
                 }
@@ -352,7 +361,10 @@ impl Driver {
     fn dial(&mut self, conn: ConnId, process: ProcessId, addr: std::net::SocketAddr) {
         let Some(server) = self.servers.get(&process) else { return };
         let stop = self.cancel.child_token();
-        self.conns.insert(conn, ConnTask { process, stop: stop.clone(), open: None });
+        self.conns.insert(
+            conn,
+            ConnTask { process, stop: stop.clone(), open: None, inboxes: Inboxes::default(), may_multiplex: false },
+        );
         let dialing = Dialing {
             conn,
             addr,
@@ -390,9 +402,16 @@ impl Driver {
     }
 
     fn open_feed(&mut self, conn: ConnId, feed: FeedKey, stream: StreamId, frame: ClientFrame) {
-        let Some(link) = self.conns.get(&conn).and_then(|task| task.open.as_ref()).map(|(link, _)| link.clone()) else {
+        let Some(ConnTask { open: Some((link, _)), inboxes, may_multiplex, stop, .. }) = self.conns.get_mut(&conn)
+        else {
             return self.input(Input::FeedBroken { feed, stream }, None);
         };
+        let (link, inboxes) = (link.clone(), inboxes.clone());
+        // Only a gateway subscribes on behalf of others.
+        if matches!(frame, ClientFrame::Subscribe { key: Some(_), .. }) && std::mem::take(may_multiplex) {
+            let filling = inboxes.clone().fill(link.clone(), self.events.clone());
+            self.tracker.spawn(stop.clone().run_until_cancelled_owned(filling));
+        }
         let Some(task) = self.feeds.get_mut(&feed) else { return };
         let stop = self.cancel.child_token();
         if let Some((_, before)) = task.stream.replace((stream, stop.clone())) {
@@ -402,6 +421,7 @@ impl Driver {
             feed,
             stream,
             link,
+            inboxes,
             batches: task.batches.clone(),
             dropped: task.stop.clone(),
             events: self.events.clone(),

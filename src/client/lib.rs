@@ -67,6 +67,7 @@ mod error;
 mod feed;
 mod handle;
 mod messages;
+mod multiplex;
 mod options;
 mod password;
 mod read;

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::messages::{Event, FeedBatch};
+use crate::multiplex::{Inbox, Inboxes};
 use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
 
 use gaggle_base::id::PublicKey;
@@ -94,6 +95,7 @@ pub(super) struct Following {
     pub(super) feed: FeedKey,
     pub(super) stream: StreamId,
     pub(super) link: Link,
+    pub(super) inboxes: Inboxes,
     pub(super) batches: mpsc::Sender<FeedBatch>,
     pub(super) dropped: CancellationToken,
     pub(super) events: mpsc::Sender<Event>,
@@ -118,6 +120,7 @@ impl Following {
 
     async fn read(&self, frame: ClientFrame) -> End {
         let Ok((send, receive)) = self.link.open_bi().await else { return End::Broken };
+        let inbox = self.inboxes.open(send.id().index());
         // The sending half stays open for as long as we read: its end would tell that the feed is not wanted.
         let (frames, writer) = FrameWriter::new(send, 1);
         if frames.try_send(&frame).is_err() {
@@ -125,14 +128,20 @@ impl Following {
         }
         let end = tokio::select! {
             _ = writer.run() => End::Broken,
-            end = self.forward(FrameReader::new(receive)) => end,
+            end = self.forward(FrameReader::new(receive), inbox) => end,
         };
         drop(frames);
         end
     }
 
-    async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>) -> End {
-        while let Ok(Some(frame)) = reader.read::<FeedFrame>().await {
+    async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>, mut inbox: Inbox) -> End {
+        loop {
+            let frame = tokio::select! {
+                biased;
+                frame = inbox.next() => frame,
+                frame = reader.read::<FeedFrame>() => frame.ok().flatten(),
+            };
+            let Some(frame) = frame else { break };
             // If its reader is gone, `dropped` is about to say so.
             let Ok(Ok(permit)) = timeout(READER_PATIENCE, self.batches.clone().reserve_owned()).await else {
                 return End::ReaderIsBehind;

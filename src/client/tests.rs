@@ -163,7 +163,9 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: TaskTracker)
                     ClientFrame::Hello { .. } => {
                         ServerFrame::Hello { versions: Versions::OURS, process: id, host: host("h") }
                     }
-                    ClientFrame::Subscribe { .. } => panic!("the version 1 client sent {frame:?}"),
+                    ClientFrame::Subscribe { .. } | ClientFrame::Multiplex => {
+                        panic!("the version 1 client sent {frame:?}")
+                    }
                     ClientFrame::Request(request) => {
                         if world.is_slow.load(Ordering::Relaxed) && request.body != RequestBody::PROBE {
                             tokio::time::sleep(SLOW).await;

@@ -1,6 +1,6 @@
 //! Feeds: each survives its servers, continues at its cursor, and tells everything once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crate::session::context::Context;
@@ -22,6 +22,8 @@ const QUIET_TRIES: u32 = 3;
 /// Posts and notifications remembered. A write that was lost with its host and repeated is another entry, but does the
 /// same. It comes soon after the first, if at all.
 const RECENT_MAX: usize = 4_096;
+/// The same for all streams of a session together, or a gateway would keep gigabytes. It leaves 128 to each of 4,096.
+const ALL_RECENT_MAX: usize = 1 << 19;
 /// Whoever joins, likes or boosts once more after this has done it again: no request is repeated for so long.
 const DONE_AGAIN: Duration = Duration::from_secs(60);
 
@@ -102,12 +104,13 @@ impl Recent {
         if before.is_none() {
             self.order.push_back(told);
         }
-        if self.order.len() > RECENT_MAX
-            && let Some(oldest) = self.order.pop_front()
-        {
+        true
+    }
+
+    fn keep_newest(&mut self, count: usize) {
+        for oldest in self.order.drain(..self.order.len().saturating_sub(count)) {
             self.told.remove(&oldest);
         }
-        true
     }
 }
 
@@ -115,6 +118,9 @@ impl Recent {
 #[derive(Debug, Default)]
 pub(super) struct Feeds {
     all: BTreeMap<FeedKey, Feed>,
+    /// Those in each state but `Open`. A gateway has thousands, and no request may visit them all.
+    waiting: BTreeSet<FeedKey>,
+    paused: BTreeSet<(Instant, FeedKey)>,
     last_stream: u64,
     /// The connection of the last server that they had.
     server: Option<ConnId>,
@@ -124,6 +130,7 @@ impl Feeds {
     pub(super) fn begin(&mut self, key: FeedKey, list: StreamRequest, since: VersionVector) {
         let feed = Feed { list, cursor: since, state: FeedState::Waiting, tries: 0, recent: Recent::default() };
         self.all.insert(key, feed);
+        self.waiting.insert(key);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -131,30 +138,28 @@ impl Feeds {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let paused = self.all.values().filter_map(|feed| match feed.state {
-            FeedState::Paused(until) => Some(until),
-            FeedState::Waiting | FeedState::Open { .. } => None,
-        });
-        paused.min()
+        self.paused.first().map(|(until, _)| *until)
     }
 
     /// Opens every feed that waits for a server.
     pub(super) fn open_waiting(&mut self, cx: &mut Context, conn: ConnId, token: &SessionToken) {
-        for (key, feed) in self.all.iter_mut().filter(|(_, feed)| feed.state == FeedState::Waiting) {
+        self.waiting.retain(|key| {
+            let Some(feed) = self.all.get_mut(key) else { return false };
             let StreamRequest { key: asker, kind, scope } = feed.list.clone();
             let (token, since) = (token.clone(), feed.cursor.clone());
             let frame = if scope == Scope::All && cx.connections.is_tagged(conn) {
                 ClientFrame::Subscribe { key: asker, kind, token, since }
             } else {
                 // A kind that an older server lacks has nothing to deliver until the cluster is upgraded. It waits.
-                let Some(list) = kind.into_v1() else { continue };
+                let Some(list) = kind.into_v1() else { return true };
                 ClientFrame::Follow { list: Followed { key: asker, list }, token, since }
             };
             self.last_stream += 1;
             let stream = StreamId(self.last_stream);
             feed.state = FeedState::Open { conn, stream };
             cx.out.push(Output::OpenFeed { conn, feed: *key, stream, frame });
-        }
+            false
+        });
     }
 
     /// They go to this connection from now on. Says whether they had another one before.
@@ -163,9 +168,10 @@ impl Feeds {
     }
 
     pub(super) fn end_pauses(&mut self, at: Instant) {
-        for feed in self.all.values_mut() {
-            if matches!(feed.state, FeedState::Paused(until) if until <= at) {
+        for (_, key) in self.paused.extract_if(..=(at, FeedKey(u64::MAX)), |_| true) {
+            if let Some(feed) = self.all.get_mut(&key) {
                 feed.state = FeedState::Waiting;
+                self.waiting.insert(key);
             }
         }
     }
@@ -181,10 +187,12 @@ impl Feeds {
     /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
     /// before the join arrived here, is told late.
     pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<StreamEvent>, cursor: &VersionVector) {
+        let remembered = RECENT_MAX.min(ALL_RECENT_MAX / self.all.len().max(1));
         let Some(feed @ &mut Feed { state: FeedState::Open { conn, .. }, .. }) = self.all.get_mut(&key) else {
             return;
         };
         let items = items.into_iter().filter(|item| feed.recent.insert(item, conn)).collect();
+        feed.recent.keep_newest(remembered);
         feed.cursor.merge(cursor);
         feed.tries = 0;
         cx.out.push(Output::FeedItems { feed: key, items, cursor: feed.cursor.clone() });
@@ -198,15 +206,19 @@ impl Feeds {
     /// The feed is opened again after a pause.
     pub(super) fn pause(&mut self, at: Instant, key: FeedKey) {
         if let Some(feed) = self.all.get_mut(&key) {
-            feed.state = FeedState::Paused(at + REOPEN_PAUSE * (1 << feed.tries.min(REOPEN_DOUBLINGS_MAX)));
+            let until = at + REOPEN_PAUSE * (1 << feed.tries.min(REOPEN_DOUBLINGS_MAX));
+            feed.state = FeedState::Paused(until);
+            self.paused.insert((until, key));
             feed.tries += 1;
         }
     }
 
     /// Forgets the feed, and closes its stream.
     pub(super) fn end(&mut self, key: FeedKey, out: &mut Outputs) {
-        if let Some(Feed { state: FeedState::Open { stream, .. }, .. }) = self.all.remove(&key) {
-            out.push(Output::CloseFeed { feed: key, stream });
+        match self.all.remove(&key).map(|feed| feed.state) {
+            Some(FeedState::Open { stream, .. }) => out.push(Output::CloseFeed { feed: key, stream }),
+            Some(FeedState::Paused(until)) => _ = self.paused.remove(&(until, key)),
+            Some(FeedState::Waiting) | None => _ = self.waiting.remove(&key),
         }
     }
 
@@ -218,6 +230,7 @@ impl Feeds {
             {
                 out.push(Output::CloseFeed { feed: *key, stream });
                 feed.state = FeedState::Waiting;
+                self.waiting.insert(*key);
             }
         }
     }

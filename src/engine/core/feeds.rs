@@ -1,62 +1,129 @@
-//! Live feeds at a primary: each moves from its own cursor towards the high watermark, one step under way at a time.
+//! The streams of a primary. Each moves from its cursor towards the high watermark, with one read at a time.
 //!
-//! A feed whose client reads slowly stalls only itself: its next step is read when its last frame was written. Feeds at the
-//! same cursor, as all that keep up are, share one read. A cursor is a vector, so a feed goes on at any host.
+//! The streams that keep up form the *live group*. They share one cursor and one read, which names only the changes to
+//! the group, so a commit costs nothing for a member that it does not concern. A stream that is new, or whose client
+//! reads slowly, is *detached*: it has its own cursor, and its next step is read when its frames have been written.
 //!
-//! A feed first waits until everything that its token and its cursor name is shown here. Otherwise the host would show posts
-//! of a person whom the reader has left, or repeat a post that was shown elsewhere under another entry. If no host that is
-//! up has it, the feed goes on with the part that can be had.
+//! A detached stream joins when its cursor equals the group's. Under steady writes that would never happen by chance, so
+//! streams that are nearly there are read in *rounds* with the group, to the same high watermark. The next round begins
+//! when all reads of this one are done.
+//!
+//! A stream first waits until readers here see everything that its token and its cursor name. Otherwise the host would
+//! deliver posts of an account that the reader has unfollowed, or repeat a post that was delivered elsewhere under another
+//! entry. If no live host has those entries, the stream continues without them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeBounds;
 
 use crate::core::io::{Output, Outputs, ReadId};
 use crate::core::replica_progress::Availability;
 use crate::core::share::Share;
-use crate::service::feed::{StreamStep, StreamSubscription};
+use crate::service::feed::{LiveRead, StreamStep, StreamSubscription};
 use crate::wire::client::{FeedFrame, StreamRequest};
+use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Readers;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
-    Idle,
-    Reading(ReadId),
-    Writing,
-}
+/// The step of each stream and the cursor reached, or why all of them end.
+type ReadResult = Result<(Vec<StreamStep>, VersionVector), Refusal>;
 
 #[derive(Debug)]
 struct Feed {
     client: ClientId,
     share: Share,
     subscription: StreamSubscription,
-    cursor: VersionVector,
-    state: State,
-    /// How many entries were shown at its last read. It is read at first and whenever there are more, also if its cursor lacks nothing:
-    /// only a read tells whether its key may still read.
-    read_at: Option<u64>,
-    /// Seen elsewhere, and not known to be shown here: the feed waits for it.
-    awaits: Option<VersionVector>,
+    /// Its frames that are not yet written.
+    unwritten: usize,
 }
 
-impl Feed {
-    /// The read that is under way for it, and whose it is.
-    fn into_read(self) -> Option<(ReadId, Share)> {
-        if let State::Reading(read) = self.state { Some((read, self.share)) } else { None }
+/// How far a stream, or the live group, has been read.
+#[derive(Debug, Clone, Default)]
+struct Position {
+    cursor: VersionVector,
+    /// The number of visible entries at the last read.
+    read_at: Option<u64>,
+}
+
+impl Position {
+    /// A read is due at first and after every commit, even if the cursor lacks nothing: only a read checks the key.
+    fn is_due(&self, high_watermark: &VersionVector) -> bool {
+        self.read_at != Some(entries(high_watermark)) || !self.cursor.covers(high_watermark)
+    }
+
+    /// Whether it has passed authentication, and one short read can take it exactly to the high watermark.
+    fn is_near(&self, high_watermark: &VersionVector) -> bool {
+        self.read_at.is_some()
+            && high_watermark.covers(&self.cursor)
+            && entries(high_watermark).wrapping_sub(entries(&self.cursor)) <= limits::FEED_ENTRIES_MAX as u64
     }
 }
 
-/// All feeds of a primary.
+fn entries(vector: &VersionVector) -> u64 {
+    vector.iter().fold(0, |sum, (_, seq)| sum.wrapping_add(seq.0))
+}
+
+/// A detached stream between two reads.
+#[derive(Debug)]
+struct Detached {
+    position: Position,
+    /// What its client has seen elsewhere, until readers here see it.
+    awaits: Option<VersionVector>,
+}
+
+/// A read for the detached streams at one cursor.
+#[derive(Debug)]
+struct Read {
+    feeds: Vec<(FeedId, Share)>,
+    read_at: u64,
+}
+
+/// The streams that keep up.
+#[derive(Debug, Default)]
+struct LiveGroup {
+    members: BTreeSet<FeedId>,
+    position: Position,
+    read: Option<ReadId>,
+    /// The changes since the last read began.
+    added: BTreeSet<FeedId>,
+    removed: Vec<FeedId>,
+}
+
+impl LiveGroup {
+    /// Adds a stream if it is at the group's cursor. Returns whether it did.
+    fn try_add(&mut self, id: FeedId, position: &Position) -> bool {
+        if self.members.is_empty() {
+            self.position.clone_from(position);
+        }
+        self.position.cursor == position.cursor && self.members.insert(id) && self.added.insert(id)
+    }
+
+    /// Returns whether the stream was a member.
+    fn remove(&mut self, id: FeedId) -> bool {
+        let was_member = self.members.remove(&id);
+        if was_member && !self.added.remove(&id) {
+            self.removed.push(id);
+        }
+        was_member
+    }
+}
+
+/// All streams of a primary. Each is in exactly one of `live`, `detached` and `reads`.
 #[derive(Debug)]
 pub(crate) struct Feeds {
+    epoch: Epoch,
     feeds: BTreeMap<FeedId, Feed>,
+    live: LiveGroup,
+    detached: BTreeMap<FeedId, Detached>,
+    reads: BTreeMap<ReadId, Read>,
+    /// The unfinished reads of the current round.
+    round: BTreeSet<ReadId>,
     /// Feeds that wait for what they have seen elsewhere, by the end of their patience.
     waiting: VecDeque<(Instant, FeedId)>,
-    /// Feeds that were closed during a read. They keep their places until it is done, or one person could queue reads without end.
-    closed: Vec<(ReadId, Share)>,
+    /// The streams of each account. A closed one counts until its read is done, or one user could queue reads without end.
+    counts: Counts<Share>,
     last_read: u64,
     readers: Readers,
 }
@@ -64,22 +131,18 @@ pub(crate) struct Feeds {
 impl Feeds {
     /// No feeds. No epoch is taken twice, so a late answer to a read is never taken for one of another epoch.
     pub(crate) fn new(epoch: Epoch, readers: Readers) -> Self {
-        Self { feeds: BTreeMap::new(), waiting: VecDeque::new(), closed: Vec::new(), last_read: epoch.0 << 32, readers }
+        let (feeds, live, detached, reads, round, waiting, counts) = Default::default();
+        Self { epoch, feeds, live, detached, reads, round, waiting, counts, last_read: epoch.0 << 32, readers }
     }
 
-    /// Whether a person may have one more. How many a connection may have is counted where its streams are accepted.
+    /// Whether an account may open another stream. The limit per connection applies where streams are accepted.
     pub(crate) fn has_room(&self, share: Share) -> bool {
-        let shares = self.feeds.values().map(|feed| feed.share).chain(self.closed.iter().map(|(_, share)| *share));
-        self.places() < limits::FEEDS_MAX && shares.filter(|one| *one == share).count() < limits::PERSON_FEEDS_MAX
+        self.counts.total() < limits::FEEDS_MAX && self.counts.of(&share) < limits::PERSON_FEEDS_MAX
     }
 
-    /// Whether one more may be of somebody without a name.
+    /// Whether an anonymous client may open another stream.
     pub(crate) fn has_room_for_nameless(&self) -> bool {
-        self.places() < limits::NAMELESS_FEEDS_MAX
-    }
-
-    fn places(&self) -> usize {
-        self.feeds.len() + self.closed.len()
+        self.counts.total() < limits::NAMELESS_FEEDS_MAX
     }
 
     /// A feed begins after `since`; its client has seen what the token names.
@@ -96,10 +159,10 @@ impl Feeds {
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let account = if let Share::Person(person) = share { Some(person) } else { None };
         let subscription = StreamSubscription { feed, user, account, kind, readers, scope };
-        self.feeds.insert(
-            feed,
-            Feed { client, share, subscription, cursor: since, state: State::Idle, read_at: None, awaits: Some(seen) },
-        );
+        self.feeds.insert(feed, Feed { client, share, subscription, unwritten: 0 });
+        self.counts.add(share);
+        self.detached
+            .insert(feed, Detached { position: Position { cursor: since, read_at: None }, awaits: Some(seen) });
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
     }
 
@@ -117,15 +180,12 @@ impl Feeds {
         }
         let mut still = Vec::new();
         while let Some((_, id)) = self.waiting.pop_front_if(|(at, _)| now >= *at) {
-            let Some(feed) = self.feeds.get_mut(&id) else { continue };
+            let Some(feed) = self.detached.get_mut(&id) else { continue };
             match feed.awaits.as_ref().map(&availability) {
                 None => {}
                 Some(Availability::Here) => still.push((now + limits::TOKEN_WAIT, id)),
                 Some(Availability::Nowhere) => feed.awaits = None,
-                Some(Availability::Elsewhere) => {
-                    self.feeds.remove(&id);
-                    out.push(Output::Feed { feed: id, frame: FeedFrame::Ended(behind.clone()) });
-                }
+                Some(Availability::Elsewhere) => self.end(id, behind.clone(), out),
             }
         }
         self.waiting.extend(still);
@@ -137,107 +197,158 @@ impl Feeds {
         self.waiting.front().map(|(at, _)| *at)
     }
 
-    /// Reads for those of these feeds that are idle, and behind or not read since the last commit.
+    /// Begins the reads that are due: for the live group, and for those of these streams that are detached.
     pub(crate) fn advance(
         &mut self,
         which: impl RangeBounds<FeedId>,
         high_watermark: &VersionVector,
         out: &mut Outputs,
     ) {
-        let shown = Some(high_watermark.iter().fold(0, |sum: u64, (_, seq)| sum.wrapping_add(seq.0)));
-        let mut groups: BTreeMap<&VersionVector, Vec<StreamSubscription>> = BTreeMap::new();
-        for (_, feed) in self.feeds.range_mut(which) {
-            feed.awaits.take_if(|seen| high_watermark.covers(seen));
-            let is_due = feed.state == State::Idle && (feed.read_at != shown || !feed.cursor.covers(high_watermark));
-            if is_due && feed.awaits.is_none() {
-                feed.read_at = shown;
-                groups.entry(&feed.cursor).or_default().push(feed.subscription.clone());
+        let (begins_round, read_at) = (self.round.is_empty(), entries(high_watermark));
+        let mut groups: BTreeMap<(VersionVector, bool), Vec<&Feed>> = BTreeMap::new();
+        let leaves = |id: &FeedId, Detached { position, awaits }: &mut Detached| {
+            awaits.take_if(|seen| high_watermark.covers(seen));
+            let (feed, is_near) = (&self.feeds[id], position.is_near(high_watermark));
+            if awaits.is_some() || feed.unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX || (is_near && !begins_round) {
+                return false;
             }
-        }
-        let groups: Vec<_> = groups.into_iter().map(|(cursor, feeds)| (cursor.clone(), feeds)).collect();
-        for (from, feeds) in groups {
+            if is_near && self.live.try_add(*id, position) {
+                return true;
+            }
+            let is_due = feed.unwritten == 0 && position.is_due(high_watermark);
+            if is_due {
+                groups.entry((position.cursor.clone(), is_near)).or_default().push(feed);
+            }
+            is_due
+        };
+        self.detached.extract_if(which, leaves).for_each(drop);
+        for ((from, is_near), feeds) in groups {
             self.last_read += 1;
             let read = ReadId(self.last_read);
-            for of in &feeds {
-                if let Some(feed) = self.feeds.get_mut(&of.feed) {
-                    feed.state = State::Reading(read);
-                }
-            }
-            let high_watermark = high_watermark.clone();
-            out.push(Output::ReadStreams { read, from, high_watermark, streams: feeds });
+            self.round.extend(is_near.then_some(read));
+            let streams = feeds.iter().map(|feed| feed.subscription.clone()).collect();
+            let feeds = feeds.iter().map(|feed| (feed.subscription.feed, feed.share)).collect();
+            self.reads.insert(read, Read { feeds, read_at });
+            out.push(Output::ReadStreams { read, from, high_watermark: high_watermark.clone(), streams });
+        }
+        if begins_round && !self.live.members.is_empty() && self.live.position.is_due(high_watermark) {
+            self.read_live(high_watermark, out);
         }
     }
 
-    /// The steps were read.
-    pub(crate) fn on_read(
-        &mut self,
-        read: ReadId,
-        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
-        seen: &SessionToken,
-        out: &mut Outputs,
-    ) {
-        self.closed.retain(|(of, _)| *of != read);
+    fn read_live(&mut self, high_watermark: &VersionVector, out: &mut Outputs) {
+        self.last_read += 1;
+        let (read, live) = (ReadId(self.last_read), &mut self.live);
+        self.round.insert(read);
+        (live.read, live.position.read_at) = (Some(read), Some(entries(high_watermark)));
+        let step = LiveRead {
+            epoch: self.epoch,
+            removed: std::mem::take(&mut live.removed),
+            added: std::mem::take(&mut live.added).iter().map(|id| self.feeds[id].subscription.clone()).collect(),
+            from: live.position.cursor.clone(),
+            high_watermark: high_watermark.clone(),
+        };
+        out.push(Output::ReadLiveStreams { read, step });
+    }
+
+    /// Takes the result of a read.
+    pub(crate) fn on_read(&mut self, read: ReadId, result: ReadResult, seen: &SessionToken, out: &mut Outputs) {
+        self.round.remove(&read);
+        if self.live.read.take_if(|live| *live == read).is_some() {
+            return self.on_live_read(result, seen, out);
+        }
+        let Some(Read { feeds, read_at }) = self.reads.remove(&read) else { return };
+        for (id, share) in feeds {
+            match &result {
+                Ok((_, cursor)) if self.feeds.contains_key(&id) => {
+                    self.detach(id, Position { cursor: cursor.clone(), read_at: Some(read_at) });
+                }
+                Ok(_) => self.counts.remove(&share),
+                Err(error) => {
+                    self.end(id, error.clone(), out);
+                    self.counts.remove(&share);
+                }
+            }
+        }
+        if let Ok((steps, cursor)) = result {
+            steps.into_iter().for_each(|step| self.deliver(step, &cursor, seen, out));
+        }
+    }
+
+    fn on_live_read(&mut self, result: ReadResult, seen: &SessionToken, out: &mut Outputs) {
         let (steps, cursor) = match result {
             Ok(read) => read,
-            Err(refusal) => {
-                let ended = self.feeds.extract_if(.., |_, feed| feed.state == State::Reading(read));
-                let frame = || FeedFrame::Ended(refusal.clone());
-                return out.extend(ended.map(|(feed, _)| Output::Feed { feed, frame: frame() }));
-            }
+            Err(error) => return self.live.members.clone().into_iter().for_each(|id| self.end(id, error.clone(), out)),
         };
-        let mut ended = Vec::new();
-        let mut steps: BTreeMap<FeedId, StreamStep> = steps.into_iter().map(|step| (step.feed, step)).collect();
-        for (id, feed) in self.feeds.iter_mut().filter(|(_, feed)| feed.state == State::Reading(read)) {
-            feed.cursor = cursor.clone();
-            feed.state = State::Idle;
-            let Some(step) = steps.remove(id) else { continue };
-            let events = match step.events {
-                Ok(events) => events,
-                Err(mut refusal) => {
-                    if refusal.code == ErrorCode::NotRegistered && feed.subscription.readers != self.readers {
-                        refusal =
-                            Refusal::new(ErrorCode::Busy, "this host has too many anonymous streams: try again later");
-                    }
-                    ended.push(*id);
-                    out.push(Output::Feed { feed: *id, frame: FeedFrame::Ended(refusal) });
-                    continue;
-                }
-            };
-            feed.state = State::Writing;
-            // The client has seen what this feed has shown, not what else is shown by now, nor what only its cursor names.
-            let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
-            let frame = FeedFrame::in_scope(feed.subscription.scope, events, cursor.clone(), token);
-            out.push(Output::Feed { feed: *id, frame });
+        for step in steps {
+            let Some(feed) = self.feeds.get(&step.feed) else { continue };
+            if step.events.is_ok() && feed.unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX {
+                self.live.remove(step.feed);
+                self.detach(step.feed, self.live.position.clone());
+            } else {
+                self.deliver(step, &cursor, seen, out);
+            }
         }
-        self.feeds.retain(|id, _| !ended.contains(id));
+        self.live.position.cursor = cursor;
     }
 
-    /// A feed can take another frame.
+    fn detach(&mut self, id: FeedId, position: Position) {
+        self.detached.insert(id, Detached { position, awaits: None });
+    }
+
+    fn deliver(&mut self, step: StreamStep, cursor: &VersionVector, seen: &SessionToken, out: &mut Outputs) {
+        let Some(feed) = self.feeds.get_mut(&step.feed) else { return };
+        match step.events {
+            Ok(events) => {
+                feed.unwritten += 1;
+                // The client has seen what this stream delivered: not what else is visible, nor what only its cursor names.
+                let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
+                let frame = FeedFrame::in_scope(feed.subscription.scope, events, cursor.clone(), token);
+                out.push(Output::Feed { feed: step.feed, frame });
+            }
+            Err(error) if error.code == ErrorCode::NotRegistered && feed.subscription.readers != self.readers => {
+                let message = "this host has too many anonymous streams: try again later";
+                self.end(step.feed, Refusal::new(ErrorCode::Busy, message), out);
+            }
+            Err(error) => self.end(step.feed, error, out),
+        }
+    }
+
+    fn end(&mut self, feed: FeedId, error: Refusal, out: &mut Outputs) {
+        if self.feeds.contains_key(&feed) {
+            self.on_closed(feed);
+            out.push(Output::Feed { feed, frame: FeedFrame::Ended(error) });
+        }
+    }
+
+    /// One of a stream's frames has been written.
     pub(crate) fn on_written(&mut self, feed: FeedId) {
-        if let Some(feed) = self.feeds.get_mut(&feed).filter(|feed| feed.state == State::Writing) {
-            feed.state = State::Idle;
+        if let Some(feed) = self.feeds.get_mut(&feed) {
+            feed.unwritten = feed.unwritten.saturating_sub(1);
         }
     }
 
-    /// A feed is closed.
-    pub(crate) fn on_closed(&mut self, feed: FeedId) {
-        self.closed.extend(self.feeds.remove(&feed).and_then(Feed::into_read));
+    pub(crate) fn on_closed(&mut self, id: FeedId) {
+        let Some(feed) = self.feeds.remove(&id) else { return };
+        if self.live.remove(id) || self.detached.remove(&id).is_some() {
+            self.counts.remove(&feed.share);
+        }
     }
 
     pub(crate) fn has_any_of(&self, client: ClientId) -> bool {
         self.feeds.values().any(|feed| feed.client == client)
     }
 
-    /// A client is gone.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
-        let gone = self.feeds.extract_if(.., |_, feed| feed.client == client);
-        self.closed.extend(gone.filter_map(|(_, feed)| feed.into_read()));
+        let gone: Vec<FeedId> =
+            self.feeds.iter().filter(|(_, feed)| feed.client == client).map(|(id, _)| *id).collect();
+        gone.into_iter().for_each(|id| self.on_closed(id));
     }
 
-    /// The feeds go on elsewhere.
-    pub(crate) fn end_all(&mut self, refusal: &Refusal, out: &mut Outputs) {
-        for feed in std::mem::take(&mut self.feeds).into_keys() {
-            out.push(Output::Feed { feed, frame: FeedFrame::Ended(refusal.clone()) });
+    /// Ends all streams, so that they continue elsewhere.
+    pub(crate) fn end_all(&mut self, error: &Refusal, out: &mut Outputs) {
+        while let Some(id) = self.feeds.keys().next().copied() {
+            self.end(id, error.clone(), out);
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::core::share::Share;
 use crate::replica::repair::{Finding, RepairRequest};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
-use crate::service::feed::{FeedStep, StreamStep, StreamSubscription, Subscription};
+use crate::service::feed::{FeedStep, LiveRead, StreamStep, StreamSubscription, Subscription};
 use crate::service::log_digest::{Compared, LogDigest};
 use crate::service::query::{Query, QueryResult};
 use crate::service::snapshot::Chunk;
@@ -284,7 +284,7 @@ pub enum Input {
         /// The response.
         result: Result<QueryResponse, Refusal>,
     },
-    /// The result of `ReadStreams`.
+    /// The result of `ReadStreams` or `ReadLiveStreams`.
     StreamsRead {
         /// The read.
         read: ReadId,
@@ -470,6 +470,14 @@ pub enum Output {
         asker: ProcessId,
         /// The request.
         request: RepairRequest,
+    },
+    /// Advance the streams that keep up, with the process's [`StreamIndex`](crate::service::feed::StreamIndex); followed by
+    /// `StreamsRead`.
+    ReadLiveStreams {
+        /// The read.
+        read: ReadId,
+        /// What to pass to the index.
+        step: LiveRead,
     },
 }
 

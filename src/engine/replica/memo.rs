@@ -109,24 +109,24 @@ impl<K: Ord + Copy, V: Cached> Kept<K, V> {
 
 /// The beginning of some keys of a table. If two have the same hash, a value is forgotten that could have stayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Prefix {
+pub(super) struct Prefix {
     hash: u32,
-    table: Table,
-    length: u8,
+    pub(super) table: Table,
+    pub(super) length: u8,
 }
 
 impl Prefix {
     /// Of more bytes, the first 255 are taken.
-    fn of(table: Table, bytes: &[u8]) -> Self {
+    pub(super) fn of(table: Table, bytes: &[u8]) -> Self {
         let length = u8::try_from(bytes.len()).unwrap_or(u8::MAX);
         Self { hash: crc32fast::hash(&bytes[..length.into()]), table, length }
     }
 }
 
 /// Rows that note where they are looked at.
-struct Watched<'a> {
-    rows: &'a dyn Rows,
-    prefixes: RefCell<Vec<Prefix>>,
+pub(super) struct Watched<'a> {
+    pub(super) rows: &'a dyn Rows,
+    pub(super) prefixes: RefCell<Vec<Prefix>>,
 }
 
 impl Watched<'_> {

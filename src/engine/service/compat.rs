@@ -59,7 +59,7 @@ pub mod export {
 /// Advancing streams.
 pub mod feed {
     pub use crate::service::read::{FeedStep, Subscription, advance};
-    pub use crate::social::streams::{StreamStep, StreamSubscription, advance_streams};
+    pub use crate::social::streams::{LiveRead, StreamIndex, StreamStep, StreamSubscription, advance_streams};
 }
 
 /// The kinds of version 1 entries and requests.

@@ -101,6 +101,9 @@ pub enum ClientFrame {
         /// The stream begins after this cursor.
         since: VersionVector,
     },
+    /// The first and only frame of a stream that then carries the events of the connection's later version 2 streams, each
+    /// event once. Only for processes of the cluster. Since version 10.
+    Multiplex,
 }
 
 impl ClientFrame {

@@ -15,6 +15,8 @@ pub mod files;
 pub mod frame;
 pub mod health;
 pub mod heartbeat;
+#[doc(hidden)]
+pub mod multiplex;
 pub mod peer;
 #[doc(hidden)]
 pub mod repair;

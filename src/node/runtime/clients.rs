@@ -13,6 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
 use super::event::Event;
+use super::multiplex::Multiplexer;
 use super::shared::Shared;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId};
@@ -23,8 +24,8 @@ use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody};
 use gaggle_engine::wire::frame::{self, FrameError};
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, MeteredStream, ReadError};
 
-/// Frames that may wait for a feed: one item, and the news that the feed has ended.
-const FEED_FRAMES_WAITING_MAX: usize = 2;
+/// Frames that may wait for a stream: its events, and the error that ends it.
+const FEED_FRAMES_WAITING_MAX: usize = limits::STREAM_FRAMES_UNWRITTEN_MAX + 1;
 /// How long the last frames have to arrive before the connection is closed.
 const LINGER: Duration = Duration::from_millis(200);
 
@@ -41,11 +42,12 @@ pub(super) async fn serve(shared: &Arc<Shared>, link: &Link) {
 /// Why a connection is closed, for programs and for people.
 type Ended = (CloseCode, String);
 
-/// A client, and the wire version that its connection uses.
+/// A client, the wire version that its connection uses, and what it may do.
 #[derive(Debug, Clone, Copy)]
 struct Caller {
     client: ClientId,
     version: u16,
+    rank: Rank,
 }
 
 /// A code that needs no explanation.
@@ -61,7 +63,12 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     let mut reader = FrameReader::with_max(link.metered(recv), limits::CLIENT_FRAME_BYTES_MAX);
     let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
         Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
-        Ok(ClientFrame::Request(_) | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. }) => {
+        Ok(
+            ClientFrame::Request(_)
+            | ClientFrame::Follow { .. }
+            | ClientFrame::Subscribe { .. }
+            | ClientFrame::Multiplex,
+        ) => {
             return (CloseCode::BadFrame, "the first frame must be Hello".to_owned());
         }
         Err(error) => return (CloseCode::BadFrame, error.to_string()),
@@ -83,8 +90,8 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         return end(CloseCode::Goodbye);
     }
     let ended = tokio::select! {
-        ended = read_requests(shared, Caller { client, version }, reader) => ended,
-        code = accept_feeds(shared, Caller { client, version }, link) => end(code),
+        ended = read_requests(shared, Caller { client, version, rank }, reader) => ended,
+        code = accept_feeds(shared, Caller { client, version, rank }, link) => end(code),
         written = writer.run() => match written {
             // The driver has ended the connection, and all is written. Wait until the client has it.
             Ok(()) => {
@@ -105,7 +112,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
 
 async fn read_requests(
     shared: &Shared,
-    Caller { client, version }: Caller,
+    Caller { client, version, .. }: Caller,
     mut reader: FrameReader<MeteredStream>,
 ) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
@@ -120,7 +127,12 @@ async fn read_requests(
                     return end(CloseCode::Goodbye);
                 }
             }
-            Ok(Some(ClientFrame::Hello { .. } | ClientFrame::Follow { .. } | ClientFrame::Subscribe { .. })) => {
+            Ok(Some(
+                ClientFrame::Hello { .. }
+                | ClientFrame::Follow { .. }
+                | ClientFrame::Subscribe { .. }
+                | ClientFrame::Multiplex,
+            )) => {
                 return (CloseCode::BadFrame, "a frame that is not a request".to_owned());
             }
             Err(ReadError::Frame(error)) => return (CloseCode::BadFrame, error.to_string()),
@@ -132,22 +144,23 @@ async fn read_requests(
 }
 
 async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> CloseCode {
-    let feeds_max = match shared.rank_of(link.peer_key().as_ref()) {
+    let feeds_max = match caller.rank {
         Rank::Operator => {
-            link.allow_streams(limits::DOOR_FEEDS_MAX);
+            // One more for the requests, and one for the multiplexer.
+            link.allow_streams(limits::DOOR_FEEDS_MAX + 2);
             limits::DOOR_FEEDS_MAX
         }
         Rank::Person => limits::CLIENT_FEEDS_MAX,
     };
-    let permits = Arc::new(Semaphore::new(feeds_max));
+    let (permits, multiplexer) = (Arc::new(Semaphore::new(feeds_max)), Arc::new(Multiplexer::default()));
     loop {
         let Ok((send, recv)) = link.accept_bi().await else { return CloseCode::Goodbye };
         let permit = Arc::clone(&permits).try_acquire_owned().ok();
-        let (shared, cancel) = (Arc::clone(shared), shared.cancel.clone());
+        let (shared, cancel, multiplexer) = (Arc::clone(shared), shared.cancel.clone(), Arc::clone(&multiplexer));
         drop(shared.tasks.clone().spawn(async move {
             tokio::select! {
                 () = cancel.cancelled() => {}
-                () = serve_feed(&shared, caller, permit, (send, recv)) => {}
+                () = serve_feed(&shared, caller, &multiplexer, permit, (send, recv)) => {}
             }
         }));
     }
@@ -156,11 +169,12 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
 /// Serves one live feed until it ends.
 async fn serve_feed(
     shared: &Shared,
-    Caller { client, version }: Caller,
+    Caller { client, version, rank }: Caller,
+    multiplexer: &Multiplexer,
     permit: Option<OwnedSemaphorePermit>,
     (mut send, mut recv): (SendStream, RecvStream),
 ) {
-    let Some(_permit) = permit else {
+    let Some(permit) = permit else {
         // Unread: what it asks for would be kept for as long as the client does not take the refusal.
         drop(recv);
         let refusal = Refusal::new(ErrorCode::Busy, "too many streams on one connection: close one");
@@ -175,6 +189,10 @@ async fn serve_feed(
         Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
             Input::StreamOpened { client, feed, key, kind, token, since }
         }
+        Ok(ClientFrame::Multiplex) if version >= limits::VERSION_10 && rank == Rank::Operator => {
+            drop(permit);
+            return multiplexer.run(send, &shared.client_events, Event::FeedsWritten).await;
+        }
         Ok(_) | Err(ReadError::Frame(FrameError::Malformed(_))) => {
             drop(recv);
             let refusal = Refusal::new(
@@ -187,6 +205,8 @@ async fn serve_feed(
         Err(_) => return,
     };
     let (frames, mut waiting) = mpsc::channel(FEED_FRAMES_WAITING_MAX);
+    let frames = multiplexer.sink(send.id().index(), frames);
+    let multiplexer_ended = frames.broken();
     if shared.client_events.send(Event::FeedOpened { client, feed, opened, frames }).await.is_err() {
         return;
     }
@@ -194,6 +214,7 @@ async fn serve_feed(
     tokio::select! {
         () = write_feed(shared, feed, &mut send, &mut waiting) => {}
         _ = stopped => {}
+        () = multiplexer_ended => {}
         // The client may end its side of the stream, but must not send anything.
         () = broken(&mut recv) => {}
     }

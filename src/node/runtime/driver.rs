@@ -1,8 +1,8 @@
 //! The driver: the task that owns the node, hands it every input, and performs its outputs in order.
 //!
 //! It waits for nothing but inputs. Messages leave through bounded queues; if one is full, its connection is closed.
-//! Writes go to the writer thread, and what people ask for to the [`ReaderThreads`], but for probes and quick timelines. Those and all
-//! other reads are short transactions in this task; their results are inputs that come before all waiting ones.
+//! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). All other reads are short
+//! transactions in this task; their results are inputs that come before all waiting ones.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -15,7 +15,9 @@ use tokio_util::task::TaskTracker;
 
 use super::clock::Clock;
 use super::event::Event;
+use super::inline_reads::InlineReads;
 use super::links::Links;
+use super::multiplex::FeedSink;
 use super::reader::{self, ReaderThreads};
 use super::siblings::Command;
 use super::writer::{WriteCommand, WriterClock};
@@ -24,13 +26,13 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, micros};
-use gaggle_engine::core::io::{CommitError, Input, Length, Output, Outputs, Rank};
+use gaggle_engine::core::io::{CommitError, Input, Length, Output, Outputs, Rank, ReadId};
 use gaggle_engine::core::node::Node;
 use gaggle_engine::core::share::Share;
 use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::cache::Cache;
-use gaggle_engine::service::rows::{Limited, Rows};
-use gaggle_engine::service::{commit, device, feed, log, log_digest, snapshot};
+use gaggle_engine::service::feed::{self, LiveRead, StreamSubscription};
+use gaggle_engine::service::rows::Rows;
+use gaggle_engine::service::{commit, device, log, log_digest, snapshot};
 use gaggle_engine::social::model::query::{Query, Scope};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
@@ -41,9 +43,6 @@ const EVENTS_AT_ONCE: usize = 128;
 
 /// Client events taken at once. There are fewer, because all else waits meanwhile.
 const CLIENT_EVENTS_AT_ONCE: usize = 16;
-
-/// Rows that an answer may look at here: a quarter of a millisecond. A timeline of 20 posts needs 150.
-const QUICK_ROWS: usize = 500;
 
 /// Bytes of answers from which on a client may read too slowly. Most pages have a tenth of them.
 const LARGE_BACKLOG: usize = 64 << 10;
@@ -118,11 +117,10 @@ pub(super) struct Driver {
     suspended: Duration,
     channels: DriverChannels,
     clients: BTreeMap<ClientId, Client>,
-    feeds: BTreeMap<FeedId, (ClientId, mpsc::Sender<FeedFrame>)>,
+    feeds: BTreeMap<FeedId, (ClientId, FeedSink)>,
     /// Results of reads, and consequences of full queues. They come before all waiting events.
     next: VecDeque<Input>,
-    /// For quick timelines.
-    cache: Cache,
+    inline: InlineReads,
     outcome: Option<Outcome>,
     /// How often the watcher was told to look.
     look_interval: Duration,
@@ -138,7 +136,7 @@ impl Driver {
             clients: BTreeMap::new(),
             feeds: BTreeMap::new(),
             next: VecDeque::new(),
-            cache: Cache::default(),
+            inline: InlineReads::default(),
             outcome: None,
             look_interval: limits::PROC_POLL_INTERVAL,
         }
@@ -182,6 +180,7 @@ impl Driver {
                 client_events.push(event);
             }
             has_backlog = client_events.len() >= CLIENT_EVENTS_AT_ONCE;
+            self.inline.on_batch(client_events.len());
             self.skip_suspension(asleep_since, due);
             for event in events.drain(..).chain(client_events.drain(..)) {
                 self.on_event(event);
@@ -286,6 +285,7 @@ impl Driver {
                     self.next.push_back(opened);
                 }
             }
+            Event::FeedsWritten(feeds) => feeds.into_iter().for_each(|feed| self.on_input(Input::FeedWritten { feed })),
             // Who does not wait any more needs no answer.
             Event::Status(answer) => drop(answer.send(self.node.cluster_health(self.now(), Rank::Operator))),
             Event::Failed(reason) => self.fail(&reason),
@@ -360,7 +360,7 @@ impl Driver {
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
                 // Others have served meanwhile.
-                self.cache = Cache::default();
+                self.inline = InlineReads::default();
                 self.write(WriteCommand::TakeEpoch);
             }
             Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
@@ -387,23 +387,20 @@ impl Driver {
             }
             Output::Evaluate { client, number, request, length } => self.evaluate(client, number, request, length),
             Output::ReadFeeds { read, from, high_watermark, feeds } => {
-                self.read_streams(from, high_watermark, move |rows, from, upto| Input::FeedsRead {
-                    read,
-                    epoch: commit::epoch(rows),
-                    result: Ok(feed::advance(rows, from, upto, &feeds)),
-                });
+                self.read_streams(read, from, high_watermark, feeds.into_iter().map(Into::into).collect());
             }
             Output::ReadStreams { read, from, high_watermark, streams } => {
-                self.read_streams(from, high_watermark, move |rows, from, upto| {
-                    let result = Ok(feed::advance_streams(rows, from, upto, &streams));
-                    Input::StreamsRead { read, epoch: commit::epoch(rows), result }
-                });
+                self.read_streams(read, from, high_watermark, streams);
             }
             Output::ReadRepair { asker, request } => {
-                let read =
-                    move |rows: &dyn Rows| Input::RepairRead { asker, id: request.id, finding: request.evaluate(rows) };
-                drop(self.channels.readers.read(Length::Long, Box::new(read)));
+                let readers = self.channels.readers.of(Length::Long);
+                readers.try_push(move |rows, _| Input::RepairRead {
+                    asker,
+                    id: request.id,
+                    finding: request.evaluate(rows),
+                });
             }
+            Output::ReadLiveStreams { read, step } => self.read_live_streams(read, step),
             Output::Kill { process } => {
                 if self.channels.watcher.try_send(Command::Kill(process)).is_err() {
                     tracing::warn!(%process, "cannot kill the process: the watcher's queue is full");
@@ -472,13 +469,12 @@ impl Driver {
 
     fn feed(&mut self, feed: FeedId, frame: FeedFrame) {
         let Some((client, frames)) = self.feeds.get(&feed) else { return };
-        if frames.try_send(frame.for_version(self.version_of(*client))).is_err() {
+        if !frames.try_send(feed, frame.for_version(self.version_of(*client))) {
             self.feeds.remove(&feed);
             self.next.push_back(Input::FeedClosed { feed });
         }
     }
 
-    /// Evaluates a query. Waking another thread takes longer than most timelines and single posts, so those are tried here first.
     fn evaluate(&mut self, client: ClientId, number: u64, request: QueryRequest, length: Length) {
         let scope = request.scope;
         let done = move |epoch, result| match scope {
@@ -487,38 +483,27 @@ impl Driver {
                 Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) }
             }
         };
-        let is_home_page = request.query.is_home_page();
-        if is_home_page || request.query.is_one_post() {
-            let mut quick = None;
-            let read = self.channels.store.read(&mut |rows| {
-                let few = Limited::new(rows, QUICK_ROWS);
-                let result =
-                    if is_home_page { request.evaluate_cached(&few, &mut self.cache) } else { request.evaluate(&few) };
-                quick = (!few.is_spent()).then(|| done(commit::epoch(rows), result));
-            });
-            // If the store fails here, the result is wrong. It fails in the other thread too, which reports it.
-            if let Some(input) = quick.filter(|_| read.is_ok()) {
-                return self.next.push_back(input);
-            }
-        }
         // Clients learn from the probe whether this process is alive.
-        let is_probe = request.query == Query::WhoAmI;
-        let reader = move |rows: &dyn Rows| done(commit::epoch(rows), request.evaluate(rows));
-        if is_probe {
-            self.read(reader);
-        } else if self.channels.readers.read(length, Box::new(reader)).is_err() {
-            let refusal = Refusal::new(ErrorCode::Busy, "too many pending queries on this process: retry in a moment");
+        if request.query == Query::WhoAmI {
+            return self.read(|rows| done(commit::epoch(rows), request.evaluate(rows)));
+        }
+        if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &request) {
+            return self.next.push_back(done(epoch, result));
+        }
+        let readers = self.channels.readers.of(length);
+        if !readers.try_push(move |rows, cache| done(commit::epoch(rows), request.evaluate_cached(rows, cache))) {
             // It goes through the node, which counts the pending queries.
-            self.next.push_back(done(Epoch::ZERO, Err(refusal)));
+            self.next.push_back(done(Epoch::ZERO, Err(busy())));
         }
     }
 
-    /// Advances streams from a cursor towards the high watermark, on a reader thread.
+    /// Advances detached streams from their cursor towards the high watermark.
     fn read_streams(
         &mut self,
+        read: ReadId,
         from: VersionVector,
         high_watermark: VersionVector,
-        step: impl Fn(&dyn Rows, &VersionVector, &VersionVector) -> Input + Send + 'static,
+        streams: Vec<StreamSubscription>,
     ) {
         let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
         let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
@@ -527,11 +512,26 @@ impl Driver {
             let _ = self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
         }
         // A step from the tables reads whole lists, and a stream that is far behind takes many steps. Neither may delay timelines.
-        let length = if is_short { Length::Short } else { Length::Long };
-        // A stream that is not read would stall for ever.
-        if let Err(read) = self.channels.readers.read(length, Box::new(move |rows| step(rows, &from, &high_watermark)))
-        {
-            self.read(read);
+        let readers = self.channels.readers.of(if is_short { Length::Short } else { Length::Long });
+        let is_queued = readers.try_push(move |rows, _| {
+            let result = Ok(feed::advance_streams(rows, &from, &high_watermark, &streams));
+            Input::StreamsRead { read, epoch: commit::epoch(rows), result }
+        });
+        if !is_queued {
+            // Their clients reopen them after a pause.
+            self.next.push_back(Input::StreamsRead { read, epoch: Epoch::ZERO, result: Err(busy()) });
+        }
+    }
+
+    fn read_live_streams(&mut self, read: ReadId, step: LiveRead) {
+        let is_queued = self.channels.readers.live.try_push(move |rows, index| Input::StreamsRead {
+            read,
+            epoch: commit::epoch(rows),
+            result: Ok(index.advance(rows, &step)),
+        });
+        // An epoch has one such read at a time, and the index must not miss any.
+        if !is_queued {
+            self.fail("the thread for streams does not respond");
         }
     }
 
@@ -545,6 +545,10 @@ impl Driver {
     fn fail(&mut self, reason: &str) {
         self.outcome.get_or_insert(Outcome::Failed(reason.to_owned()));
     }
+}
+
+fn busy() -> Refusal {
+    Refusal::new(ErrorCode::Busy, "too many pending queries on this process: retry in a moment")
 }
 
 /// How much later than `due` the driver woke up. If something was already due when it went to sleep, only the sleep

@@ -3,12 +3,13 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::lanes::Lanes;
+use super::multiplex::FeedSink;
 use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey};
 use gaggle_engine::core::io::{Input, Rank};
-use gaggle_engine::wire::client::{ClusterStatus, FeedFrame, Request};
+use gaggle_engine::wire::client::{ClusterStatus, Request};
 use gaggle_engine::wire::health::ClusterHealth;
 use gaggle_engine::wire::peer::PeerHello;
 use gaggle_net::{FrameSender, Usage};
@@ -76,8 +77,10 @@ pub(super) enum Event {
         /// The input that opens it.
         opened: Input,
         /// Where its frames go. Dropping this ends the stream.
-        frames: mpsc::Sender<FeedFrame>,
+        frames: FeedSink,
     },
+    /// One frame of each of these streams was written to a gateway.
+    FeedsWritten(Vec<FeedId>),
     /// Somebody wants to know how this process sees the cluster.
     Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
     /// The store has failed.

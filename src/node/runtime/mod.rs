@@ -15,15 +15,20 @@
 mod backup;
 mod clients;
 mod clock;
+#[doc(hidden)]
+pub mod cores;
 mod driver;
 pub mod embedded;
 mod event;
 mod inbound;
+mod inline_reads;
 mod lanes;
 mod links;
 mod monitoring;
+mod multiplex;
 mod pids;
 mod place;
+mod pool;
 mod process;
 mod reader;
 mod restart;

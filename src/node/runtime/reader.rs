@@ -1,35 +1,40 @@
-//! Reads for people, on threads of their own: whatever somebody asks for, heartbeats and posts go on.
+//! Reads for users, on other threads than the driver's, so that heartbeats and writes continue whatever is asked.
 //!
-//! What may take a tenth of a second has a thread to itself, so that it delays no timeline. One at a time is enough: the machine has
-//! other work.
+//! Short reads, long reads and live streams each have their own [`Pool`], so that none delays the others. Short reads may
+//! use every core, and long ones half of them. Every thread has its own cache, so readers share no lock.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 
 use tokio::sync::mpsc;
 use tokio_util::task::TaskTracker;
 
 use super::clock::Clock;
+use super::cores;
 use super::event::Event;
+use super::pool::Pool;
 use super::writer::RunIn;
 use crate::store::{Store, StoreError};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::limits;
 use gaggle_engine::core::io::{Input, Length};
 use gaggle_engine::replica::repair::Finding;
+use gaggle_engine::service::cache::Cache;
+use gaggle_engine::service::feed::StreamIndex;
 use gaggle_engine::service::rows::Rows;
 
-/// A read in one short transaction. Its result is an input of the node.
-pub(super) type Read = Box<dyn Fn(&dyn Rows) -> Input + Send>;
+/// A read in one short transaction, with the state of its thread. Its result is an input of the node.
+type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
 
-/// The way to both threads.
-#[derive(Debug, Clone)]
+/// All reader threads of a process. They end when this is dropped.
 pub(super) struct ReaderThreads {
-    short: mpsc::Sender<Read>,
-    long: mpsc::Sender<Read>,
+    short: ReadQueue<Cache>,
+    long: ReadQueue<Cache>,
+    /// One thread, which owns the index.
+    pub(super) live: ReadQueue<StreamIndex>,
 }
 
 impl ReaderThreads {
-    /// Starts them. They end when nobody asks or receives events any more.
     pub(super) fn start(
         store: &Arc<dyn Store>,
         clock: Clock,
@@ -37,49 +42,75 @@ impl ReaderThreads {
         run_in: RunIn,
         tasks: &TaskTracker,
     ) -> std::io::Result<Self> {
-        let start = || {
-            let (sender, reads) = mpsc::channel(limits::READS_WAITING_MAX);
-            let reader = Reader { store: Arc::clone(store), clock, reads, events: events.clone() };
-            match run_in {
-                RunIn::Thread => {
-                    std::thread::Builder::new().name("reader".into()).spawn(move || reader.run())?;
-                }
-                RunIn::Task => drop(tasks.spawn(reader.run_in_task())),
-            }
-            Ok::<_, std::io::Error>(sender)
-        };
-        Ok(Self { short: start()?, long: start()? })
+        let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
+        let threads = cores::count().min(limits::READER_THREADS_MAX);
+        Ok(Self {
+            short: ReadQueue::start(&reader, ("reader", threads), run_in, tasks)?,
+            long: ReadQueue::start(&reader, ("long-reader", threads / 2), run_in, tasks)?,
+            live: ReadQueue::start(&reader, ("streams", 1), run_in, tasks)?,
+        })
     }
 
-    /// Hands a read over. Gives it back if too many wait.
-    pub(super) fn read(&self, length: Length, read: Read) -> Result<(), Read> {
-        let reads = if length == Length::Long { &self.long } else { &self.short };
-        reads.try_send(read).map_err(mpsc::error::TrySendError::into_inner)
+    /// The queue for reads of this length.
+    pub(super) fn of(&mut self, length: Length) -> &mut ReadQueue<Cache> {
+        if length == Length::Long { &mut self.long } else { &mut self.short }
     }
 }
 
-struct Reader {
+/// The reads of one kind that wait, and what performs them.
+pub(super) enum ReadQueue<S> {
+    Threads(Pool<S>, Arc<Reader>),
+    /// Under simulated time.
+    Task(mpsc::Sender<Read<S>>),
+}
+
+impl<S: Default + Send + 'static> ReadQueue<S> {
+    fn start(
+        reader: &Arc<Reader>,
+        (name, threads): (&'static str, usize),
+        run_in: RunIn,
+        tasks: &TaskTracker,
+    ) -> std::io::Result<Self> {
+        let reader = Arc::clone(reader);
+        if run_in == RunIn::Thread {
+            return Ok(Self::Threads(Pool::start(name, threads)?, reader));
+        }
+        let (sender, mut reads) = mpsc::channel::<Read<S>>(limits::READS_WAITING_MAX);
+        tasks.spawn(async move {
+            let mut state = S::default();
+            while let Some(read) = reads.recv().await {
+                if reader.events.send(reader.perform(read, &mut state)).await.is_err() {
+                    return;
+                }
+            }
+        });
+        Ok(Self::Task(sender))
+    }
+
+    /// Queues a read, unless too many wait. Returns whether it did.
+    pub(super) fn try_push(&mut self, read: impl Fn(&dyn Rows, &mut S) -> Input + Send + 'static) -> bool {
+        match self {
+            Self::Threads(pool, reader) => {
+                let reader = Arc::clone(reader);
+                // Sending fails only after the driver has ended.
+                pool.try_push(Box::new(move |state| drop(reader.events.blocking_send(reader.perform(read, state)))))
+            }
+            Self::Task(sender) => sender.try_send(Box::new(read)).is_ok(),
+        }
+    }
+}
+
+/// What all readers share.
+pub(super) struct Reader {
     store: Arc<dyn Store>,
     clock: Clock,
-    reads: mpsc::Receiver<Read>,
     events: mpsc::Sender<Event>,
 }
 
 impl Reader {
-    fn run(mut self) {
-        while let Some(read) = self.reads.blocking_recv() {
-            if self.events.blocking_send(perform(&*self.store, self.clock, &read)).is_err() {
-                return;
-            }
-        }
-    }
-
-    async fn run_in_task(mut self) {
-        while let Some(read) = self.reads.recv().await {
-            if self.events.send(perform(&*self.store, self.clock, &read)).await.is_err() {
-                return;
-            }
-        }
+    fn perform<S>(&self, read: impl Fn(&dyn Rows, &mut S) -> Input, state: &mut S) -> Event {
+        let state = RefCell::new(state);
+        perform(&*self.store, self.clock, &|rows| read(rows, &mut state.borrow_mut()))
     }
 }
 

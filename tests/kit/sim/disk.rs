@@ -481,6 +481,7 @@ impl World {
                 let result = Ok(self.advance_streams(rows, from, high_watermark, streams));
                 Input::StreamsRead { read: *read, epoch: commit::epoch(rows), result }
             }
+            Output::ReadLiveStreams { read, step } => self.read_live_streams((proc, life), *read, step),
             Output::Send { .. }
             | Output::Heartbeat { .. }
             | Output::Pulse { .. }

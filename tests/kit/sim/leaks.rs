@@ -112,7 +112,7 @@ impl Rows for Leaky<'_> {
 }
 
 impl World {
-    fn leak(&self) -> Option<Leak> {
+    pub(crate) fn leak(&self) -> Option<Leak> {
         if let Some(Mutant::Leak(leak)) = self.options.mutant { Some(leak) } else { None }
     }
 

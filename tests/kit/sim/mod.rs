@@ -33,6 +33,7 @@ mod process;
 mod queue;
 mod rollbacks;
 mod shape;
+mod streams;
 mod upgrades;
 mod week;
 mod world;

@@ -212,6 +212,7 @@ pub(crate) struct World {
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
     /// What the host held during the last read for each query and stream, until the node sends the result.
     pub(crate) holdings: BTreeMap<ReadFor, Rc<HostState>>,
+    pub(crate) stream_indexes: super::streams::Indexes,
     pub(crate) history: History,
     pub(crate) backup: Option<Backup>,
     pub(crate) faults: Faults,
@@ -259,6 +260,7 @@ impl World {
             conns: BTreeMap::new(),
             feeds: BTreeMap::new(),
             holdings: BTreeMap::new(),
+            stream_indexes: BTreeMap::new(),
             history: History { hosts, first_version, ..History::default() },
             backup: None,
             faults,
@@ -534,6 +536,7 @@ impl World {
             | Output::Query { .. }
             | Output::Evaluate { .. }
             | Output::ReadFeeds { .. }
+            | Output::ReadLiveStreams { .. }
             | Output::ReadStreams { .. } => {
                 let slow = self.disks[self.procs[proc].host].read_slowness.max(1);
                 let after = self.dice.between(30, 300) * slow;

@@ -170,3 +170,70 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     feeds.on_read(reads[0].0, Ok((Vec::new(), shown)), &SessionToken::default(), &mut Outputs::new());
     assert!(feeds.has_room(share));
 }
+
+/// Public streams with these numbers, which have completed their first read at this cursor.
+fn open_at(feeds: &mut Feeds, numbers: std::ops::Range<u64>, cursor: &VersionVector) {
+    for number in numbers {
+        let request = (FeedId(number), LiveList::Everybody.into());
+        feeds.open(at(0).mono, request, whose(number, number), VersionVector::new(), cursor.clone());
+    }
+    let (read, _) = advance(feeds, cursor).unwrap();
+    finish(feeds, read, &[], cursor);
+}
+
+/// Completes a read with a step for each of these streams. Returns the number of frames.
+fn finish(feeds: &mut Feeds, read: ReadId, concerned: &[FeedId], cursor: &VersionVector) -> usize {
+    let steps = concerned.iter().map(|feed| StreamStep { feed: *feed, events: Ok(Vec::new()) }).collect();
+    let mut out = Outputs::new();
+    feeds.on_read(read, Ok((steps, cursor.clone())), &SessionToken::default(), &mut out);
+    out.len()
+}
+
+/// The read of the live group, which must be the only one that is due.
+fn advance_live(feeds: &mut Feeds, high_watermark: &VersionVector) -> (ReadId, LiveRead) {
+    let mut out = Outputs::new();
+    feeds.advance(.., high_watermark, &mut out);
+    let [Output::ReadLiveStreams { read, step }] = &out[..] else { panic!("{out:?}") };
+    (*read, step.clone())
+}
+
+#[test]
+fn a_read_of_the_live_group_names_only_the_changes_to_it() {
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    open_at(&mut feeds, 0..2_000, &held(1, 0));
+    let (read, step) = advance_live(&mut feeds, &held(2, 0));
+    assert_eq!(step.added.len(), 2_000);
+    feeds.on_closed(FEED);
+    assert_eq!(finish(&mut feeds, read, &[FEED], &held(2, 0)), 0);
+    let (read, step) = advance_live(&mut feeds, &held(3, 0));
+    assert_eq!((step.added, step.removed, step.from), (vec![], vec![FEED], held(2, 0)));
+    let mut out = Outputs::new();
+    feeds.on_read(read, Err(Refusal::new(ErrorCode::Behind, "a row")), &SessionToken::default(), &mut out);
+    assert_eq!((out.len(), feeds.counts.total()), (1_999, 0));
+}
+
+#[test]
+fn a_slow_stream_falls_behind_without_a_gap_and_rejoins_under_steady_writes() {
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    open_at(&mut feeds, 0..2, &held(1, 0));
+    let frames = [2, 3, 4].map(|seq| {
+        let (read, _) = advance_live(&mut feeds, &held(seq, 0));
+        finish(&mut feeds, read, &[FEED], &held(seq, 0))
+    });
+    assert_eq!(frames, [1, 1, 0]);
+    let (read, step) = advance_live(&mut feeds, &held(5, 0));
+    assert_eq!(step.removed, [FEED], "the other stream does not wait for it");
+    (0..2).for_each(|_| feeds.on_written(FEED));
+    finish(&mut feeds, read, &[], &held(5, 0));
+
+    let mut out = Outputs::new();
+    feeds.advance(.., &held(6, 0), &mut out);
+    let [Output::ReadStreams { read: own, from, .. }, Output::ReadLiveStreams { read, .. }] = &out[..] else {
+        panic!("{out:?}")
+    };
+    assert_eq!(*from, held(3, 0));
+    finish(&mut feeds, *read, &[], &held(6, 0));
+    assert_eq!(advance(&mut feeds, &held(7, 0)), None, "the round is not over");
+    finish(&mut feeds, *own, &[FEED], &held(6, 0));
+    assert_eq!(advance_live(&mut feeds, &held(7, 0)).1.added.len(), 1);
+}

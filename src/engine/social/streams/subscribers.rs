@@ -1,19 +1,24 @@
 //! Which streams an entry may concern. Most concern few or none. Whether each may read it is decided afterwards.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Walk};
+use crate::social::auth::devices;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::query::{Scope, StreamKind};
 use crate::social::model::record::RecordKey;
-use crate::social::tables::spellings::TagIndex;
+use crate::social::model::text;
+use crate::social::tables::spellings::{self, TagIndex};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
 use crate::social::timelines;
 use crate::social::viewer::{Filter, Follows, Viewer, mutes};
+use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, UserId};
 use gaggle_base::topology::Readers;
 
@@ -35,50 +40,113 @@ pub struct StreamSubscription {
     pub scope: Scope,
 }
 
-/// A home stream, by its index, and since when it gets what an author or a hashtag brings.
-pub(super) type Listener = (usize, Option<Timestamp>);
+impl StreamSubscription {
+    /// Authenticates the stream's key, and finds the lists that it delivers.
+    pub(super) fn resolve(&self, view: View<'_>) -> Result<Subscriber, Refusal> {
+        // Only a registered account has a home timeline, notifications or messages.
+        let is_personal = matches!(
+            self.kind,
+            StreamKind::Home | StreamKind::Notifications | StreamKind::Direct | StreamKind::List(_)
+        );
+        let readers = if is_personal { Readers::People } else { self.readers };
+        let user = devices::authenticate_reader(view.rows, self.user, readers)?;
+        if self.account.is_some_and(|account| account != user) {
+            return Err(devices::revoked());
+        }
+        Ok(self.for_account(view, user))
+    }
 
-/// The streams that are at one cursor, by their indexes.
+    /// The stream as this account reads it.
+    pub(super) fn for_account(&self, view: View<'_>, user: UserId) -> Subscriber {
+        let (lists, filter) = match &self.kind {
+            StreamKind::Home | StreamKind::Notifications => (Vec::new(), Filter::Nothing),
+            // Not by its stored spellings, to which any post may add.
+            StreamKind::Hashtag(tag) => (vec![Some(Topic::Hashtag(text::tag_key(tag)))], Filter::Public),
+            StreamKind::Public
+            | StreamKind::By(_)
+            | StreamKind::Marked(_)
+            | StreamKind::Direct
+            | StreamKind::List(_) => {
+                // A name that nobody has yet may get an owner.
+                let viewer = Viewer::new(view, user, self.scope);
+                let found = self.kind.posts().and_then(|of| timelines::sources(&viewer, &of).ok());
+                let (sources, filter) = found.unwrap_or((Vec::new(), Filter::Nothing));
+                (sources.into_iter().map(|source| source.topic).collect(), filter)
+            }
+        };
+        Subscriber { feed: self.feed, user, scope: self.scope, kind: self.kind.clone(), lists, filter }
+    }
+}
+
+/// An authenticated stream.
+#[derive(Debug)]
+pub(super) struct Subscriber {
+    pub(super) feed: FeedId,
+    user: UserId,
+    scope: Scope,
+    kind: StreamKind,
+    lists: Vec<Option<Topic>>,
+    filter: Filter,
+}
+
+/// The number of a stream among its [`Subscribers`].
+pub(super) type Slot = u64;
+
+/// A home stream, and since when it gets what an author or a hashtag brings.
+pub(super) type Listener = (Slot, Option<Timestamp>);
+
+/// The streams that are at one cursor.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
+    pub(super) all: BTreeMap<Slot, Subscriber>,
     /// Home streams, by account.
-    pub(super) homes: BTreeMap<UserId, Vec<usize>>,
+    pub(super) homes: BTreeMap<UserId, BTreeSet<Slot>>,
     /// Streams with notifications, by account.
-    notified: BTreeMap<UserId, Vec<usize>>,
-    /// Streams of one list. `None` is the list of all posts.
-    others: BTreeMap<Option<Topic>, Vec<(usize, Filter)>>,
+    notified: BTreeMap<UserId, BTreeSet<Slot>>,
+    /// Other streams, by list. `None` is the list of all posts, and hashtags are folded.
+    others: BTreeMap<Option<Topic>, BTreeSet<Slot>>,
 }
 
 impl Subscribers {
-    pub(super) fn new(streams: &[StreamSubscription], viewers: &[Viewer<'_>]) -> Self {
-        let mut all = Self::default();
-        for (index, (stream, viewer)) in streams.iter().zip(viewers).enumerate() {
-            if stream.kind == StreamKind::Home {
-                all.homes.entry(stream.user).or_default().push(index);
-            }
-            if matches!(stream.kind, StreamKind::Home | StreamKind::Notifications) {
-                all.notified.entry(stream.user).or_default().push(index);
-                continue;
-            }
-            // A name that nobody has yet may get an owner.
-            let Some((sources, filter)) = stream.kind.posts().and_then(|of| timelines::sources(viewer, &of).ok())
-            else {
-                continue;
-            };
-            sources.into_iter().for_each(|source| all.others.entry(source.topic).or_default().push((index, filter)));
+    /// Adds a stream, or replaces it.
+    pub(super) fn insert(&mut self, slot: Slot, stream: Subscriber) {
+        self.remove(slot);
+        if stream.kind == StreamKind::Home {
+            self.homes.entry(stream.user).or_default().insert(slot);
         }
-        all
+        if matches!(stream.kind, StreamKind::Home | StreamKind::Notifications) {
+            self.notified.entry(stream.user).or_default().insert(slot);
+        }
+        for list in &stream.lists {
+            self.others.entry(list.clone()).or_default().insert(slot);
+        }
+        self.all.insert(slot, stream);
+    }
+
+    pub(super) fn remove(&mut self, slot: Slot) {
+        let Some(stream) = self.all.remove(&slot) else { return };
+        remove_from(&mut self.homes, &stream.user, slot);
+        remove_from(&mut self.notified, &stream.user, slot);
+        stream.lists.iter().for_each(|list| remove_from(&mut self.others, list, slot));
+    }
+
+    /// The account that reads a stream.
+    pub(super) fn user(&self, slot: Slot) -> UserId {
+        self.all[&slot].user
     }
 
     /// All lists that are streamed, except those in home timelines.
-    pub(super) fn lists(&self, rows: &dyn Rows) -> impl Iterator<Item = Option<Topic>> {
+    pub(super) fn lists(&self, rows: &dyn Rows) -> BTreeSet<Option<Topic>> {
         let name = |user| names::shown_or_id(rows, user).to_ascii_lowercase();
         let notified = self.notified.keys().flat_map(move |user| [Topic::Inbox(*user), Topic::Mention(name(*user))]);
-        self.others.keys().cloned().chain(notified.map(Some))
+        let tags = self.all.values().filter_map(|stream| {
+            if let StreamKind::Hashtag(tag) = &stream.kind { Some(spellings::topics(rows, tag)) } else { None }
+        });
+        self.others.keys().cloned().chain(notified.chain(tags.flatten()).map(Some)).collect()
     }
 
     /// The streams that an account's item in these lists notifies.
-    pub(super) fn notified(&self, view: View<'_>, by: UserId, topics: &[Topic]) -> Vec<usize> {
+    pub(super) fn notified(&self, view: View<'_>, by: UserId, topics: &[Topic]) -> Vec<Slot> {
         let rows = view.rows;
         if self.notified.is_empty() {
             return Vec::new();
@@ -101,41 +169,30 @@ impl Subscribers {
     }
 
     /// The streams of single lists that have an account's item of this kind, each with its filter.
-    pub(super) fn others(
-        &self,
-        viewers: &[Viewer<'_>],
-        by: UserId,
-        kind: Kind,
-        topics: &[Topic],
-    ) -> Vec<(usize, Filter)> {
+    pub(super) fn others(&self, view: View<'_>, by: UserId, kind: Kind, topics: &[Topic]) -> Vec<(Slot, Filter)> {
         if self.others.is_empty() {
             return Vec::new();
         }
-        let lists = (kind == Kind::Post).then_some(None).into_iter().chain(topics.iter().cloned().map(Some));
-        let mut found: Vec<(usize, Filter)> =
-            lists.filter_map(|list| self.others.get(&list)).flatten().copied().collect();
+        let folded = |topic: &Topic| {
+            Some(if let Topic::Hashtag(tag) = topic { Topic::Hashtag(text::tag_key(tag)) } else { topic.clone() })
+        };
+        let lists = (kind == Kind::Post).then_some(None).into_iter().chain(topics.iter().map(folded));
         // A post may have several spellings of one hashtag.
-        found.sort_unstable_by_key(|(index, _)| *index);
-        found.dedup();
+        let slots: BTreeSet<Slot> = lists.filter_map(|list| self.others.get(&list)).flatten().copied().collect();
+        let mut found: Vec<_> = slots.into_iter().map(|slot| (slot, self.all[&slot].filter)).collect();
         let mut hiding = None;
-        found.retain(|(index, filter)| {
-            let viewer = &viewers[*index];
-            let is_muted = filter.omits_muted()
-                && hiding.get_or_insert_with(|| hidden_from(viewer.view, by)).contains(&viewer.user);
+        found.retain(|(slot, filter)| {
+            let is_muted =
+                filter.omits_muted() && hiding.get_or_insert_with(|| hidden_from(view, by)).contains(&self.user(*slot));
             !is_muted && (*filter != Filter::Boosts || kind == Kind::Post)
         });
         found
     }
 
     /// The streams of likes, bookmarks or pins whose account has marked this post.
-    pub(super) fn marked(&self, view: View<'_>, post: &RecordKey) -> Vec<usize> {
+    pub(super) fn marked(&self, view: View<'_>, post: &RecordKey) -> Vec<Slot> {
         let is_marked = |list: &Option<Topic>| matches!(list, Some(Topic::Marked(user, collection)) if view.is_on(*user, *collection, post));
-        self.others
-            .iter()
-            .filter(|(list, _)| is_marked(list))
-            .flat_map(|(_, streams)| streams)
-            .map(|(index, _)| *index)
-            .collect()
+        self.others.iter().filter(|(list, _)| is_marked(list)).flat_map(|(_, streams)| streams).copied().collect()
     }
 
     /// The accounts with a home stream whose toggle is on for a key, each with the timestamp since when. It scans the smaller
@@ -154,7 +211,7 @@ impl Subscribers {
     }
 
     fn homes_of(&self, user: UserId, since: Option<Timestamp>) -> impl Iterator<Item = Listener> {
-        self.homes.get(&user).into_iter().flatten().map(move |index| (*index, since))
+        self.homes.get(&user).into_iter().flatten().map(move |slot| (*slot, since))
     }
 
     /// The home streams that follow a hashtag among these lists.
@@ -172,14 +229,44 @@ impl Subscribers {
 
     /// The home streams that get what an author posts and boosts.
     pub(super) fn listeners(&self, view: View<'_>, author: UserId) -> Vec<Listener> {
+        let followers = self.homes_on(view, Collection::Follow, &RecordKey::Account(author)).into_iter();
+        if followers.len() == 0 {
+            return self.homes_of(author, None).collect();
+        }
         let (follows, mut excluded) = (Follows::new(view), hidden_from(view, author));
         excluded.extend(view.accounts_on(author, Collection::Block).into_iter().map(|(user, _)| user).chain([author]));
-        let followers = self.homes_on(view, Collection::Follow, &RecordKey::Account(author)).into_iter();
         let followers = followers.filter(|(user, _)| !excluded.contains(user));
         let followers = followers.filter_map(|(user, at)| Some((user, follows.approved_at(user, author, at)?)));
         self.homes_of(author, None)
             .chain(followers.flat_map(|(user, since)| self.homes_of(user, Some(since))))
             .collect()
+    }
+}
+
+fn remove_from<K: Ord>(sets: &mut BTreeMap<K, BTreeSet<Slot>>, key: &K, slot: Slot) {
+    if sets.get_mut(key).is_some_and(|set| set.remove(&slot) && set.is_empty()) {
+        sets.remove(key);
+    }
+}
+
+/// The viewers of the streams that one step concerns. None outlives its read transaction, so a block applies at once.
+pub(super) struct Viewers<'a> {
+    view: View<'a>,
+    subscribers: &'a Subscribers,
+    used: RefCell<BTreeMap<Slot, Rc<Viewer<'a>>>>,
+}
+
+impl<'a> Viewers<'a> {
+    pub(super) fn new(view: View<'a>, subscribers: &'a Subscribers) -> Self {
+        Self { view, subscribers, used: RefCell::default() }
+    }
+
+    pub(super) fn get(&self, slot: Slot) -> Rc<Viewer<'a>> {
+        let new = || {
+            let stream = &self.subscribers.all[&slot];
+            Rc::new(Viewer::new(self.view, stream.user, stream.scope))
+        };
+        Rc::clone(self.used.borrow_mut().entry(slot).or_insert_with(new))
     }
 }
 

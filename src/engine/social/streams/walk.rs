@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::slice;
 
-use super::subscribers::{Listener, StreamSubscription, Subscribers, hidden_from};
+use super::subscribers::{Listener, Slot, Subscribers, Viewers, hidden_from};
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{KnownRevision, Payload as _};
 use crate::replica::requests::RequestRow;
@@ -25,7 +25,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{lists, posts, records};
-use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer, Viewer};
+use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
 use crate::social::{notifications, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -33,14 +33,13 @@ use gaggle_base::limits;
 /// The streams that are at one cursor, while they advance.
 pub(super) struct Walk<'a> {
     view: View<'a>,
-    /// The viewer of each stream.
-    viewers: Vec<Viewer<'a>>,
-    pub(super) subscribers: Subscribers,
+    viewers: Viewers<'a>,
+    subscribers: &'a Subscribers,
     /// The listeners of each author, looked up once.
     listeners: BTreeMap<UserId, Rc<[Listener]>>,
     renderer: Renderer<'a>,
-    /// The events of each stream.
-    pub(super) events: Vec<Vec<StreamEvent>>,
+    /// The events of each stream that has any.
+    pub(super) events: BTreeMap<Slot, Vec<StreamEvent>>,
     /// The number of events of all streams together.
     pub(super) delivered: usize,
     pub(super) reached: VersionVector,
@@ -49,16 +48,14 @@ pub(super) struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    pub(super) fn new(view: View<'a>, from: &VersionVector, streams: &[StreamSubscription]) -> Self {
-        let viewers: Vec<Viewer<'a>> =
-            streams.iter().map(|stream| Viewer::new(view, stream.user, stream.scope)).collect();
+    pub(super) fn new(view: View<'a>, from: &VersionVector, subscribers: &'a Subscribers) -> Self {
         Self {
             view,
-            subscribers: Subscribers::new(streams, &viewers),
-            viewers,
+            subscribers,
+            viewers: Viewers::new(view, subscribers),
             listeners: BTreeMap::new(),
             renderer: Renderer::new(view),
-            events: vec![Vec::new(); streams.len()],
+            events: BTreeMap::new(),
             delivered: 0,
             reached: from.clone(),
             before: None,
@@ -113,30 +110,31 @@ impl<'a> Walk<'a> {
     }
 
     /// Adds an event of the current entry to a stream.
-    fn emit(&mut self, index: usize, mut event: StreamEvent) {
+    fn emit(&mut self, slot: Slot, mut event: StreamEvent) {
         event.cursor_mut().clone_from(&self.reached);
         // Only the last event of an entry has a cursor that holds the entry.
-        let last = self.events[index].last_mut().map(StreamEvent::cursor_mut);
+        let events = self.events.entry(slot).or_default();
+        let last = events.last_mut().map(StreamEvent::cursor_mut);
         if let Some((cursor, (origin, seq))) = last.filter(|cursor| **cursor == self.reached).zip(self.before) {
             cursor.set(origin, seq);
         }
-        self.events[index].push(event);
+        events.push(event);
         self.delivered += 1;
     }
 
     /// Delivers a post to those of these streams whose viewer may read it. Returns its size in a frame.
     fn emit_post(
         &mut self,
-        streams: impl IntoIterator<Item = usize>,
+        streams: impl IntoIterator<Item = Slot>,
         post: &Rendered,
         event: fn(PostView) -> StreamEvent,
     ) -> usize {
         // Nobody has marked a post that is new.
         let may_be_marked = post.details().edited.is_some() || post.details().boosted_by.is_some();
-        for index in streams {
-            let viewer = &self.viewers[index];
+        for slot in streams {
+            let viewer = self.viewers.get(slot);
             if let Some(post) = viewer.reveal(post.clone()) {
-                self.emit(index, event(if may_be_marked { viewer.with_marks(post) } else { viewer.annotated(post) }));
+                self.emit(slot, event(if may_be_marked { viewer.with_marks(post) } else { viewer.annotated(post) }));
             }
         }
         self.event_bytes(post.content_bytes())
@@ -148,24 +146,24 @@ impl<'a> Walk<'a> {
 
     /// The home streams that follow an author, as of their cursor.
     fn listeners(&mut self, author: UserId) -> Rc<[Listener]> {
-        let (view, subscribers) = (View::new(self.view.rows, &self.reached), &self.subscribers);
+        let (view, subscribers) = (View::new(self.view.rows, &self.reached), self.subscribers);
         self.listeners.entry(author).or_insert_with(|| subscribers.listeners(view, author).into()).clone()
     }
 
     /// The home streams that have a post because `by` wrote or boosted it at this timestamp, or because of its hashtags.
-    fn homes(&mut self, by: UserId, at: Timestamp, post: &Rendered, topics: &[Topic]) -> BTreeSet<usize> {
+    fn homes(&mut self, by: UserId, at: Timestamp, post: &Rendered, topics: &[Topic]) -> BTreeSet<Slot> {
         let listeners = self.listeners(by);
         let view = View::new(self.view.rows, &self.reached);
         let is_plain = Interests::all_followers_want(post);
         // An account may have many streams, and follow many of the hashtags.
         let mut decided = BTreeMap::new();
-        let mut wants = |index: &usize| {
-            let user = self.viewers[*index].user;
+        let mut wants = |slot: &Slot| {
+            let user = self.subscribers.user(*slot);
             *decided.entry(user).or_insert_with(|| Interests::new(view, user).wants(by, post))
         };
-        let mut homes: BTreeSet<usize> = listening(&listeners, at).filter(|index| is_plain || wants(index)).collect();
+        let mut homes: BTreeSet<Slot> = listening(&listeners, at).filter(|slot| is_plain || wants(slot)).collect();
         homes.extend(listening(&self.subscribers.tag_listeners(view, topics), at).filter(wants));
-        homes.retain(|index| self.viewers[*index].preferences.home_admits(by, post.details()));
+        homes.retain(|slot| self.viewers.get(*slot).preferences.home_admits(by, post.details()));
         homes
     }
 
@@ -177,9 +175,9 @@ impl<'a> Walk<'a> {
         let (rows, by) = (self.view.rows, entry.user);
         let topics = entry.payload.topics(by);
         let view = View::new(rows, &self.reached);
-        let has_homes = !self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(by).is_empty();
-        let is_for_homes = topics.contains(&Topic::By(by)) && has_homes;
-        let others = self.subscribers.others(&self.viewers, by, entry.payload.kind(), &topics);
+        let is_for_homes = topics.contains(&Topic::By(by))
+            && (!self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(by).is_empty());
+        let others = self.subscribers.others(self.view, by, entry.payload.kind(), &topics);
         let notified = self.subscribers.notified(self.view, by, &topics);
         if !is_for_homes && others.is_empty() && notified.is_empty() {
             return 0;
@@ -193,11 +191,11 @@ impl<'a> Walk<'a> {
             bytes += self.emit_post(homes.into_iter().chain(others), post, StreamEvent::Post);
         }
         let before = self.delivered;
-        for index in notified {
+        for slot in notified {
             let name = self.renderer.name(by);
-            if let Some(mut notification) = notifications::of_item(&self.viewers[index], &item, post.clone(), name) {
+            if let Some(mut notification) = notifications::of_item(&self.viewers.get(slot), &item, post.clone(), name) {
                 notification.timestamp = timestamp;
-                self.emit(index, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+                self.emit(slot, StreamEvent::Notification { notification, cursor: VersionVector::new() });
             }
         }
         bytes
@@ -239,9 +237,9 @@ impl<'a> Walk<'a> {
         let hiding = hidden_from(self.view, author);
         for (user, at) in boosts(view, &key) {
             let listeners = self.listeners(user);
-            streams.extend(listening(&listeners, at).filter(|index| !hiding.contains(&self.viewers[*index].user)));
+            streams.extend(listening(&listeners, at).filter(|slot| !hiding.contains(&self.subscribers.user(*slot))));
         }
-        let others = self.subscribers.others(&self.viewers, author, Kind::Post, &topics);
+        let others = self.subscribers.others(self.view, author, Kind::Post, &topics);
         streams.extend(listed(&self.viewers, others, author, &post));
         streams.extend(self.subscribers.notified(self.view, author, &topics));
         self.emit_post(streams, &post, StreamEvent::Edited)
@@ -253,9 +251,10 @@ impl<'a> Walk<'a> {
         let notified = self.subscribers.notified(self.view, id.author, &inboxes);
         let item = if notified.is_empty() { None } else { self.view.post(id) };
         let Some(post) = item.and_then(|item| self.renderer.render(&item)) else { return 0 };
-        for index in notified {
-            if let Some(notification) = notifications::of_edit(&self.viewers[index], entry.timestamp(), post.clone()) {
-                self.emit(index, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+        for slot in notified {
+            if let Some(notification) = notifications::of_edit(&self.viewers.get(slot), entry.timestamp(), post.clone())
+            {
+                self.emit(slot, StreamEvent::Notification { notification, cursor: VersionVector::new() });
             }
         }
         self.event_bytes(post.content_bytes())
@@ -274,9 +273,9 @@ impl<'a> Walk<'a> {
     fn emit_gone_boost(&mut self, by: UserId, at: Timestamp, key: &RecordKey) -> usize {
         let RecordKey::Post(post) = key else { return 0 };
         let (listeners, before, audience) = (self.listeners(by), self.delivered, posts::audience(self.view.rows, post));
-        for index in listening(&listeners, at) {
-            if self.viewers[index].may_know(post.author, audience.as_ref()) {
-                self.emit(index, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
+        for slot in listening(&listeners, at) {
+            if self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
+                self.emit(slot, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
             }
         }
         if self.delivered > before { self.event_bytes(0) } else { 0 }
@@ -308,7 +307,7 @@ impl<'a> Walk<'a> {
         if !moderation::is_suspended(view.rows, user) || self.first_arrival(entry).is_none() {
             return 0;
         }
-        let count = limits::FEEDS_ITEMS_MAX / self.viewers.len().max(1);
+        let count = limits::FEEDS_ITEMS_MAX / self.subscribers.all.len().max(1);
         let count = count.clamp(limits::FEED_SUSPENDED_POSTS_MIN, limits::FEED_SUSPENDED_POSTS_MAX);
         let (posts, boosts): (Vec<Item>, Vec<Item>) = lists::newest_after(view, Topic::By(user), None, count)
             .into_iter()
@@ -331,17 +330,17 @@ impl<'a> Walk<'a> {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
             let audience = Post::audience_in(&row.subject);
-            for index in 0..self.viewers.len() {
-                if !self.viewers[index].may_know(post.author, audience.as_ref()) {
+            for slot in self.subscribers.all.keys().copied() {
+                if !self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
                     continue;
                 }
                 self.emit(
-                    index,
+                    slot,
                     StreamEvent::Deleted { post: post.clone(), created: first.hlc, cursor: VersionVector::new() },
                 );
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {
-                    self.emit(index, StreamEvent::Gone { created: retry.hlc, cursor: VersionVector::new() });
+                    self.emit(slot, StreamEvent::Gone { created: retry.hlc, cursor: VersionVector::new() });
                 }
             }
         }
@@ -397,20 +396,20 @@ impl<'a> Walk<'a> {
 }
 
 /// Those streams of single lists whose filter keeps a post.
-fn listed(viewers: &[Viewer<'_>], streams: Vec<(usize, Filter)>, by: UserId, post: &Rendered) -> Vec<usize> {
+fn listed(viewers: &Viewers<'_>, streams: Vec<(Slot, Filter)>, by: UserId, post: &Rendered) -> Vec<Slot> {
     let is_public = post.details().visibility() == Visibility::Public;
-    let keeps = |(index, filter): &(usize, Filter)| {
+    let keeps = |(slot, filter): &(Slot, Filter)| {
         if let Filter::List(id) = filter {
-            return viewers[*index].preferences.list_admits(*id, by, post.details());
+            return viewers.get(*slot).preferences.list_admits(*id, by, post.details());
         }
         is_public || *filter != Filter::Public
     };
-    streams.into_iter().filter(keeps).map(|(index, _)| index).collect()
+    streams.into_iter().filter(keeps).map(|(slot, _)| slot).collect()
 }
 
 /// The streams that were listening at a timestamp.
-fn listening(listeners: &[Listener], at: Timestamp) -> impl Iterator<Item = usize> {
-    listeners.iter().filter(move |(_, after)| after.is_none_or(|after| at > after)).map(|(index, _)| *index)
+fn listening(listeners: &[Listener], at: Timestamp) -> impl Iterator<Item = Slot> {
+    listeners.iter().filter(move |(_, after)| after.is_none_or(|after| at > after)).map(|(slot, _)| *slot)
 }
 
 /// Who boosted a post and when; only the first of very many.

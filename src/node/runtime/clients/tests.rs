@@ -4,8 +4,10 @@ use super::super::testing::{End, PATIENCE, pair, soon};
 use super::*;
 use gaggle_base::id::{Origin, Seq, SessionToken, VersionVector};
 use gaggle_engine::service::query::{LiveList, Question};
+use gaggle_engine::social::model::query::StreamKind;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{Request, RequestBody};
+use gaggle_engine::wire::multiplex::MultiplexFrame;
 use gaggle_net::{ClientEndpoint, CloseReason, FrameSender, Identity};
 
 /// A client that has said `Hello`.
@@ -249,5 +251,43 @@ async fn a_request_of_a_later_version_leaves_the_connection_open() {
     for number in 1..=3 {
         let Some(Event::Request { request, .. }) = soon(end.client_events.recv()).await else { panic!("no request") };
         assert_eq!((request.number, request.body == RequestBody::Unsupported), (number, number < 3));
+    }
+}
+
+/// Opens a stream with this first frame.
+async fn open_with(caller: &Caller, first: &ClientFrame) -> (SendStream, FrameReader<RecvStream>) {
+    let (mut send, receive) = soon(caller.link.open_bi()).await.unwrap();
+    soon(send.write_all(&bytes(first))).await.unwrap();
+    (send, FrameReader::new(receive))
+}
+
+#[tokio::test]
+async fn only_a_gateway_gets_its_streams_in_one_frame_and_they_end_with_the_multiplexer() {
+    let [mut end, _other] = pair();
+    let (user, _replies) = (Caller::new(&end).await, opened(&mut end).await);
+    let rejection = open_with(&user, &ClientFrame::Multiplex).await.1.read_within(PATIENCE).await;
+    assert!(matches!(rejection, Ok(FeedFrame::Ended(_))), "{rejection:?}");
+
+    let (identity, mut keyring) = (Identity::generate().unwrap(), end.shared.keyring.subscribe());
+    std::fs::write(end.certs.path().join("M1.pub"), identity.public_key().to_string()).unwrap();
+    soon(keyring.wait_for(|keyring| keyring.process(&identity.public_key()).is_some())).await.unwrap();
+    let (gateway, _replies) = (Caller::with(&end, &identity).await, opened(&mut end).await);
+    let (_send, mut shared) = open_with(&gateway, &ClientFrame::Multiplex).await;
+    let (token, since, mut streams) = (SessionToken::default(), VersionVector::new(), Vec::new());
+    let events = FeedFrame::Events { events: Vec::new(), cursor: since.clone(), token: token.clone() };
+    let subscribe = ClientFrame::Subscribe { key: None, kind: StreamKind::Public, token, since };
+    for _ in 0..3 {
+        let own = open_with(&gateway, &subscribe).await;
+        let Some(Event::FeedOpened { feed, frames, .. }) = soon(end.client_events.recv()).await else { panic!() };
+        streams.push((own, feed, frames));
+    }
+    assert!(streams.iter().all(|(_, feed, frames)| frames.try_send(*feed, events.clone())));
+    let (frame, mut indexes) = (shared.read_within::<MultiplexFrame>(PATIENCE).await.unwrap(), Vec::new());
+    frame.unpack(|index, _, _| indexes.push(index)).unwrap();
+    assert_eq!(indexes, streams.iter().map(|((send, _), ..)| send.id().index()).collect::<Vec<_>>());
+    assert!(matches!(soon(end.client_events.recv()).await, Some(Event::FeedsWritten(feeds)) if feeds.len() == 3));
+    drop(shared);
+    for ((_, own), ..) in &mut streams {
+        assert_eq!(soon(own.read::<FeedFrame>()).await.unwrap(), None);
     }
 }

@@ -4,6 +4,7 @@ mod conversations;
 mod follows;
 mod imported;
 mod leaks;
+mod live;
 mod moving;
 mod publishing;
 mod texts;

@@ -1,0 +1,78 @@
+//! The queries that the driver evaluates on its own thread.
+//!
+//! Reader threads have caches and no row limit. But waking one takes longer than a single post or a small home page, so
+//! the driver tries those itself, for as long as they turn out small and it has nothing else to do.
+
+use super::cores;
+use crate::store::Store;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::Epoch;
+use gaggle_engine::service::answer::QueryRequest;
+use gaggle_engine::service::cache::Cache;
+use gaggle_engine::service::commit;
+use gaggle_engine::service::rows::Limited;
+use gaggle_engine::social::model::response::QueryResponse;
+
+/// The rows that a query may visit on the driver: a quarter of a millisecond. A timeline of 20 posts needs 150.
+const INLINE_ROWS: usize = 500;
+/// After a home page has exceeded that, so many go straight to the readers. On average, each then wastes at most 8 rows.
+const PAGES_SKIPPED: usize = 64;
+
+type QueryResult = Result<QueryResponse, Refusal>;
+
+/// The state of the reads on the driver's own thread.
+#[derive(Debug, Default)]
+pub(super) struct InlineReads {
+    cache: Cache,
+    /// The home pages that still go straight to the readers.
+    pages_to_skip: usize,
+    /// Whether several clients wait for the driver, and other cores could read for them.
+    is_contended: bool,
+}
+
+impl InlineReads {
+    /// The driver is about to handle so many events of clients.
+    pub(super) fn on_batch(&mut self, client_events: usize) {
+        self.is_contended = client_events > 1 && cores::has_spare();
+    }
+
+    /// The result of a query with the epoch of its transaction, or `None` if a reader thread must evaluate it.
+    pub(super) fn try_evaluate(&mut self, store: &dyn Store, request: &QueryRequest) -> Option<(Epoch, QueryResult)> {
+        let is_page = request.query.is_home_page() && self.takes_page();
+        if !is_page && !request.query.is_one_post() {
+            return None;
+        }
+        let mut found = None;
+        let read = store.read(&mut |rows| {
+            let few = Limited::new(rows, INLINE_ROWS);
+            let result = if is_page { request.evaluate_cached(&few, &mut self.cache) } else { request.evaluate(&few) };
+            found = (!few.is_spent()).then(|| (commit::epoch(rows), result));
+        });
+        if is_page && found.is_none() {
+            self.pages_to_skip = PAGES_SKIPPED;
+        }
+        // If the store fails here, the result is wrong. It fails in a reader too, which reports it.
+        found.filter(|_| read.is_ok())
+    }
+
+    fn takes_page(&mut self) -> bool {
+        let takes = self.pages_to_skip == 0 && !self.is_contended;
+        self.pages_to_skip = self.pages_to_skip.saturating_sub(1);
+        takes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_go_to_the_readers_for_a_while_after_a_large_one_and_under_contention() {
+        let mut inline = InlineReads { pages_to_skip: 2, ..InlineReads::default() };
+        assert_eq!([(); 4].map(|()| inline.takes_page()), [false, false, true, true]);
+        inline.is_contended = true;
+        assert!(!inline.takes_page());
+        inline.on_batch(1);
+        assert!(inline.takes_page());
+    }
+}

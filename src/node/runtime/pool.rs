@@ -1,0 +1,128 @@
+//! A bounded queue with worker threads, each of which has its own state.
+//!
+//! A job goes to the worker that became idle last, whose caches are the warmest. Further workers start only when all are
+//! busy, and idle ones never wake up, so an unused pool costs one parked thread.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, Thread};
+
+use gaggle_base::limits;
+
+/// Work for a thread with the state `S`.
+pub(super) type Job<S> = Box<dyn FnOnce(&mut S) + Send>;
+
+/// The pool's owner. Dropping it drops the waiting jobs, and ends each thread after its current one.
+pub(super) struct Pool<S> {
+    name: &'static str,
+    /// The threads that may still be started.
+    unstarted: usize,
+    /// A plain mutex: it is held for one push or pop, never during a job.
+    queue: Arc<Mutex<Queue<S>>>,
+}
+
+struct Queue<S> {
+    jobs: VecDeque<Job<S>>,
+    idle: Vec<Thread>,
+    is_closed: bool,
+}
+
+fn lock<S>(queue: &Mutex<Queue<S>>) -> MutexGuard<'_, Queue<S>> {
+    queue.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl<S: Default + 'static> Pool<S> {
+    /// Starts the first thread. With only one, jobs run in order.
+    pub(super) fn start(name: &'static str, threads_max: usize) -> io::Result<Self> {
+        let queue = Arc::new(Mutex::new(Queue { jobs: VecDeque::new(), idle: Vec::new(), is_closed: false }));
+        let mut pool = Self { name, unstarted: threads_max.max(1), queue };
+        pool.add_thread().map(|()| pool)
+    }
+
+    fn add_thread(&mut self) -> io::Result<()> {
+        self.unstarted -= 1;
+        let queue = Arc::clone(&self.queue);
+        thread::Builder::new().name(self.name.to_owned()).spawn(move || work(&queue)).map(drop)
+    }
+
+    /// Queues a job, unless too many wait. Returns whether it did.
+    pub(super) fn try_push(&mut self, job: Job<S>) -> bool {
+        let mut queue = lock(&self.queue);
+        if queue.jobs.len() >= limits::READS_WAITING_MAX {
+            return false;
+        }
+        queue.jobs.push_back(job);
+        let idle = queue.idle.pop();
+        drop(queue);
+        if let Some(worker) = idle {
+            worker.unpark();
+        } else if self.unstarted > 0
+            && let Err(error) = self.add_thread()
+        {
+            tracing::warn!(%error, "cannot start another {} thread", self.name);
+        }
+        true
+    }
+}
+
+impl<S> Drop for Pool<S> {
+    fn drop(&mut self) {
+        let mut queue = lock(&self.queue);
+        queue.is_closed = true;
+        queue.jobs.clear();
+        queue.idle.iter().for_each(Thread::unpark);
+    }
+}
+
+fn work<S: Default>(queue: &Mutex<Queue<S>>) {
+    let (mut state, me) = (S::default(), thread::current());
+    loop {
+        let mut queue = lock(queue);
+        // `park` may return for no reason.
+        queue.idle.retain(|worker| worker.id() != me.id());
+        if let Some(job) = queue.jobs.pop_front() {
+            drop(queue);
+            job(&mut state);
+        } else if queue.is_closed {
+            return;
+        } else {
+            queue.idle.push(me.clone());
+            drop(queue);
+            thread::park();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+    use std::sync::mpsc::sync_channel;
+
+    use super::super::testing::PATIENCE;
+    use super::*;
+
+    #[test]
+    fn jobs_run_in_parallel_and_each_thread_keeps_its_state() {
+        let (mut pool, barrier) = (Pool::<usize>::start("test", 3).unwrap(), Arc::new(Barrier::new(3)));
+        let (done, results) = sync_channel(6);
+        for _ in 0..6 {
+            let (barrier, done) = (Arc::clone(&barrier), done.clone());
+            assert!(pool.try_push(Box::new(move |jobs| {
+                barrier.wait();
+                *jobs += 1;
+                done.send(*jobs).unwrap();
+            })));
+        }
+        assert_eq!([(); 6].map(|()| results.recv_timeout(PATIENCE).unwrap()), [1, 1, 1, 2, 2, 2]);
+    }
+
+    #[test]
+    fn a_full_queue_rejects_a_job() {
+        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test", 1).unwrap(), sync_channel(0));
+        assert!(pool.try_push(Box::new(move |()| blocked.iter().for_each(|()| ()))));
+        proceed.send(()).unwrap();
+        let accepted = (0..=limits::READS_WAITING_MAX).filter(|_| pool.try_push(Box::new(|()| ())));
+        assert_eq!(accepted.count(), limits::READS_WAITING_MAX);
+    }
+}

@@ -1,0 +1,29 @@
+//! Reads for the streams that keep up, through the index that each primary has for them.
+
+use std::collections::BTreeMap;
+
+use super::world::World;
+use gaggle_base::id::Epoch;
+use gaggle_engine::core::io::{Input, Output, ReadId};
+use gaggle_engine::service::commit;
+use gaggle_engine::service::feed::{LiveRead, StreamIndex};
+
+/// By process, its life and its epoch: unlike a real read, a simulated one can overtake that of an earlier epoch.
+pub(crate) type Indexes = BTreeMap<(usize, u32, Epoch), StreamIndex>;
+
+impl World {
+    pub(crate) fn read_live_streams(&mut self, (proc, life): (usize, u32), read: ReadId, step: &LiveRead) -> Input {
+        let (host, key) = (self.procs[proc].host, (proc, life, step.epoch));
+        let mut index = self.stream_indexes.remove(&key).unwrap_or_default();
+        let rows = self.seen_rows(host);
+        let (epoch, mut result) = (commit::epoch(&rows), index.advance(&rows, step));
+        let (from, high_watermark) = (step.from.clone(), step.high_watermark.clone());
+        let streams: Vec<_> = index.streams().cloned().collect();
+        if self.leak().is_some() {
+            result = self.advance_streams(&rows, &from, &high_watermark, &streams);
+        }
+        self.note_holding(host, &Output::ReadStreams { read, from, high_watermark, streams });
+        self.stream_indexes.insert(key, index);
+        Input::StreamsRead { read, epoch, result: Ok(result) }
+    }
+}
