@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use axum_server::Handle;
 use socket2::SockRef;
-use tokio::runtime::Runtime;
+use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
 use crate::acme::{self, AcmeService};
@@ -27,6 +27,7 @@ use gaggle_client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
 };
 use gaggle_node::files::Files;
+use gaggle_node::runtime::cores;
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -60,7 +61,7 @@ pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
 /// certificate may be still to come.
 pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
     runtime()?.block_on(async {
-        // Services that run on the gateway's thread even while it cannot serve HTTP start here.
+        // Services that run in the gateway even while it cannot serve HTTP start here.
         let mut services = JoinSet::new();
         services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
         if let Some(ip) = settings.floating_address {
@@ -82,7 +83,8 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr)
 }
 
 fn runtime() -> std::io::Result<Runtime> {
-    tokio::runtime::Builder::new_current_thread().enable_all().build()
+    let mut builder = if cores::has_spare() { Builder::new_multi_thread() } else { Builder::new_current_thread() };
+    builder.worker_threads(cores::count()).thread_name("web").enable_all().build()
 }
 
 /// Checks that a restart would not take a running gateway down: fails if `addr` is in use and the certificate cannot be

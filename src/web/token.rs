@@ -29,6 +29,7 @@ fn scopes_of_kind(kind: &str) -> Option<Scopes> {
 #[derive(Clone)]
 pub(crate) struct Token {
     text: String,
+    key: PublicKey,
     pub(crate) scopes: Scopes,
 }
 
@@ -41,7 +42,11 @@ impl Token {
             [true, false] => "r",
             [false, false] => "i",
         };
-        Ok(Self { text: format!("{kind}.{}.{app}.{}", secret()?, scopes.to_hex()), scopes })
+        Ok(Self::of(format!("{kind}.{}.{app}.{}", secret()?, scopes.to_hex()), scopes))
+    }
+
+    fn of(text: String, scopes: Scopes) -> Self {
+        Self { key: token_key(&text), text, scopes }
     }
 
     /// Creates the token of a browser session.
@@ -50,7 +55,7 @@ impl Token {
     }
 
     fn of_session(text: String) -> Self {
-        Self { text, scopes: Scopes::of("read write push profile admin:read admin:write") }
+        Self::of(text, Scopes::of("read write push profile admin:read admin:write"))
     }
 
     /// Derives the token of a browser sign-up, so that a retry gets the same one.
@@ -77,7 +82,7 @@ impl Token {
             return Some(Self::of_session(text.to_owned()));
         }
         let coarse = scopes_of_kind(kind)?;
-        Some(Self { text: text.to_owned(), scopes: rest.split('.').nth(2).map_or(Some(coarse), Scopes::from_hex)? })
+        Some(Self::of(text.to_owned(), rest.split('.').nth(2).map_or(Some(coarse), Scopes::from_hex)?))
     }
 
     pub(crate) fn text(&self) -> &str {
@@ -91,7 +96,7 @@ impl Token {
 
     /// The device key that acts for the user.
     pub(crate) fn key(&self) -> PublicKey {
-        token_key(&self.text)
+        self.key
     }
 }
 

@@ -44,6 +44,7 @@ mod released;
 mod retention;
 mod setup;
 mod snapshots;
+mod streams;
 mod systemd;
 mod talk;
 mod terminal;

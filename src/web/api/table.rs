@@ -3,6 +3,9 @@
 //! The resource modules bind handlers to these routes. [`apply`] runs before each of them, and a handler without a row is
 //! unreachable. `tests/it/api_routes` checks the table against Mastodon's documentation.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
@@ -281,12 +284,20 @@ fn fits(pattern: &str, path: &str) -> bool {
 
 /// The rows for a path. As in the router, a fixed segment takes precedence over a placeholder.
 fn rows(path: &str) -> impl Iterator<Item = &'static Route> + use<> {
-    let patterns = || ROUTES.iter().map(|route| route.1);
-    // The busiest routes have no placeholder, and comparing whole paths is much cheaper than splitting every pattern.
-    let pattern = patterns().find(|pattern| *pattern == path && !pattern.contains('{')).or_else(|| {
-        patterns().filter(|pattern| fits(pattern, path)).max_by_key(|pattern| pattern.find('{').unwrap_or(usize::MAX))
+    /// The rows by the part of their pattern before its first placeholder.
+    static BY_START: LazyLock<BTreeMap<&str, Vec<&Route>>> = LazyLock::new(|| {
+        let mut all = BTreeMap::<_, Vec<_>>::new();
+        ROUTES
+            .iter()
+            .for_each(|route| all.entry(route.1.split('{').next().unwrap_or(route.1)).or_default().push(route));
+        all
     });
-    ROUTES.iter().filter(move |route| Some(route.1) == pattern)
+    let starts = std::iter::once(path).chain(path.rmatch_indices('/').map(|(at, _)| &path[..=at]));
+    let found = starts.filter_map(|start| BY_START.get(start)).find_map(|routes| {
+        let pattern = routes.iter().rfind(|route| route.1 == path || fits(route.1, path))?.1;
+        Some(routes.iter().copied().filter(move |route| route.1 == pattern))
+    });
+    found.into_iter().flatten()
 }
 
 /// Attaches a request's row to it, for the extractors that enforce the row.

@@ -107,7 +107,7 @@ async fn serve_connection(mut stream: TcpStream, responder: &Mutex<Responder>) -
     Some(())
 }
 
-/// The tasks of one thread share the responder, and none holds it across an await.
+/// The tasks share the responder, and none holds it across an await.
 pub(super) fn lock(responder: &Mutex<Responder>) -> MutexGuard<'_, Responder> {
     responder.lock().unwrap_or_else(PoisonError::into_inner)
 }

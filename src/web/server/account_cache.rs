@@ -69,11 +69,17 @@ impl AccountCache {
         }
         for names in unknown.chunks(QUERY_MAX) {
             tracing::trace!("account cache miss");
-            let profiles = client.profiles(Query::Profiles(names.to_vec())).await?;
+            let profiles = Box::pin(client.profiles(Query::Profiles(names.to_vec()))).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
             for profile in profiles {
-                let user = Arc::new(Account::new(profile, base, Arc::clone(site))?);
-                found.insert(user.profile.name.to_lowercase(), Some(user));
+                let key = (profile.name.to_lowercase(), Arc::clone(base));
+                let expired = self.lock().get(&key).map(|(_, user)| Arc::clone(user));
+                // An account that has not changed keeps its version, so its cached statuses stay valid.
+                let user = match expired.filter(|user| user.profile == profile && Arc::ptr_eq(&user.site, site)) {
+                    Some(user) => user,
+                    None => Arc::new(Account::new(profile, base, Arc::clone(site))?),
+                };
+                found.insert(key.0, Some(user));
             }
             self.remember(base, names, &found);
         }

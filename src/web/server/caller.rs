@@ -108,7 +108,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
             None => None,
             Some(text) => match AppToken::parse(&text) {
                 // An app's own token belongs to no user.
-                Some(token) => token.authenticate(gateway, addr).await.map(|()| None)?,
+                Some(token) => Box::pin(token.authenticate(gateway, addr)).await.map(|()| None)?,
                 None => Some(Token::parse(&text).ok_or_else(|| gateway.reject_token(addr))?),
             },
         };
@@ -185,7 +185,7 @@ impl Caller {
     ) -> ApiResult<Self> {
         let key = token.key();
         match Self::of_token(Arc::clone(&gateway), base, token).await {
-            Err(error) if error.is_unauthorized() => Err(gateway.reject_unknown_token(Some(key), addr).await),
+            Err(error) if error.is_unauthorized() => Err(Box::pin(gateway.reject_unknown_token(Some(key), addr)).await),
             caller => caller,
         }
     }
@@ -222,10 +222,16 @@ impl Caller {
     /// The serialized statuses of posts that the cluster has returned to this caller, in order.
     pub(crate) async fn statuses(&self, posts: &[PostView]) -> ApiResult<Vec<StatusJson>> {
         let (gateway, site, now) = (&self.gateway, self.gateway.site().await, Instant::now());
-        let cached =
-            gateway.statuses.get(posts, |account| gateway.accounts.is_current(account, &self.base, &site, now));
+        let lookup =
+            || gateway.statuses.get(posts, |account| gateway.accounts.is_current(account, &self.base, &site, now));
+        let cached = lookup();
+        if cached.iter().all(Option::is_some) {
+            return Ok(cached.into_iter().flatten().collect());
+        }
         let names = status::names(posts.iter().zip(&cached).filter(|(_, json)| json.is_none()).map(|(post, _)| post));
         let accounts = gateway.accounts.find(&self.client, &self.base, &site, names).await?;
+        // A status is valid again if its accounts had only expired.
+        let cached = cached.into_iter().zip(lookup()).map(|(before, after)| before.or(after));
         let render = |post| gateway.statuses.render(post, &accounts, &self.base).transpose();
         posts.iter().zip(cached).filter_map(|(post, json)| json.map(Ok).or_else(|| render(post))).collect()
     }

@@ -1,5 +1,6 @@
 //! The middleware around every route: path normalization, compression, security headers and limits on bodies.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +31,8 @@ use gaggle_client::Place;
 pub(crate) const BODY_MAX: usize = 64 << 10;
 /// The most bytes of response headers, some of which echo the request. A connection keeps its header buffer until it closes.
 const RESPONSE_HEADERS_MAX: usize = 16 << 10;
+/// About so many headers are added to every response of the API.
+const ADDED_HEADERS: usize = 16;
 /// How much of an oversized body is read and discarded before the error is sent: about one picture.
 const DROPPED_MAX: usize = 16 << 20;
 /// How long a body may take to arrive.
@@ -54,16 +57,29 @@ pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
     // The outermost comes first. Each call of `layer` would box the stack again, and every request clones those boxes.
     let layers = (
         CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()),
-        middleware::from_fn(security_headers),
-        middleware::from_fn_with_state(Arc::clone(&gateway), rate_limit_headers),
-        middleware::from_fn(errors_as_json),
-        middleware::from_fn_with_state(Arc::clone(&gateway), limit_responses),
-        middleware::from_fn_with_state(Arc::clone(&gateway), buffer_body),
-        middleware::from_fn_with_state(gateway.tasks.clone(), run_to_completion),
+        middleware::from_fn_with_state(Arc::clone(&gateway), around_handler),
     );
     let routes = routes.layer(layers).with_state(gateway);
     // A router's layers run after routing, so the path is rewritten between two routers.
     Router::new().fallback_service(MapRequestLayer::new(normalize_path).layer(routes))
+}
+
+/// Everything before and after a handler. It is one layer, because each costs a request several allocations and copies.
+async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Request, next: Next) -> Response {
+    let uri = request.uri().clone();
+    if request.method() == Method::OPTIONS {
+        return with_security_headers(uri.path(), StatusCode::NO_CONTENT.into_response());
+    }
+    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
+    let login = LoginMark::default();
+    request.extensions_mut().insert(login.clone());
+    let response = buffer_body(&gateway, addr, request, next).await.into_response();
+    let mut response = error_as_json(limit_response(&gateway, addr, login, response).await.into_response());
+    response.headers_mut().reserve(ADDED_HEADERS);
+    if ["/api/", "/oauth/"].iter().any(|start| uri.path().starts_with(start)) {
+        rate_headers::add(&mut response, || gateway.rate_limits.anonymous_allowance(addr));
+    }
+    with_security_headers(uri.path(), response)
 }
 
 /// Removes repeated and trailing slashes, which apps send when the server's URL was entered with a slash at its end.
@@ -90,14 +106,14 @@ fn is_compressed() -> impl Predicate {
 }
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
-async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> ApiResult {
+async fn buffer_body(gateway: &Gateway, addr: IpAddr, request: Request, next: Next) -> ApiResult {
     let (mut parts, body) = request.into_parts();
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
-    let sender = Principal::Address(address(&parts.extensions, &parts.headers, &gateway.topology.web));
+    let sender = Principal::Address(addr);
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
     let is_upload = is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path));
     if is_upload || parts.uri.path() == IMPORT_PATH {
-        return Ok(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving).await);
+        return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;
@@ -114,7 +130,7 @@ async fn buffer_body(State(gateway): State<Arc<Gateway>>, request: Request, next
     drop(arriving);
     if length <= BODY_MAX {
         bearer::note_form_token(&mut parts, &kept);
-        return Ok(next.run(Request::from_parts(parts, Body::from(kept))).await);
+        return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {BODY_MAX} bytes")))
 }
@@ -126,7 +142,7 @@ pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
 }
 
 /// Passes an upload to its handler as it arrives. What the handler leaves unread is discarded while the response is sent.
-async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> Response {
+async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> ApiResult {
     let (parts, body) = request.into_parts();
     let (chunks, deadline) = (Arc::new(Mutex::new(body.into_data_stream().fuse())), Instant::now() + UPLOAD_WAIT);
     let body = Body::from_stream(
@@ -136,7 +152,7 @@ async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: 
         })
         .fuse(),
     );
-    let response = next.run(Request::from_parts(parts, body)).await;
+    let response = run_to_completion(tasks, Request::from_parts(parts, body), next).await;
     tasks.spawn(timeout_at(Instant::now() + BODY_WAIT, async move {
         let (_permit, mut chunks, mut dropped) = (permit, chunks.lock().await, 0);
         while dropped < UPLOAD_DROPPED_MAX
@@ -150,27 +166,12 @@ async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: 
 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
 /// against the limits, and an operation with several writes must not stop halfway.
-async fn run_to_completion(State(tasks): State<TaskTracker>, request: Request, next: Next) -> ApiResult {
+async fn run_to_completion(tasks: &TaskTracker, request: Request, next: Next) -> ApiResult {
     tasks.spawn(rate_headers::track(next.run(request))).await.map_err(ApiError::internal)
 }
 
-/// Reports the client's rate limit with every response of the API.
-async fn rate_limit_headers(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> Response {
-    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
-    let is_api = ["/api/", "/oauth/"].iter().any(|start| request.uri().path().starts_with(start));
-    let mut response = next.run(request).await;
-    if is_api {
-        rate_headers::add(&mut response, || gateway.rate_limits.anonymous_allowance(addr));
-    }
-    response
-}
-
 /// Limits the memory that clients can hold by not reading large responses.
-async fn limit_responses(State(gateway): State<Arc<Gateway>>, mut request: Request, next: Next) -> ApiResult {
-    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
-    let login = LoginMark::default();
-    request.extensions_mut().insert(login.clone());
-    let response = next.run(request).await;
+async fn limit_response(gateway: &Gateway, addr: IpAddr, login: LoginMark, response: Response) -> ApiResult {
     if response.headers().values().map(HeaderValue::len).sum::<usize>() > RESPONSE_HEADERS_MAX {
         return Err(ApiError::unprocessable("The request is too long to be repeated in a link"));
     }
@@ -184,8 +185,7 @@ async fn limit_responses(State(gateway): State<Arc<Gateway>>, mut request: Reque
 }
 
 /// Converts axum's own errors, which are empty or plain text, to JSON. Most apps can parse nothing else.
-async fn errors_as_json(request: Request, next: Next) -> Response {
-    let response = next.run(request).await;
+fn error_as_json(response: Response) -> Response {
     let status = response.status();
     if !(status.is_client_error() || status.is_server_error()) || is_readable(&response) {
         return response;
@@ -201,31 +201,35 @@ fn is_readable(response: &Response) -> bool {
 }
 
 /// Allows cross-origin API requests with a token (CORS), and forbids foreign code on our own pages (CSP).
-pub(crate) async fn security_headers(request: Request, next: Next) -> Response {
-    let (is_preflight, path) = (request.method() == Method::OPTIONS, request.uri().path().to_owned());
-    let mut response = if is_preflight { StatusCode::NO_CONTENT.into_response() } else { next.run(request).await };
+pub(crate) fn with_security_headers(path: &str, mut response: Response) -> Response {
     let headers = response.headers_mut();
     let for_apps = ["/.well-known/", "/api/", "/nodeinfo/", "/oauth/revoke", "/oauth/token"];
     if for_apps.iter().any(|start| path.starts_with(start)) {
         for (name, value) in [
-            (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-            (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE, OPTIONS"),
-            (header::ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type, Idempotency-Key"),
-            (header::ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED_HEADERS),
+            (header::ACCESS_CONTROL_ALLOW_ORIGIN, const { HeaderValue::from_static("*") }),
+            (
+                header::ACCESS_CONTROL_ALLOW_METHODS,
+                const { HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS") },
+            ),
+            (
+                header::ACCESS_CONTROL_ALLOW_HEADERS,
+                const { HeaderValue::from_static("Authorization, Content-Type, Idempotency-Key") },
+            ),
+            (header::ACCESS_CONTROL_EXPOSE_HEADERS, const { HeaderValue::from_static(EXPOSED_HEADERS) }),
             // Browsers may cache the preflight response for two hours.
-            (header::ACCESS_CONTROL_MAX_AGE, "7200"),
+            (header::ACCESS_CONTROL_MAX_AGE, const { HeaderValue::from_static("7200") }),
             // Otherwise the back button could show what the previous user read.
-            (header::CACHE_CONTROL, "no-store"),
+            (header::CACHE_CONTROL, const { HeaderValue::from_static("no-store") }),
         ] {
-            headers.insert(name, HeaderValue::from_static(value));
+            headers.insert(name, value);
         }
     } else if path.starts_with("/avatars/") || path == "/header.png" {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     }
-    let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
+    const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
                   media-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
     // Uploads have a stricter policy of their own.
-    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(policy));
+    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(const { HeaderValue::from_static(POLICY) });
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
@@ -247,7 +251,9 @@ mod tests {
             tokio::time::sleep(Duration::from_secs(1)).await;
             done.notify_one();
         };
-        let layer = middleware::from_fn_with_state(TaskTracker::new(), run_to_completion);
+        let layer = middleware::from_fn(async |request: Request, next: Next| {
+            run_to_completion(&TaskTracker::new(), request, next).await
+        });
         let router = Router::new().route("/", get(slow)).layer(layer).with_state(Arc::clone(&done));
         assert!(router.oneshot(Request::new(Body::empty())).now_or_never().is_none());
         tokio::time::timeout(Duration::from_secs(2), done.notified()).await.expect("its end");

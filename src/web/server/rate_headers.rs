@@ -53,9 +53,9 @@ pub(super) fn add(response: &mut Response, uncounted: impl FnOnce() -> Allowance
     // Rounded up, because clients compare it with the `Date` header, which has whole seconds.
     let reset = jiff::Timestamp::from_second(reset.as_second() + 1).unwrap_or(reset);
     let headers = response.headers_mut();
-    headers.insert("x-ratelimit-limit", allowance.limit.into());
-    headers.insert("x-ratelimit-remaining", allowance.remaining.into());
+    headers.insert(const { header::HeaderName::from_static("x-ratelimit-limit") }, allowance.limit.into());
+    headers.insert(const { header::HeaderName::from_static("x-ratelimit-remaining") }, allowance.remaining.into());
     if let Ok(reset) = HeaderValue::from_str(&format!("{reset:.3}")) {
-        headers.insert("x-ratelimit-reset", reset);
+        headers.insert(const { header::HeaderName::from_static("x-ratelimit-reset") }, reset);
     }
 }

@@ -25,7 +25,7 @@ use gaggle_client::{Place, Places};
 const STREAMS_MAX: usize = limits::PERSON_FEEDS_MAX;
 /// The most requests in flight per user or address. All users of a gateway share its connection to the primary.
 const IN_FLIGHT_MAX: usize = 192;
-/// The most reads that run at once per user or address. The rest wait, because one thread builds all responses.
+/// The most reads that run at once per user or address. The rest wait, so that one client cannot occupy every thread.
 const CONCURRENT_READS_MAX: usize = 4;
 
 /// Unsent responses are counted in parts of this size: up to 32 MiB per address and 256 MiB in total.

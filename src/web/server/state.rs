@@ -193,7 +193,7 @@ impl Gateway {
             return Ok(user);
         }
         tracing::trace!("token cache miss");
-        let user = Arc::new(client.profile(None).await.map_err(|error| self.with_contact(error))?);
+        let user = Arc::new(Box::pin(client.profile(None)).await.map_err(|error| self.with_contact(error))?);
         let mut tokens = tokens();
         if tokens.len() >= TOKENS_MAX {
             tokens.clear();

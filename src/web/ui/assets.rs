@@ -249,7 +249,10 @@ mod tests {
     use super::*;
 
     async fn ask(path: &str, known: &str) -> (StatusCode, HeaderMap, String) {
-        let router = routes().layer(axum::middleware::from_fn(crate::server::middleware::security_headers));
+        let secured = async |uri: axum::http::Uri, response: axum::response::Response| {
+            crate::server::middleware::with_security_headers(uri.path(), response)
+        };
+        let router = routes().layer(axum::middleware::map_response(secured));
         let request = Request::get(path).header(header::IF_NONE_MATCH, known).body(Body::empty()).unwrap();
         let response = router.oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();

@@ -133,28 +133,38 @@ async fn scan_once(
             // Each further query counts as a request, because a selective filter makes a page expensive.
             lists.iter().try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
         }
-        let posts =
+        let mut posts =
             next_batch(caller, page, lists, part, page.limit.saturating_mul(1 << count.min(QUERIES_MAX))).await?;
         let Some(last) = posts.last().map(|post| post.timestamp.hlc) else { break };
         part = if page.is_upwards() { PageOf::After(last) } else { PageOf::Newest { before: Some(last) } };
         let mut is_whole = lists.len() == 1;
-        for post in posts.into_iter().filter(|post| page.contains(post.timestamp.hlc)) {
-            if found.len() == limit {
-                break;
-            }
+        let mut missing = limit - found.len();
+        posts.retain(|post| {
             let timestamp = post.timestamp.hlc;
+            if missing == 0 || !page.contains(timestamp) {
+                return false;
+            }
             ends = Some(
                 ends.map_or((timestamp, timestamp), |(newest, oldest)| (timestamp.max(newest), timestamp.min(oldest))),
             );
-            if is_wanted(&post) { found.push(post) } else { is_whole = false }
-        }
+            let is_kept = is_wanted(post);
+            is_whole &= is_kept;
+            missing -= usize::from(is_kept);
+            is_kept
+        });
+        append(&mut found, posts);
         let is_enough = found.len() == limit || count + 1 >= QUERIES_MAX && !found.is_empty();
         if is_whole || is_enough || !page.contains(last) {
             break;
         }
     }
-    found.sort_by_key(|post| Reverse(post.timestamp.hlc));
+    found.sort_by_cached_key(|post| Reverse(post.timestamp.hlc));
     Ok(Scan { posts: found, ends })
+}
+
+/// Posts are large, and most pages are one batch, which this does not copy.
+fn append(posts: &mut Vec<PostView>, batch: Vec<PostView>) {
+    if posts.is_empty() { *posts = batch } else { posts.extend(batch) }
 }
 
 /// The next posts of these lists merged, in the order in which the page is read.
@@ -174,7 +184,7 @@ async fn next_batch(
         let batch = caller.client.page(list.clone(), part, count).await?;
         // Beyond the end of this batch, the merge would miss posts of this list.
         end = batch.iter().map(position).max().map_or(end, |last| end.min(last));
-        posts.extend(batch);
+        append(&mut posts, batch);
     }
     posts.retain(|post| position(post) <= end);
     // A post is large, and this moves each one only once.

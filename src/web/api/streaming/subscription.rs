@@ -148,12 +148,12 @@ async fn event(
             conversation_payload(caller, post).await?.map(|payload| ("conversation", payload))
         }
         StreamEvent::Post(post) | StreamEvent::Edited(post) => {
-            let accounts = caller.accounts(status::names([post])).await?;
             let kind = if matches!(item, StreamEvent::Post(_)) { "update" } else { "status.update" };
-            match status::status(post, &accounts, &caller.base) {
-                Some(status) => Some((kind, text(&status)?)),
-                None => None,
-            }
+            // The cache renders a post once for all streams that get it.
+            let status = caller.statuses(std::slice::from_ref(post)).await?.pop();
+            let payload =
+                status.map(|json| String::from_utf8(json.to_vec())).transpose().map_err(ApiError::internal)?;
+            payload.map(|payload| (kind, payload))
         }
         StreamEvent::Deleted { created, .. } | StreamEvent::Gone { created, .. } => {
             Some(("delete", ids::of_timestamp(*created)))
