@@ -68,7 +68,7 @@ pub const THREAD_AUTHOR_POSTS_MAX: usize = THREAD_POSTS_MAX / 2;
 pub const THREAD_REPLIES_MAX: usize = 2_000;
 /// Answers beyond their authors' shares that a thread passes over: at most so many, and then two for each post.
 pub const THREAD_PASSED_MAX: usize = 4 * ANSWER_EFFECTS_MAX;
-/// Likes of a post, posts of a person and the like are counted up to here: a read walks over a row for each.
+/// The highest count of likes, posts or followers that a server before wire version 10 reports. Later ones count exactly.
 pub const COUNT_MAX: u32 = 10_000;
 /// Words of a search: each is looked for in each post.
 pub const SEARCH_WORDS_MAX: usize = 32;

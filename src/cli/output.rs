@@ -448,7 +448,7 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     value
 }
 
-/// A count for people: the cluster stops counting at some point.
+/// A count as text. A server before wire version 10 stops counting at `COUNT_MAX`.
 pub(crate) fn count_text(count: u32) -> String {
     if count == limits::COUNT_MAX { format!("{count}+") } else { count.to_string() }
 }

@@ -210,8 +210,8 @@ checked_text!(
     |text| (2..=12).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 );
 checked_text!(
-    /// A hashtag, without `#` and in small letters.
-    #[serde(try_from = "String")]
+    /// A hashtag, without `#` and in lowercase.
+    #[serde(try_from = "StoredText")]
     Hashtag,
     "a hashtag",
     "1 to 100 lowercase letters, digits or '_', including at least one letter",
@@ -223,7 +223,7 @@ fn is_printable(text: &str) -> bool {
     !text.is_empty() && !text.chars().any(|char| char.is_control() && char != '\n')
 }
 
-/// A [`PostText`] as it is decoded.
+/// A [`PostText`] or a [`Hashtag`] as it is decoded.
 #[derive(Deserialize)]
 #[serde(transparent)]
 struct StoredText(String);
@@ -232,6 +232,16 @@ impl TryFrom<StoredText> for PostText {
     type Error = InvalidName;
     fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
         Self::stored(text)
+    }
+}
+
+/// Decoding accepts any printable character outside ASCII, because a host with newer Unicode tables may know it as a
+/// letter. Admission checks the spelling.
+impl TryFrom<StoredText> for Hashtag {
+    type Error = InvalidName;
+    fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
+        let as_ascii = text.replace(|char: char| !char.is_ascii() && !char.is_control(), "a");
+        if spelling::is_valid(&as_ascii) { Ok(Self(text)) } else { text.try_into() }
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::core::io::{Output, Outputs};
 use crate::core::membership::Membership;
+use crate::service::digests_are_comparable;
 use crate::service::log_digest::Compared;
 use crate::wire::heartbeat::HostRecord;
 use crate::wire::peer::PeerMessage;
@@ -132,7 +133,10 @@ impl Reports {
                 // It has just started, and knows nothing yet.
                 continue;
             }
-            let is_comparable = other.vector == own.vector && is_known(own) && is_known(other);
+            let is_comparable = other.vector == own.vector
+                && is_known(own)
+                && is_known(other)
+                && digests_are_comparable(own.digest, other.digest);
             if is_comparable && other.digest != own.digest {
                 let seen = StateDiffers { at: now, epoch: other.epoch, vector: other.vector.clone() };
                 if self.state_differs.insert(other.host, seen).is_none() {

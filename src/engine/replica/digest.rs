@@ -2,12 +2,56 @@
 //!
 //! The digest is a wrapping sum of row hashes: the order of changes leaves no trace in it, and one change costs two
 //! hashes whatever the size of the tables. The sum is written once, at the end of a transaction.
+//!
+//! From cluster version 10, the digest that hosts compare omits the [`LOCAL_LISTS`]. A store keeps their sum in a row of
+//! its own and subtracts it, so a check of its rows against its digest still covers them.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
 
 use crate::replica::keys;
 use crate::replica::memory_tables::Changes;
-use crate::replica::rows::{Rows, RowsMut, Table, Walk};
+use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use gaggle_base::id::Digest;
 use gaggle_base::time::Hlc;
+
+/// The first bytes of the keys in Topics that depend on a build's Unicode tables, and so may differ between hosts.
+pub(crate) const LOCAL_LISTS: Range<u8> = 4..6;
+/// The key in Meta of the [`LocalSum`].
+const LOCAL_SUM: &[u8] = b"local digest";
+/// The bits that are zero in a digest without the local lists. Hosts change to it at different moments, and heartbeats
+/// have no other field in which to say so.
+const SCOPE_BITS: u128 = (1 << 40) - 1;
+
+/// The sum of the rows in the local lists.
+#[derive(Debug, Serialize, Deserialize)]
+struct LocalSum {
+    sum: u128,
+    /// While it is incomplete, the key from which rows are missing from it.
+    next: Option<Vec<u8>>,
+}
+
+impl LocalSum {
+    fn load(rows: &dyn Rows) -> Option<Self> {
+        rows::decode(&rows.get(Table::Meta, LOCAL_SUM)?)
+    }
+
+    fn subtracted_from(&self, total: Digest) -> Digest {
+        if self.next.is_some() { total } else { Digest(total.0.wrapping_sub(self.sum) & !SCOPE_BITS) }
+    }
+}
+
+/// The digest that hosts compare, given the sum of all merged rows.
+pub(crate) fn shared(rows: &dyn Rows, total: Digest) -> Digest {
+    LocalSum::load(rows).map_or(total, |local| local.subtracted_from(total))
+}
+
+/// Whether two digests cover the same tables. They do not for a moment after an upgrade to cluster version 10.
+#[doc(hidden)]
+pub fn digests_are_comparable(one: Digest, other: Digest) -> bool {
+    (one.0 & SCOPE_BITS == 0) == (other.0 & SCOPE_BITS == 0)
+}
 
 /// The hash of one row: the first 16 bytes of BLAKE3 over table, length of the key, key and value.
 pub(crate) fn row_hash(table: Table, key: &[u8], value: &[u8]) -> u128 {
@@ -30,24 +74,29 @@ pub fn digest_of(rows: &dyn Rows) -> Digest {
             Walk::On
         });
     }
-    sum.digest()
+    shared(rows, sum.digest())
 }
 
 /// The digest of rows that come one by one, in any order.
 #[derive(Debug, Default)]
-pub struct DigestSum(u128);
+pub struct DigestSum {
+    total: u128,
+    local: Option<LocalSum>,
+}
 
 impl DigestSum {
     /// Adds a row; one that the digest does not cover changes nothing.
     pub fn add(&mut self, table: Table, key: &[u8], value: &[u8]) {
         if table.merged() {
-            self.0 = self.0.wrapping_add(row_hash(table, key, value));
+            self.total = self.total.wrapping_add(row_hash(table, key, value));
+        } else if (table, key) == (Table::Meta, LOCAL_SUM) {
+            self.local = rows::decode(value);
         }
     }
 
     /// The digest of all rows so far.
     pub fn digest(&self) -> Digest {
-        Digest(self.0)
+        self.local.as_ref().map_or(Digest(self.total), |local| local.subtracted_from(Digest(self.total)))
     }
 }
 
@@ -121,15 +170,44 @@ impl<'a> Digested<'a> {
     pub(crate) fn put_new(&mut self, table: Table, key: &[u8], value: &[u8]) {
         debug_assert!(self.rows.get(table, key).is_none(), "a row that is there is replaced");
         if table.merged() {
-            self.delta = self.delta.wrapping_add(row_hash(table, key, value));
+            self.add_hash(table, key, row_hash(table, key, value));
         }
         self.note(table, key);
         self.rows.put(table, key, value);
     }
 
+    /// Sums up to `max` more rows of the local lists. Returns whether that is complete, so that the digest omits them.
+    pub(crate) fn exclude_local_lists(&mut self, max: usize) -> bool {
+        let mut local = LocalSum::load(self).unwrap_or(LocalSum { sum: 0, next: Some(vec![LOCAL_LISTS.start]) });
+        let Some(from) = local.next.take() else { return true };
+        let mut count = 0;
+        self.rows.ascend(Table::Topics, &from, &[LOCAL_LISTS.end], &mut |key, value| {
+            if count == max {
+                local.next = Some(key.to_vec());
+                return Walk::Stop;
+            }
+            (count, local.sum) = (count + 1, local.sum.wrapping_add(row_hash(Table::Topics, key, value)));
+            Walk::On
+        });
+        self.put(Table::Meta, LOCAL_SUM, &rows::encode(&local));
+        local.next.is_none()
+    }
+
+    fn add_hash(&mut self, table: Table, key: &[u8], hash: u128) {
+        self.delta = self.delta.wrapping_add(hash);
+        if table == Table::Topics
+            && key.first().is_some_and(|list| LOCAL_LISTS.contains(list))
+            && let Some(mut local) = LocalSum::load(self)
+            && local.next.as_deref().is_none_or(|next| key < next)
+        {
+            local.sum = local.sum.wrapping_add(hash);
+            self.put(Table::Meta, LOCAL_SUM, &rows::encode(&local));
+        }
+    }
+
     fn subtract_old(&mut self, table: Table, key: &[u8]) {
         if let Some(old) = self.rows.get(table, key) {
-            self.delta = self.delta.wrapping_sub(row_hash(table, key, &old));
+            self.add_hash(table, key, row_hash(table, key, &old).wrapping_neg());
         }
     }
 }
@@ -156,7 +234,7 @@ impl RowsMut for Digested<'_> {
     fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
         if table.merged() {
             self.subtract_old(table, key);
-            self.delta = self.delta.wrapping_add(row_hash(table, key, value));
+            self.add_hash(table, key, row_hash(table, key, value));
         }
         self.note(table, key);
         self.rows.put(table, key, value);

@@ -52,7 +52,10 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
             if kept.hits > HITS_MAX {
                 return make(rows);
             }
-            debug_assert!(*value == make(rows) || rows.version().is_none(), "the cache has an old {value:?}");
+            debug_assert!(
+                *value == make(rows.unlimited().unwrap_or(rows)) || rows.version().is_none(),
+                "the cache has an old {value:?}"
+            );
             return value.clone();
         }
         let watched = Watched { rows, prefixes: RefCell::default() };

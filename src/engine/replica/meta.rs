@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use std::time::Duration;
 
-use crate::replica::keys;
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk, decode, encode};
+use crate::replica::{digest, keys};
 use gaggle_base::id::{Digest, Epoch, Origin, ProcessId, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 
@@ -284,7 +284,7 @@ impl Meta {
             origin: self.origin,
             vector: self.vector.clone(),
             hlc: self.hlc,
-            digest: self.digest,
+            digest: digest::shared(rows, self.digest),
             entries,
             cut: self.cut.clone(),
             snapshot: self.snapshot.clone(),

@@ -130,6 +130,12 @@ pub trait Rows {
     fn changed(&self, _since: RowsVersion, _visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
         Changed::Unknown
     }
+
+    /// The same rows without a limit on lookups, if these have one. Debug checks use them, so that they cost no lookups.
+    #[doc(hidden)]
+    fn unlimited(&self) -> Option<&dyn Rows> {
+        None
+    }
 }
 
 /// Reading a long row counts as one more lookup for each so many bytes.
@@ -172,6 +178,14 @@ impl<'a> Limited<'a> {
 }
 
 impl Rows for Limited<'_> {
+    fn count(&self, table: Table) -> u64 {
+        if self.look() { self.rows.count(table) } else { 0 }
+    }
+
+    fn unlimited(&self) -> Option<&dyn Rows> {
+        Some(self.rows)
+    }
+
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
         if self.look() { self.rows.get(table, key).filter(|value| self.count(value.len() / LOOK_BYTES)) } else { None }
     }

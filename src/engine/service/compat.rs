@@ -1,6 +1,6 @@
 //! The released paths under `gaggle::service`. Programs import these, so none is ever removed.
 
-pub use crate::replica::digest::{DigestSum, digest_of};
+pub use crate::replica::digest::{DigestSum, digest_of, digests_are_comparable};
 pub use crate::social::model::text;
 #[doc(hidden)]
 pub use crate::social::search::index as search_index;

@@ -17,8 +17,10 @@ use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
+use crate::social::tables::derived;
 use crate::social::tables::search_state::SearchState;
 use crate::wire::v1::write::{Entry, WriteOp};
+use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -48,7 +50,7 @@ pub enum Write {
     RaiseVersion(u16),
     /// Removes some of the rows whose entries no host holds any more.
     Sweep,
-    /// Indexes some posts for search.
+    /// Builds some counts and indexes, or indexes some posts for search.
     Index,
     /// A request of a client.
     Operation(OperationRequest),
@@ -191,6 +193,10 @@ impl Writer<'_> {
             }
             Write::RaiseVersion(version) => {
                 commit.raise_version(*version);
+                Ok(())
+            }
+            Write::Index if derived::is_due(&commit.rows, commit.meta().version) => {
+                derived::step(&mut commit.rows, to_usize(self.block));
                 Ok(())
             }
             Write::Index => {

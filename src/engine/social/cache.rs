@@ -1,10 +1,10 @@
-//! The cache for home timelines. It holds nothing that depends on the viewer, who is checked after every hit.
+//! The cache for home timelines. It holds no decision on access: the viewer is checked after every hit.
 
 use crate::replica::rows::{Changed, Rows, RowsVersion};
-use crate::social::tables::view::NewestCache;
+use crate::social::tables::newest::NewestCache;
 use crate::social::viewer::PostCache;
 
-/// The newest items of each author, and rendered posts.
+/// The newest items of each author, whom accounts follow, and rendered posts.
 #[derive(Debug, Default)]
 pub struct Cache {
     /// The version of the rows for which it is valid.

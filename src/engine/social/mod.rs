@@ -18,6 +18,7 @@ pub mod cache;
 pub mod commands;
 pub mod context;
 mod conversations;
+pub mod counts;
 mod dated;
 pub mod evidence;
 mod export;

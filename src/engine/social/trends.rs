@@ -1,10 +1,11 @@
-//! Trends and the site's activity. Each read scans recent posts, so nothing is stored, and a delete counts at once.
+//! Trends and the site's activity. A trend is computed from the newest posts at each read, so a delete counts at once.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::rows::{Table, Walk};
 use crate::social::accounts::ranking;
+use crate::social::counts::Counter;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::preview::{LinkPreview, first_link};
@@ -13,6 +14,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::model::text::{self, Part};
 use crate::social::model::trend::{Activity, Trend, TrendKind};
 use crate::social::moderation::Hidden;
+use crate::social::tables::derived::{Count, Derived, Index, week_of};
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::{names, records};
@@ -28,8 +30,6 @@ const DAYS: usize = 7;
 const WEEKS: usize = 12;
 /// The newest posts that count for a trend.
 const TREND_POSTS_MAX: usize = 5_000;
-/// The newest posts that count for the activity.
-const ACTIVITY_POSTS_MAX: usize = 50_000;
 /// The accounts that must have used a hashtag or link.
 const AUTHORS_MIN: usize = 2;
 /// The most items in one response.
@@ -126,16 +126,17 @@ pub(crate) fn read(viewer: &Viewer<'_>, kind: TrendKind, now: Wall, offset: u32,
 /// The posts of discoverable accounts that others have liked or boosted, except replies; the most popular first.
 fn popular_posts(viewer: &Viewer<'_>, days: Periods) -> Vec<Item> {
     let (rows, mut found) = (viewer.view.rows, Vec::new());
-    let hidden = Hidden::new(rows);
+    let counter = Counter::new(rows);
     scan_public(viewer, days, &mut |day, item, id, row| {
         if row.reply_to.is_none() {
-            found.push((day, item, RecordKey::Post(id)));
+            found.push((day, item, id));
         }
     });
-    let scored = found.into_iter().filter_map(|(day, item, key)| {
-        let counts = |user| user != item.user && !hidden.has_account(user);
-        let marks = [Collection::Like, Collection::Boost].map(|mark| records::count_owners(rows, mark, &key, counts));
-        let score = u64::from(marks.iter().sum::<u32>()) * weight(day);
+    let scored = found.into_iter().filter_map(|(day, item, id)| {
+        let (counts, key) = (counter.post(&id), RecordKey::Post(id));
+        let others =
+            |count: u32, mark| u64::from(count) - u64::from(count > 0 && records::is_on(rows, item.user, mark, &key));
+        let score = (others(counts.likes, Collection::Like) + others(counts.boosts, Collection::Boost)) * weight(day);
         (score > 0 && ranking::is_discoverable(viewer, item.user)).then_some((score, item))
     });
     let mut scored: Vec<(u64, Item)> = scored.collect();
@@ -185,7 +186,10 @@ fn popular_names(viewer: &Viewer<'_>, kind: TrendKind, days: Periods) -> Vec<Tre
 /// The unrestricted posts, their authors and the registrations of each week.
 pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
     let (weeks, mut posts) = (Periods::weeks(now), Vec::new());
-    scan(viewer, weeks, ACTIVITY_POSTS_MAX, &mut |week, item, _, _| posts.push((week, item.user)));
+    if let Some(derived) = Derived::open(viewer.view.rows) {
+        return QueryResponse::Activity(stored_activity(derived, weeks, week_of(now)));
+    }
+    scan(viewer, weeks, usize::MAX, &mut |week, item, _, _| posts.push((week, item.user)));
     let mut activity = weeks.activity(&posts);
     viewer.view.rows.ascend(Table::Names, &[], &[], &mut |key, _| {
         let week = names::parse_claim_key(key).and_then(|(_, registered, _)| weeks.index(registered.hlc.wall()));
@@ -195,4 +199,19 @@ pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
         Walk::On
     });
     QueryResponse::Activity(activity)
+}
+
+/// The activity of the weeks up to the current one, which also gets what is dated after it.
+fn stored_activity(derived: Derived<'_>, weeks: Periods, current: u16) -> Vec<Activity> {
+    let mut activity = weeks.activity(&[]);
+    derived.each(Index::Weeks, &[], &mut |key, number| {
+        let &[high, low, count] = key else { return };
+        if let Some(week) = activity.get_mut(usize::from(current.saturating_sub(u16::from_be_bytes([high, low])))) {
+            let of = |wanted: Count| if count == wanted as u8 { number } else { 0 };
+            week.posts += of(Count::Posts);
+            week.authors += of(Count::Authors);
+            week.registrations += of(Count::Registrations);
+        }
+    });
+    activity
 }

@@ -8,6 +8,7 @@ use gaggle_engine::core::node::Node;
 use gaggle_engine::service::answer;
 use gaggle_engine::service::log_digest;
 use gaggle_engine::service::query::{Answer, Query, Question};
+use gaggle_engine::social::counts;
 use gaggle_engine::wire::heartbeat::Duty;
 
 use super::Mutant;
@@ -114,10 +115,21 @@ impl World {
         Ok(())
     }
 
+    /// P5: every host's stored counts and indexes equal a recount and a rebuild.
+    fn recount(&self) -> Verdict {
+        for host in 0..self.disks.len() {
+            if let Some(difference) = counts::verify(&self.seen_rows(host)).unwrap_or_default().first() {
+                let what = format!("the derived rows of host {host} are wrong: {difference}");
+                return Err(Violation { promise: Guarantee::P5, what });
+            }
+        }
+        Ok(())
+    }
+
     /// Has the judge look at what the hosts show in the end.
     pub(crate) fn check_end(&mut self) {
         let shown: Vec<Shown> = (0..self.disks.len()).map(|host| self.shown(host)).collect();
-        let verdict = self.compare_logs().and_then(|()| self.history.on_end(&shown));
+        let verdict = self.compare_logs().and_then(|()| self.history.on_end(&shown)).and_then(|()| self.recount());
         self.judge(verdict);
     }
 

@@ -13,6 +13,7 @@ mod people;
 mod posts;
 mod privacy;
 mod reading;
+mod scale;
 mod search;
 mod sweep;
 mod trim;

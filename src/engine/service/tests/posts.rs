@@ -480,7 +480,7 @@ fn a_display_name_holds_no_name_and_no_padding() {
 }
 
 #[test]
-fn a_count_reaches_its_limit_though_a_row_does_not_count() {
+fn a_count_is_not_capped_and_omits_boosts() {
     let mut host = three_people();
     host.post(2, "hello");
     let post = host.posts(1, PostList::Everybody)[0].post_id();
@@ -488,7 +488,7 @@ fn a_count_reaches_its_limit_though_a_row_does_not_count() {
     (0..limits::COUNT_MAX + 1).for_each(|_| drop(host.post(1, "again")));
     let question = Question::Profiles(vec!["ann".into()]);
     let Ok(Answer::People { people, .. }) = host.read(&Query { user: user(1), question }) else { panic!("no people") };
-    assert_eq!(people[0].posts, limits::COUNT_MAX);
+    assert_eq!(people[0].posts, limits::COUNT_MAX + 1);
 }
 
 /// Only such a refusal sends people on from a host that lags.

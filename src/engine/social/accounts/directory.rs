@@ -1,16 +1,20 @@
 //! The directory: the names in LIST, and the search for accounts.
 
+use std::collections::BTreeSet;
+
 use super::profile;
 use crate::replica::keys;
-use crate::replica::rows::{self, Table, Walk};
+use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::ListPart;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
-use crate::social::model::text::{fold, has_word};
+use crate::social::model::text::{fold, has_word, terms};
 use crate::social::moderation;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names::{self, Claims, NameRow};
 use crate::social::tables::records;
+use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::view::View;
 use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::convert::to_usize;
@@ -30,24 +34,47 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
             missing.all(|word| has_word(&shown, word))
         }
     };
-    let from = if after.is_empty() { Vec::new() } else { keys::end(&names::claims_prefix(&after)) };
-    let mut found = Vec::new();
-    view.rows.ascend(Table::Names, &from, &[], &mut |key, _| {
-        let Some((name, _, user)) = names::parse_claim_key(key).filter(|(name, _, user)| is_meant(name, *user)) else {
-            return Walk::On;
-        };
+    let mut found: Vec<(String, UserId)> = Vec::new();
+    for (name, user) in candidates(view.rows, &words, &after).filter(|(name, user)| is_meant(name, *user)) {
         // All who claim the last name belong to the page.
         if found.len() >= limits::ANSWER_PEOPLE_MAX && found.last().is_some_and(|(last, _)| *last != name) {
-            return Walk::Stop;
+            break;
         }
         found.push((name, user));
-        Walk::On
-    });
+    }
     let next = found.last().filter(|_| found.len() >= limits::ANSWER_PEOPLE_MAX).map(|(name, _)| name.clone());
     QueryResponse::Profiles {
         profiles: found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(),
         next,
     }
+}
+
+/// The accounts after a name that may match all words, each with its lowercase name and sorted by it.
+fn candidates<'a>(rows: &'a dyn Rows, words: &[&str], after: &str) -> Box<dyn Iterator<Item = (String, UserId)> + 'a> {
+    if let Some(users) = with_rarest_term(rows, words) {
+        let claim = |user| names::registration(rows, user).map(|(at, row)| (row.registered.name.folded(), at, user));
+        let claims =
+            BTreeSet::from_iter(users.into_iter().filter_map(claim).filter(|(name, ..)| name.as_str() > after));
+        return Box::new(claims.into_iter().map(|(name, _, user)| (name, user)));
+    }
+    let from = if after.is_empty() { Vec::new() } else { keys::end(&names::claims_prefix(after)) };
+    let all = keys_in(rows, Table::Names, (from, Vec::new()), Direction::Ascending);
+    Box::new(all.filter_map(|key| names::parse_claim_key(&key)).map(|(name, _, user)| (name, user)))
+}
+
+/// The accounts that have the rarest term of these words; `None` if it is so common that a scan fills a page sooner.
+fn with_rarest_term(rows: &dyn Rows, words: &[&str]) -> Option<Vec<UserId>> {
+    let derived = Derived::open(rows)?;
+    let all = words.iter().flat_map(|word| terms(word)).take(limits::SEARCH_WORDS_MAX);
+    let mut lists: Vec<_> = all.map(|term| (derived.ids(Index::Term(term)), Vec::new())).collect();
+    // With n matches, the index reads n accounts, and a scan reads page * accounts / n.
+    for _ in 0..=(limits::ANSWER_PEOPLE_MAX * to_usize(rows.count(Table::Names))).isqrt() {
+        for (rest, found) in &mut lists {
+            let Some(user) = rest.next() else { return Some(std::mem::take(found)) };
+            found.push(user);
+        }
+    }
+    None
 }
 
 /// One page of one part of LIST.
@@ -65,8 +92,12 @@ pub(crate) fn list(view: View<'_>, user: UserId, part: ListPart, after: &str) ->
         }
         ListPart::JoinedBy => {
             // The index reflects all held entries, so a follower whose unfollow readers do not see yet is missing briefly.
-            let followers = records::owners(view.rows, &[Collection::Follow], &RecordKey::Account(user)).into_iter();
-            followers.filter(|follower| follows.is_following(*follower, user)).collect()
+            let key = RecordKey::Account(user);
+            let followers = match Derived::open(view.rows) {
+                Some(derived) => derived.ids(Index::Owners(Collection::Follow, &key)).collect(),
+                None => records::owners(view.rows, &[Collection::Follow], &key),
+            };
+            followers.into_iter().filter(|follower| follows.is_following(*follower, user)).collect()
         }
     };
     for account in accounts.into_iter().filter(|account| !moderation::is_suspended(view.rows, *account)) {

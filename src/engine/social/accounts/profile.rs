@@ -1,28 +1,32 @@
 //! Profiles and their counts, and the rules for display names.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use unicode_normalization::char::is_combining_mark;
 
 use crate::replica::keys::Timestamp;
-use crate::replica::rows::{self, Table};
+use crate::replica::rows;
 use crate::social::context::{Context, bad_request};
+use crate::social::counts::Counter;
 use crate::social::model::account::{Profile, ProfileExtras};
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::{Collection, PostingDefaults};
 use crate::social::model::payload::Kind;
-use crate::social::model::post::{Post, Visibility};
+use crate::social::model::post::{Audience, Post, Visibility};
+use crate::social::model::query::Scope;
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::{self, Syntax};
-use crate::social::moderation::{self, Hidden};
+use crate::social::moderation;
 use crate::social::roles;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names::{self, UserRow};
-use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::topic::{Topic, TopicRow};
+use crate::social::tables::records::RecordRow;
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::viewer::{Follows, Viewer};
+use crate::social::viewer::Viewer;
 use gaggle_base::convert::is_unseen;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -48,21 +52,11 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
 pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     let (view, is_own) = (viewer.view, user == viewer.user);
     let (since, _) = view.registration(user)?;
-    let (hidden, follows, key) = (Hidden::new(view.rows), Follows::new(view), RecordKey::Account(user));
     let locked = view.is_on(user, Collection::Locked, &RecordKey::Own);
-
-    let blocked_by = records::owners(view.rows, &[Collection::Block], &key);
-    let following =
-        follows.followees(user).filter(|(other, _)| !blocked_by.contains(other) && !hidden.has_account(*other));
-    // Sorted, because the rows are.
-    let blocked: Vec<UserId> = view.accounts_on(user, Collection::Block).into_iter().map(|(other, _)| other).collect();
-    let count_follows = |pending: bool| {
-        records::count_owners(view.rows, Collection::Follow, &key, |other| {
-            blocked.binary_search(&other).is_err()
-                && !hidden.has_account(other)
-                && (locked && follows.is_pending(other, user)) == pending
-        })
-    };
+    let counter = Counter::new(view.rows);
+    let counts = counter.account(user);
+    let knows_all = counts.private_posts == 0 || knows_private_posts(viewer, user);
+    let addressed = || if viewer.scope == Scope::All { counter.private_posts_to(user, viewer.user) } else { 0 };
     let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
     let (about, preferences) = (view.text(user, Collection::About), view.text(user, Collection::Preferences));
     let mut extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get::<ProfileExtras>();
@@ -82,13 +76,13 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
         about,
         preferences,
         last_post: last_post(viewer, user),
-        posts: count_posts(viewer, user),
-        following: u32::try_from(following.count()).unwrap_or(u32::MAX),
-        followers: count_follows(false),
+        posts: counts.posts.saturating_add(if knows_all { counts.private_posts } else { addressed() }),
+        following: counts.following,
+        followers: counts.followers,
         since: since.hlc,
         locked,
         default_visibility: is_own.then(|| default_visibility(view, user)).flatten(),
-        follow_requests: if is_own && locked { count_follows(true) } else { 0 },
+        follow_requests: if is_own && locked { counts.requests } else { 0 },
         avatar: picture(Collection::Avatar),
         header: picture(Collection::Header),
         role: roles::of(view, user),
@@ -115,24 +109,38 @@ fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
         .is_none_or(|audience| audience.visibility != Visibility::Direct && viewer.may_know(author, Some(&audience)))
 }
 
-fn count_posts(viewer: &Viewer<'_>, author: UserId) -> u32 {
-    records::count(viewer.view.rows, Table::Topics, &Topic::By(author).key(), |_, value| {
-        rows::decode::<TopicRow>(value)
-            .is_some_and(|row| row.kind == Kind::Post && is_counted(viewer, author, &row.subject))
-    })
+/// Whether the viewer may know of all of an author's followers-only posts.
+fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
+    viewer.may_know(author, Some(&Audience { visibility: Visibility::Private, recipients: Vec::new() }))
+}
+
+/// Whether a post or boost counts as its author's activity for the viewer.
+fn is_activity(viewer: &Viewer<'_>, item: &Item) -> bool {
+    if item.kind == Kind::Post {
+        return is_counted(viewer, item.user, &item.subject);
+    }
+    let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
+    matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_post(&post))
 }
 
 /// The timestamp of an account's newest post or boost that the viewer may know of.
 pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
-    let is_known = |item: &Item| {
-        if item.kind == Kind::Post {
-            return is_counted(viewer, author, &item.subject);
+    let before = |end| Merged::new(viewer.view, &[Source::all(Topic::By(author))], end);
+    let (mut items, derived) = (before(None), LazyCell::new(|| Derived::open(viewer.view.rows)));
+    loop {
+        let item = items.next()?;
+        if is_activity(viewer, &item) {
+            return Some(item.timestamp.hlc);
         }
-        let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
-        matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_post(&post))
-    };
-    let mut items = Merged::new(viewer.view, &[Source::all(Topic::By(author))], None).take(limits::ANSWER_EFFECTS_MAX);
-    items.find(is_known).map(|item| item.timestamp.hlc)
+        let Some(derived) = derived.filter(|_| item.kind == Kind::Post) else { continue };
+        // Skips the run of posts that the viewer does not know, as far as one that names the viewer.
+        let unknown = if knows_private_posts(viewer, author) { Visibility::Direct } else { Visibility::Private };
+        let last = |index, end| derived.newest(index, Some(end)).next().map(|(at, _)| at);
+        let after = |at: Hlc| Hlc(at.0.saturating_add(1));
+        let start = last(Index::Runs(author, unknown), after(item.timestamp.hlc));
+        let addressed = last(Index::Addressed(author, viewer.user), item.timestamp.hlc).map(after);
+        items = before(Some(Timestamp::first_of(start.max(addressed)?)?));
+    }
 }
 
 /// Whether a character is visible without another one.

@@ -1,32 +1,84 @@
 //! The discoverable accounts, ranked by their last post or by their registration.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::profile;
-use crate::replica::rows::{Table, Walk};
+use crate::replica::keys;
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::model::collection::Collection;
-use crate::social::model::query::DirectoryOrder;
+use crate::social::model::query::{DirectoryOrder, TimeRange};
 use crate::social::model::response::QueryResponse;
+use crate::social::tables::derived::{Derived, Index};
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
+use crate::social::tables::topic::Topic;
 use crate::social::viewer::Viewer;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// About how many rows it takes to rank one account.
+const ROWS_PER_ACCOUNT: usize = 8;
 
 /// One page of the directory. Accounts that have never posted come last among the active ones, the newest first.
 pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limit: u32) -> QueryResponse {
+    let (offset, limit) = (to_usize(offset), to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
+    let end = offset.saturating_add(limit);
+    let all = || newest(viewer.view.rows).filter(|user| is_discoverable(viewer, *user));
+    let ranked: Vec<UserId> = match order {
+        DirectoryOrder::New => all().take(end).collect(),
+        DirectoryOrder::Active => recent_authors(viewer, end).unwrap_or_else(|| {
+            let mut accounts: Vec<UserId> = all().collect();
+            accounts.sort_by_cached_key(|user| Reverse(profile::last_post(viewer, *user)));
+            accounts
+        }),
+    };
+    let page = ranked.into_iter().skip(offset).take(limit);
+    QueryResponse::Profiles { profiles: page.filter_map(|user| profile::read(viewer, user)).collect(), next: None }
+}
+
+/// The `count` discoverable accounts that posted or boosted last, unless ranking all accounts is cheaper than finding them.
+fn recent_authors(viewer: &Viewer<'_>, count: usize) -> Option<Vec<UserId>> {
+    let items = Merged::new(viewer.view, &[Source::POSTS, Source::all(Topic::Boosts)], None);
+    let mut last_posts = BTreeMap::new();
+    let is_last = |item: &Item| {
+        let last = last_posts.entry(item.user).or_insert_with(|| profile::last_post(viewer, item.user));
+        last.take_if(|last| *last == item.timestamp.hlc).is_some() && is_discoverable(viewer, item.user)
+    };
+    let items = items.take(ROWS_PER_ACCOUNT * to_usize(viewer.view.rows.count(Table::Names)));
+    let found: Vec<UserId> = items.filter(is_last).map(|item| item.user).take(count).collect();
+    (found.len() == count).then_some(found)
+}
+
+/// All accounts, the newest first.
+pub(super) fn newest(rows: &dyn Rows) -> impl Iterator<Item = UserId> {
+    let all = TimeRange { before: None, after: None, from_oldest: false, limit: u32::MAX };
+    registered(rows, "", all).map(|(_, user)| user)
+}
+
+/// The accounts whose lowercase names have this start and that registered within a range, in its order.
+pub(crate) fn registered<'a>(
+    rows: &'a dyn Rows,
+    start: &str,
+    range: TimeRange,
+) -> Box<dyn Iterator<Item = (Hlc, UserId)> + 'a> {
+    if let Some(derived) = Derived::open(rows).filter(|_| start.is_empty()) {
+        return Box::new(derived.dated(Index::Registered, range));
+    }
     let mut accounts = Vec::new();
-    viewer.view.rows.ascend(Table::Names, &[], &[], &mut |key, _| {
-        accounts.extend(names::parse_claim_key(key).map(|(_, registered, user)| (registered, user)));
+    rows.ascend(Table::Names, start.as_bytes(), &keys::end(start.as_bytes()), &mut |key, _| {
+        accounts.extend(names::parse_claim_key(key).map(|(_, at, user)| (at.hlc, user)));
         Walk::On
     });
-    accounts.sort_by_cached_key(|(registered, user)| {
-        let last_post = (order == DirectoryOrder::Active).then(|| profile::last_post(viewer, *user)).flatten();
-        Reverse((last_post, *registered))
-    });
-    let listed = accounts.into_iter().map(|(_, user)| user).filter(|user| is_discoverable(viewer, *user));
-    let page = listed.skip(to_usize(offset)).take(to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
-    QueryResponse::Profiles { profiles: page.filter_map(|user| profile::read(viewer, user)).collect(), next: None }
+    accounts.retain(|(at, _)| range.before.is_none_or(|before| *at < before) && Some(*at) > range.after);
+    accounts.sort_unstable();
+    if !range.from_oldest {
+        accounts.reverse();
+    }
+    Box::new(accounts.into_iter())
 }
 
 /// Whether an account is active, and has not left the directory in the preferences that its apps have stored.

@@ -1,14 +1,12 @@
 //! Accounts as moderators see them: the public profile, also while it is suspended.
 
 use super::journal::Pager;
-use crate::replica::rows::{Table, Walk};
-use crate::social::accounts::profile;
+use crate::social::accounts::{profile, ranking};
 use crate::social::model::admin::AccountFilter;
 use crate::social::model::admin_views::{AccountView, Listing};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::{Scope, TimeRange};
 use crate::social::model::text::fold;
-use crate::social::tables::names;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use crate::social::{moderation, roles};
@@ -30,23 +28,8 @@ pub(super) fn list(view: View<'_>, filter: &AccountFilter, range: TimeRange) -> 
             && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
             && part.as_ref().is_none_or(|part| fold(&view.text(user, Collection::DisplayName)).contains(&**part))
     };
-    let mut claims = Vec::new();
-    view.rows.ascend(Table::Names, start.as_bytes(), &[], &mut |key, _| {
-        let Some((name, at, user)) = names::parse_claim_key(key) else { return Walk::On };
-        if !name.starts_with(&start) {
-            return Walk::Stop;
-        }
-        if range.before.is_none_or(|before| at.hlc < before) && Some(at.hlc) > range.after {
-            claims.push((at.hlc, user));
-        }
-        Walk::On
-    });
-    claims.sort_unstable();
-    if !range.from_oldest {
-        claims.reverse();
-    }
     let mut pager = Pager::new(range);
-    for (at, user) in claims.into_iter().filter(|(_, user)| is_wanted(*user)) {
+    for (at, user) in ranking::registered(view.rows, &start, range).filter(|(_, user)| is_wanted(*user)) {
         if read(view, user).is_some_and(|account| !pager.push(at, account)) {
             break;
         }

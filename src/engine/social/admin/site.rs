@@ -2,17 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::replica::keys;
-use crate::replica::rows::{Table, Walk};
+use crate::social::counts::Counter;
 use crate::social::model::admin::Text;
 use crate::social::model::admin_views::{Announcement, SiteInfo};
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::moderation::Hidden;
 use crate::social::records::list;
 use crate::social::tables::view::View;
-use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 /// All settings and announcements.
@@ -33,18 +29,9 @@ pub(super) fn read(view: View<'_>) -> SiteInfo {
     SiteInfo { settings: settings.collect(), announcements: announcements.collect() }
 }
 
-/// Counts the reactions to an announcement, from the inverse index of their toggles.
+/// Counts the reactions to an announcement.
 fn reactions(view: View<'_>, id: Hlc) -> BTreeMap<String, u32> {
-    let prefix = [&[Collection::AnnouncementReaction as u8][..], &id.0.to_be_bytes()].concat();
-    let (hidden, mut counts, mut scanned) = (Hidden::new(view.rows), BTreeMap::<UserId, u32>::new(), 0);
-    view.rows.ascend(Table::SettingsBySubject, &prefix, &keys::end(&prefix), &mut |row, _| {
-        let id_at = |start: usize| row.get(start..start + keys::USER).and_then(keys::parse_user);
-        if let Some((key, _)) = id_at(1).zip(id_at(1 + keys::USER)).filter(|(_, owner)| !hidden.has_account(*owner)) {
-            *counts.entry(key).or_default() += 1;
-        }
-        scanned += 1;
-        if scanned < limits::COUNT_MAX { Walk::On } else { Walk::Stop }
-    });
+    let counts = Counter::new(view.rows).reactions(&id.0.to_be_bytes());
     let name = |key| view.value(operator_id(), Collection::ReactionName, &RecordKey::Id(key)).get::<Text>();
     counts.into_iter().filter_map(|(key, count)| Some((name(key)?.text, count))).collect()
 }

@@ -15,8 +15,10 @@ use crate::social::model::account::Device;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::job_account;
 use crate::social::model::payload::Payload;
+use crate::social::model::query::TimeRange;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::moderation;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, PublicKey, UserId};
@@ -90,35 +92,38 @@ fn account_of(rows: &dyn Rows, key: UserId) -> Option<UserId> {
     (lockout == Hlc::ZERO || is_newer()).then_some(user)
 }
 
-/// All devices of an account, the first key first.
-fn all(rows: &dyn Rows, user: UserId) -> Vec<Device> {
-    let name = |key| {
-        let label = records::last(rows, user, Collection::DeviceName, &RecordKey::Id(key));
-        label.and_then(|(_, row)| row.record.value.into_text()).map(String::from).unwrap_or_default()
-    };
-    let mut first =
-        names::registration(rows, user).map(|(at, _)| Device { key: user, added: at.hlc, name: name(user) });
-    let mut others: Vec<Device> = Vec::new();
-    records::each_write(rows, user, Collection::Device, &mut |at, row| {
-        if let RecordKey::Id(key) = row.record.key {
-            first.take_if(|device| device.key == key);
-            others.pop_if(|device| device.key == key);
-            others.extend(row.is_on().then(|| Device { key, added: at.hlc, name: name(key) }));
-        }
-    });
+/// The keys of an account's devices that are not revoked, each with when it was added, the oldest first.
+fn all(rows: &dyn Rows, user: UserId) -> impl Iterator<Item = (Hlc, UserId)> {
     let lockout = last_lockout(rows, user);
-    first.into_iter().chain(others).filter(|device| device.added > lockout).collect()
+    let has_record = records::last(rows, user, Collection::Device, &RecordKey::Id(user)).is_some();
+    let mut found =
+        Vec::from_iter(names::registration(rows, user).filter(|_| !has_record).map(|(at, _)| (at.hlc, user)));
+    let valid = TimeRange { before: None, after: Some(lockout), from_oldest: true, limit: u32::MAX };
+    let indexed = Derived::open(rows).map(|derived| derived.dated(Index::Keys(user, Collection::Device), valid));
+    if indexed.is_none() {
+        records::each_write(rows, user, Collection::Device, &mut |at, row| {
+            if let RecordKey::Id(key) = row.record.key {
+                found.pop_if(|(_, last)| *last == key);
+                found.extend(row.is_on().then_some((at.hlc, key)));
+            }
+        });
+        found.sort_unstable();
+    }
+    found.into_iter().filter(move |(added, _)| *added > lockout).chain(indexed.into_iter().flatten())
 }
 
 /// As many devices as fit in one response, the oldest first. The thief of one key can add thousands.
 pub(crate) fn list(rows: &dyn Rows, user: UserId) -> Vec<Device> {
-    let (mut devices, mut bytes) = (all(rows, user), 0);
-    devices.sort_by_key(|device| device.added);
+    let name = |key| {
+        let label = records::last(rows, user, Collection::DeviceName, &RecordKey::Id(key));
+        label.and_then(|(_, row)| row.record.value.into_text()).map(String::from).unwrap_or_default()
+    };
+    let mut bytes = 0;
     let fits = |device: &Device| {
         bytes += size_of::<Device>() + device.name.len();
         bytes <= limits::ANSWER_BYTES_MAX
     };
-    devices.into_iter().take_while(fits).collect()
+    all(rows, user).map(|(added, key)| Device { key, added, name: name(key) }).take_while(fits).collect()
 }
 
 fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
@@ -159,9 +164,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if !is_device(cx.rows, cx.user, *key) {
                 return reject(ErrorCode::NotJoined, "this is not one of your devices: nothing to revoke");
             }
-            // Whoever revokes another key keeps this one. Listing thousands of devices would delay all other writes.
+            // Whoever revokes another key keeps this one.
             let may_be_last = *key == UserId::of(&cx.key) && password(cx.rows, cx.user).is_none();
-            if may_be_last && !cx.is_import() && all(cx.rows, cx.user).len() == 1 {
+            if may_be_last && !cx.is_import() && all(cx.rows, cx.user).nth(1).is_none() {
                 return reject(ErrorCode::Oneself, "this is your only device: add another one first");
             }
             Ok(Record { collection: Collection::Device, key: RecordKey::Id(*key), value: Value::Off })
@@ -207,13 +212,16 @@ fn is_outdated(cx: Context<'_>, user: UserId, code: &str, offered: Timestamp) ->
     let password = |before| cx.view().record_before(user, Collection::Password, &RecordKey::Own, before);
     let is_grant = code.starts_with(GRANT);
     // The first password ends only the codes that a revocation does not.
-    let mut is_outdated =
-        password(None).is_some_and(|(at, _)| at > offered && (is_grant || password(Some(at)).is_some()));
+    let is_outdated = password(None).is_some_and(|(at, _)| at > offered && (is_grant || password(Some(at)).is_some()));
     // A browser that only authorizes an app is revoked before the app exchanges its code. An app offers no codes.
-    if !is_grant {
-        records::each_write(cx.rows, user, Collection::Device, &mut |at, row| {
-            is_outdated |= at > offered && !row.is_on()
-        });
+    is_outdated || (!is_grant && has_revoked_since(cx.rows, user, offered))
+}
+
+fn has_revoked_since(rows: &dyn Rows, user: UserId, since: Timestamp) -> bool {
+    if let Some(derived) = Derived::open(rows) {
+        return derived.newest(Index::Revocations(user), None).next().is_some_and(|(at, _)| at >= since.hlc);
     }
-    is_outdated
+    let mut found = false;
+    records::each_write(rows, user, Collection::Device, &mut |at, row| found |= at > since && !row.is_on());
+    found
 }

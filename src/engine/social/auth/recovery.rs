@@ -2,12 +2,13 @@
 
 use super::invites::credential;
 use super::totp;
-use crate::replica::rows::{Table, Walk};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::access::{EmailAddress, Mailbox, Security};
 use crate::social::model::collection::Collection;
 use crate::social::moderation;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names;
+use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -28,8 +29,7 @@ pub(crate) fn security(view: View<'_>, user: UserId) -> Security {
     }
 }
 
-/// The active accounts with a confirmed address that have this name or this address. Addresses have no index, so looking
-/// one up scans all accounts.
+/// The active accounts with a confirmed address that have this name or this address.
 pub(crate) fn mailboxes(view: View<'_>, name_or_address: &str) -> Vec<Mailbox> {
     let rows = view.rows;
     let mailbox = |user| {
@@ -41,11 +41,13 @@ pub(crate) fn mailboxes(view: View<'_>, name_or_address: &str) -> Vec<Mailbox> {
     if !text.contains('@') {
         return names::resolve_name(rows, text).and_then(mailbox).into_iter().collect();
     }
-    let mut found = Vec::new();
-    rows.ascend(Table::Names, &[], &[], &mut |key, _| {
-        let candidate = names::parse_claim_key(key).and_then(|(_, _, user)| mailbox(user));
-        found.extend(candidate.filter(|mailbox| mailbox.address.eq_ignore_ascii_case(text)));
-        if found.len() < MAILBOXES_MAX { Walk::On } else { Walk::Stop }
-    });
+    let candidates: Vec<UserId> = match Derived::open(rows) {
+        Some(derived) => derived.ids(Index::Mailbox(text)).collect(),
+        None => Ids::accounts(rows).descending(None).collect(),
+    };
+    let mut found: Vec<Mailbox> = candidates.into_iter().filter_map(mailbox).collect();
+    found.retain(|mailbox| mailbox.address.eq_ignore_ascii_case(text));
+    found.sort_by_key(|mailbox| mailbox.name.to_ascii_lowercase());
+    found.truncate(MAILBOXES_MAX);
     found
 }

@@ -2,6 +2,7 @@
 //!
 //! A conversation has no row. It is derived from the lists of its messages, and from two markers of each participant.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::replica::keys::Timestamp;
@@ -9,6 +10,7 @@ use crate::social::model::collection::{Collection, Marker};
 use crate::social::model::post::{ConversationId, Post};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Conversation, QueryResponse};
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
@@ -16,24 +18,44 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
+/// About how many rows it takes to load a conversation.
+const ROWS_PER_CONVERSATION: usize = 16;
+
 /// The viewer's conversations whose last message is before a timestamp, the most recent first.
 pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
     let mut reader = Reader::new(viewer, Filter::Muted);
-    let (mut scanned, mut upto, mut seen) = (0, Hlc::ZERO, BTreeSet::new());
+    let (limit, mut seen, mut found) =
+        (to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)), BTreeSet::new(), Vec::new());
+    let is_on_page = |one: &Conversation| before.is_none_or(|before| one.last.details.created < before);
+    let derived = Derived::open(viewer.view.rows);
+    let (mut all, mut ids) = (derived.map(|derived| derived.ids(Index::Conversations(viewer.user))), Vec::new());
     let messages =
         Merged::new(viewer.view, &[Source::all(Topic::Direct(viewer.user))], before.and_then(Timestamp::first_of));
-    let found = messages
-        .take(limits::ANSWER_EFFECTS_MAX)
-        .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
-        .filter_map(|item| {
-            let id = Post::audience_in(&item.subject)?.conversation(item.user)?;
-            // The order is that of the last messages that the viewer sees.
-            (!seen.contains(&id) && reader.has(&item) && seen.insert(id)).then(|| load(&mut reader, id))?
-        })
-        .filter(|conversation| before.is_none_or(|before| conversation.last.details.created < before))
-        .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
-        .collect();
-    QueryResponse::Conversations { found, next: (scanned == limits::ANSWER_EFFECTS_MAX).then_some(upto) }
+    for (scanned, item) in (1..).zip(messages) {
+        if found.len() == limit {
+            break;
+        }
+        // The order is that of the last messages that the viewer sees.
+        let id = Post::audience_in(&item.subject).and_then(|audience| audience.conversation(item.user));
+        let id = id.filter(|id| !seen.contains(id) && reader.has(&item) && seen.insert(*id));
+        found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
+        if scanned == limits::ANSWER_EFFECTS_MAX {
+            return QueryResponse::Conversations { found, next: Some(item.timestamp.hlc) };
+        }
+        // With few but long conversations, loading all of them is cheaper than scanning on.
+        match all.as_mut().filter(|_| scanned % ROWS_PER_CONVERSATION == 0).map(Iterator::next) {
+            Some(Some(id)) => ids.push(ConversationId(id)),
+            Some(None) => {
+                let others = ids.into_iter().filter(|id| !seen.contains(id));
+                found.extend(others.filter_map(|id| load(&mut reader, id)).filter(is_on_page));
+                found.sort_by_key(|one| Reverse(one.last.timestamp));
+                found.truncate(limit);
+                break;
+            }
+            None => {}
+        }
+    }
+    QueryResponse::Conversations { found, next: None }
 }
 
 /// One conversation of the viewer, or none.
@@ -45,8 +67,10 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 /// A conversation, unless the viewer sees none of its messages or has removed it since the last one.
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
-    let mut messages =
-        Merged::new(view, &[Source::all(Topic::Conversation(id))], None).take(limits::ANSWER_EFFECTS_MAX);
+    let viewer = reader.viewer;
+    // All messages have the same participants, so anybody else stops at the first.
+    let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
+        .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
     let is_after = |collection| {
         let marker = view.value(user, collection, &RecordKey::Id(id.0)).get::<Marker>();

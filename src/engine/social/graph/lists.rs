@@ -1,13 +1,17 @@
 //! Lists of accounts by their relation to an account or a post: followers, follow requests, likes.
 
+use std::collections::BTreeSet;
+
 use crate::social::accounts::{self, profile};
 use crate::social::model::account::{FollowState, Profile, Relationship};
-use crate::social::model::collection::Collection;
+use crate::social::model::collection::{Collection, KeyType};
 use crate::social::model::query::{Related, TimeRange};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
 use crate::social::moderation;
-use crate::social::tables::{names, records};
+use crate::social::tables::derived::{Count, Derived, Index};
+use crate::social::tables::names;
+use crate::social::tables::scan::Ids;
 use crate::social::viewer::{Follows, Interests, Viewer, mutes};
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::Refusal;
@@ -52,20 +56,62 @@ impl<'a> List<'a> {
         Ok(Self { viewer, follows: Follows::new(view), interests: Interests::new(view, user), relation })
     }
 
-    /// The accounts that may be listed. [`Self::profile`] checks only those on the page.
-    fn candidates(&self) -> Vec<UserId> {
-        let (view, me) = (self.viewer.view, self.viewer.user);
-        let owners = |collection, key: &RecordKey| Vec::from_iter(records::owners(view.rows, &[collection], key));
-        let keys =
-            |owner, collection| Vec::from_iter(view.accounts_on(owner, collection).iter().map(|(user, _)| *user));
+    /// Whether the viewer may read the list at all.
+    fn is_readable(&self) -> bool {
         match &self.relation {
-            Relation::Of(owner, collection) if *owner == me || collection.is_public() => keys(*owner, *collection),
-            Relation::To(key, collection) if collection.is_public() && *collection != Collection::Pin => {
-                owners(*collection, key)
+            Relation::Of(owner, collection) => {
+                collection.schema().key == KeyType::Account && (*owner == self.viewer.user || collection.is_public())
             }
-            Relation::Of(..) | Relation::To(..) => Vec::new(),
-            Relation::Familiar(_) => keys(me, Collection::Follow),
-            Relation::Requests => owners(Collection::Follow, &RecordKey::Account(me)),
+            Relation::To(_, collection) => collection.is_public() && *collection != Collection::Pin,
+            Relation::Familiar(_) | Relation::Requests => true,
+        }
+    }
+
+    /// The accounts below an id that may be listed, in descending order. [`Self::profile`] checks those on the page.
+    fn candidates(&self, before: Option<UserId>) -> Box<dyn Iterator<Item = UserId> + '_> {
+        let (view, me) = (self.viewer.view, self.viewer.user);
+        if let Some(all) = self.minority() {
+            return Box::new(all.into_iter().rev().filter(move |user| before.is_none_or(|before| *user < before)));
+        }
+        let followers = |user| Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(user));
+        match &self.relation {
+            _ if !self.is_readable() => Box::new(std::iter::empty()),
+            Relation::Of(owner, collection) => {
+                let written = Ids::keys_of(view.rows, *owner, *collection).descending(before);
+                Box::new(written.filter(move |user| view.is_on(*owner, *collection, &RecordKey::Account(*user))))
+            }
+            Relation::To(key, collection) => Box::new(Ids::owners_of(view.rows, *collection, key).descending(before)),
+            Relation::Familiar(user) => {
+                Box::new(followers(*user).joined(Ids::keys_of(view.rows, me, Collection::Follow), before))
+            }
+            Relation::Requests => Box::new(followers(me).descending(before)),
+        }
+    }
+
+    /// An account's followers or its follow requests, if they are the smaller of the two lists. By id both are stored as
+    /// one, so a walk through that would mostly skip the other.
+    fn minority(&self) -> Option<BTreeSet<UserId>> {
+        let (user, counts) = match self.relation {
+            Relation::To(RecordKey::Account(user), Collection::Follow) => {
+                (user, [Count::Followers, Count::FollowRequests])
+            }
+            Relation::Requests => (self.viewer.user, [Count::FollowRequests, Count::Followers]),
+            Relation::Of(..) | Relation::To(..) | Relation::Familiar(_) => return None,
+        };
+        let derived = Derived::open(self.viewer.view.rows)?;
+        let [wanted, others] = derived.counts(Index::Account(user), counts);
+        self.index().filter(|_| wanted < others).map(|index| derived.ids(index).collect())
+    }
+
+    /// The index that has the candidates by time, for the lists that can be long.
+    fn index(&self) -> Option<Index<'_>> {
+        use Collection::{Block, Boost, Follow, Like, Mute};
+        match &self.relation {
+            _ if !self.is_readable() => None,
+            Relation::Of(owner, collection @ (Follow | Mute | Block)) => Some(Index::Keys(*owner, *collection)),
+            Relation::To(key, collection @ (Follow | Like | Boost)) => Some(Index::Owners(*collection, key)),
+            Relation::Requests => Some(Index::FollowRequests(self.viewer.user)),
+            Relation::Of(..) | Relation::To(..) | Relation::Familiar(_) => None,
         }
     }
 
@@ -110,15 +156,17 @@ pub(crate) fn read(
     limit: u32,
 ) -> Result<QueryResponse, Refusal> {
     let list = List::new(viewer, related)?;
-    let mut accounts = list.candidates();
     if matches!(list.relation, Relation::Of(_, Collection::Suspend)) {
         // Suspended accounts have no profile.
-        let names = accounts.into_iter().map(|user| names::shown_or_id(viewer.view.rows, user)).collect();
+        let names = list
+            .candidates(None)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(|user| names::shown_or_id(viewer.view.rows, user))
+            .collect();
         return Ok(QueryResponse::Names { names, next: None });
     }
-    accounts.retain(|user| before.is_none_or(|before| *user < before));
-    accounts.sort_unstable_by(|one, other| other.cmp(one));
-    let profiles = accounts.into_iter().filter_map(|user| list.profile(user));
+    let profiles = list.candidates(before).filter_map(|user| list.profile(user));
     let profiles = profiles.take(to_usize(limit).min(limits::ANSWER_PEOPLE_MAX)).collect();
     Ok(QueryResponse::Profiles { profiles, next: None })
 }
@@ -132,13 +180,17 @@ pub(crate) fn read_by_time(
     last: Option<&str>,
 ) -> Result<QueryResponse, Refusal> {
     let list = List::new(viewer, related)?;
-    let dated: Vec<(Hlc, UserId)> =
-        list.candidates().into_iter().filter_map(|user| Some((list.since(user)?, user))).collect();
     if let Some(last) = last {
         let last = names::resolve_name(viewer.view.rows, last).filter(|user| list.profile(*user).is_some());
-        range.before = Some(dated.iter().find(|(_, user)| Some(*user) == last).map_or(Hlc::ZERO, |(at, _)| *at));
+        range.before = Some(last.filter(|_| list.is_readable()).and_then(|user| list.since(user)).unwrap_or(Hlc::ZERO));
     }
     range.limit = range.limit.min(u32::try_from(limits::ANSWER_PEOPLE_MAX).unwrap_or(u32::MAX));
+    if let Some((index, derived)) = list.index().zip(Derived::open(viewer.view.rows)) {
+        let visible = derived.dated(index, range).filter(|(_, user)| list.since(*user).is_some());
+        let page = visible.filter_map(|(at, user)| Some((at, list.profile(user)?))).take(to_usize(range.limit));
+        return Ok(QueryResponse::DatedProfiles(range.select(page.collect(), Some)));
+    }
+    let dated = list.candidates(None).filter_map(|user| Some((list.since(user)?, user))).collect();
     Ok(QueryResponse::DatedProfiles(range.select(dated, |user| list.profile(user))))
 }
 

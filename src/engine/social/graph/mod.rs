@@ -1,6 +1,6 @@
 //! The social graph: the admission of follows, approvals and removals, and lists of related accounts.
 //!
-//! Which follows are in effect is an access rule, and is defined in the viewer.
+//! Which follows are in effect is defined in `tables::follows`.
 
 pub(crate) mod lists;
 

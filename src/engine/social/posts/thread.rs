@@ -5,19 +5,25 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::replica::keys::Timestamp;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::rows::Table;
 use crate::social::model::post::{Post, PostId};
 use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::moderation::Hidden;
+use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
 use crate::social::timelines;
 use crate::social::viewer::{Filter, Interests, Reader, Viewer};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+
+/// After so many replies beyond their authors' shares, the index by author is cheaper than scanning on.
+const SKIPS_WITH_INDEX: usize = 32;
 
 /// The thread of a post, the oldest first. If it does not fit, the ancestors come first and then authors take turns, so
 /// that nobody fills a thread alone. Accounts that the viewer hides take no space.
@@ -33,7 +39,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
     // replied to themselves without end.
     let (mut queue, mut last_queue) = (VecDeque::from(ids), VecDeque::new());
-    let (mut turns, mut below) = (Turns::default(), BTreeSet::new());
+    let (mut turns, mut below) = (Turns { derived: Derived::open(view.rows), ..Turns::default() }, BTreeSet::new());
     while let Some(id) =
         queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
     {
@@ -80,42 +86,83 @@ fn bridge_gaps(posts: &mut [PostView], parents: &BTreeMap<PostId, PostId>) {
 
 /// How many replies of each author a thread has taken.
 #[derive(Default)]
-struct Turns {
+struct Turns<'a> {
+    derived: Option<Derived<'a>>,
     of: BTreeMap<UserId, usize>,
     taken: usize,
     /// Replies beyond their author's share. They are counted separately, or one flood would use up the scan for everybody.
     skipped: usize,
 }
 
-impl Turns {
+impl Turns<'_> {
     /// The first replies that are within their authors' shares, each with its turn, and the timestamp of the last one
     /// scanned if there may be more. It uses half of the remaining skips, so that a flood leaves some for other replies.
     fn take(&mut self, replies: impl Iterator<Item = Item>) -> (Vec<(usize, Item)>, Option<Timestamp>) {
-        let skipped_max = self.skipped + limits::THREAD_PASSED_MAX.saturating_sub(self.skipped) / 2;
+        let skips = limits::THREAD_PASSED_MAX.saturating_sub(self.skipped) / 2;
+        let skipped_max = self.skipped + if self.derived.is_some() { skips.min(SKIPS_WITH_INDEX) } else { skips };
         let mut taken = Vec::new();
         for reply in replies {
-            let (turn, at) = (self.of.entry(reply.user).or_default(), reply.timestamp);
-            if *turn < limits::THREAD_AUTHOR_POSTS_MAX {
-                (*turn, self.taken) = (*turn + 1, self.taken + 1);
-                taken.push((*turn, reply));
-            } else {
-                self.skipped += 1;
-            }
+            let at = reply.timestamp;
+            taken.extend(self.next_of(reply.user).map(|turn| (turn, reply)));
             if taken.len() == limits::THREAD_REPLIES_MAX / 2 || self.skipped > skipped_max {
                 return (taken, Some(at));
             }
         }
         (taken, None)
     }
+
+    /// Takes an author's next turn, if that is within the author's share.
+    fn next_of(&mut self, author: UserId) -> Option<usize> {
+        let turn = self.of.entry(author).or_default();
+        if *turn == limits::THREAD_AUTHOR_POSTS_MAX {
+            self.skipped += 1;
+            return None;
+        }
+        (*turn, self.taken) = (*turn + 1, self.taken + 1);
+        Some(*turn)
+    }
+
+    /// Takes the replies between two timestamps from one author after another, so that no flood has to be scanned.
+    fn take_by_author(
+        &mut self,
+        view: View<'_>,
+        post: &PostId,
+        between: [Timestamp; 2],
+        known: &BTreeSet<Item>,
+    ) -> Vec<(usize, Item)> {
+        let Some(derived) = self.derived else { return Vec::new() };
+        let (list, mut taken, mut waiting) = (Topic::RepliesTo(post.clone()).key(), Vec::new(), VecDeque::new());
+        let mut authors = derived.repliers(post).map(|author| (author, derived.replies_by(post, author, between)));
+        while taken.len() < limits::THREAD_POSTS_MAX
+            && let Some((author, mut replies)) = authors.next().or_else(|| waiting.pop_front())
+        {
+            let load = |at| {
+                let key = keys::listed(&list, at, author);
+                view.item(Table::Topics, &key, &view.rows.get(Table::Topics, &key)?)
+                    .filter(|item| !known.contains(item))
+            };
+            if let Some(reply) = replies.find_map(load)
+                && let Some(turn) = self.next_of(author)
+            {
+                taken.push((turn, reply));
+                waiting.push_back((author, replies));
+            }
+        }
+        taken
+    }
 }
 
-/// The replies to a post that are not in `known`. Of very many, the newest and the oldest, so that a flood hides neither.
-fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mut Turns) -> Vec<(usize, Item)> {
-    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post))], |reply: &Item| !known.contains(reply));
+/// The replies to a post that are not in `known`. Of very many, the newest, the oldest and some of each author.
+fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mut Turns<'_>) -> Vec<(usize, Item)> {
+    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post.clone()))], |reply: &Item| !known.contains(reply));
     let (mut replies, last) = turns.take(Merged::new(viewer.view, &sources, None).filter(is_new));
     if let Some(last) = last {
         let oldest = Merged::rising(viewer.view, &sources, Hlc::ZERO).take_while(|reply| reply.timestamp < last);
-        replies.extend(turns.take(oldest.filter(is_new)).0);
+        let (oldest, first) = turns.take(oldest.filter(is_new));
+        replies.extend(oldest);
+        if let Some(first) = first {
+            replies.extend(turns.take_by_author(viewer.view, &post, [first, last], known));
+        }
     }
     replies
 }

@@ -15,7 +15,7 @@ use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
 use crate::social::{graph, reports, roles, scheduled, site, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::UserId;
+use gaggle_base::id::{Hashtag, UserId};
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -49,6 +49,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     if schema.key == KeyType::OwnPost && matches!(&record.key, RecordKey::Post(post) if post.author != cx.user) {
         return Err(Refusal::new(ErrorCode::NotAuthor, format!("you can {} only your own posts", schema.verb.0)));
     }
+    check_spelling(cx, &record)?;
     check_feature(cx, &record)?;
     record.check(cx.user).map_err(bad_request)?;
     uploads::check_record(cx, &record)?;
@@ -57,6 +58,17 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
         publish::check_toggle(cx, record.collection, post)?;
     }
     Ok(record)
+}
+
+/// Rejects a new key that is no hashtag by this host's Unicode tables. Decoding does not depend on them.
+fn check_spelling(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if let RecordKey::Tag(tag) = &record.key
+        && let Err(error) = tag.as_str().parse::<Hashtag>()
+        && records::last(cx.rows, cx.user, record.collection, &record.key).is_none()
+    {
+        return Err(bad_request(error.to_string()));
+    }
+    Ok(())
 }
 
 /// The rules that a feature adds to those of its collection's declaration.

@@ -12,6 +12,7 @@ use super::words::{self, Words};
 use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::social::model::text::terms;
+use crate::social::tables::derived;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::search_state::SearchState;
 use gaggle_base::time::Hlc;
@@ -35,9 +36,9 @@ const DICTIONARY: &[u8] = b"j";
 /// Bytes of a clock.
 const CLOCK: usize = 8;
 
-/// Whether the index is in this row: a backup does without.
+/// Whether a row belongs to this index or to the other derived rows. Backups omit them.
 pub fn has_row(table: Table, key: &[u8]) -> bool {
-    table == Table::Meta && (key.starts_with(ROW) || key.starts_with(DICTIONARY))
+    table == Table::Meta && [ROW, DICTIONARY, derived::PREFIX].iter().any(|prefix| key.starts_with(prefix))
 }
 
 fn row_key(from: &[u8]) -> Vec<u8> {

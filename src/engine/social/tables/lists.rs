@@ -105,7 +105,7 @@ impl Run {
         let (Some(cache), Some(Topic::By(author)), None) = (view.newest, &source.topic, before) else {
             return Self::new(source.range(before));
         };
-        let mut newest = cache.get(view.rows, *author, |rows| {
+        let mut newest = cache.items.get(view.rows, *author, |rows| {
             let (list, mut newest) = (Topic::By(*author).key(), Vec::new());
             rows.descend(Table::Topics, &list, &keys::end(&list), &mut |key, value| {
                 newest.extend(Item::parse(Table::Topics, key, value));
@@ -188,6 +188,12 @@ impl<'a> Merged<'a> {
         merged
     }
 
+    /// Adds a list to those given to [`Self::new`].
+    pub(crate) fn add(&mut self, source: &Source, before: Option<Timestamp>) {
+        self.runs.push(Run::newest(self.view, source, before));
+        self.refill(self.runs.len() - 1);
+    }
+
     fn refill(&mut self, index: usize) {
         self.next.extend(self.runs[index].pop(self.view, self.order, self.test).map(|item| (item, index)));
     }
@@ -203,7 +209,8 @@ impl<'a> Merged<'a> {
         })
     }
 
-    fn peek(&self) -> Option<&Item> {
+    /// The next item.
+    pub(crate) fn peek(&self) -> Option<&Item> {
         let next = match self.order {
             Order::Newest => self.next.last(),
             Order::Oldest => self.next.first(),

@@ -4,13 +4,17 @@
 //! cluster version. Rows in `Meta` are local to a host, and are not part of the digest.
 
 pub(crate) mod backdated;
+pub(crate) mod derived;
 pub mod files;
+pub(crate) mod follows;
 pub(crate) mod item;
 pub mod jobs;
 pub mod lists;
 pub mod names;
+pub(crate) mod newest;
 pub mod posts;
 pub mod records;
+pub(crate) mod scan;
 mod schema;
 pub(crate) mod search_state;
 pub(crate) mod spellings;

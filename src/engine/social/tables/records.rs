@@ -16,7 +16,6 @@ use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 
 /// A row of the table of records.
@@ -206,23 +205,7 @@ pub fn is_in_use(rows: &dyn Rows, collection: Collection) -> bool {
     has_owner(rows, collection, &RecordKey::Own)
 }
 
-/// The number of owners whose toggle is on for a key, and who count.
-pub(crate) fn count_owners(
-    rows: &dyn Rows,
-    collection: Collection,
-    key: &RecordKey,
-    counts: impl Fn(UserId) -> bool,
-) -> u32 {
-    let prefix = key.subject(collection);
-    count(rows, Table::SettingsBySubject, &prefix, |key, _| keys::parse_user(&key[prefix.len()..]).is_some_and(&counts))
-}
-
-/// The number of rows with a prefix that count, up to `COUNT_MAX`. At most twice as many are scanned.
-pub(crate) fn count(rows: &dyn Rows, table: Table, prefix: &[u8], counts: impl Fn(&[u8], &[u8]) -> bool) -> u32 {
-    let (mut scanned, mut count) = (0, 0);
-    rows.ascend(table, prefix, &keys::end(prefix), &mut |key, value| {
-        (scanned, count) = (scanned + 1, count + u32::from(counts(key, value)));
-        if count < limits::COUNT_MAX && scanned < 2 * limits::COUNT_MAX { Walk::On } else { Walk::Stop }
-    });
-    count
+/// Whether an owner's toggle is on.
+pub(crate) fn is_on(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> bool {
+    rows.get(Table::SettingsBySubject, &[&key.subject(collection)[..], &owner.0].concat()).is_some()
 }

@@ -7,7 +7,7 @@ use crate::replica::trim::Trim;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{backdated, files, item, jobs, names, posts, records, topic};
+use crate::social::tables::{backdated, derived, files, item, jobs, names, posts, records, topic};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -145,6 +145,10 @@ impl payload::Payload for Payload {
     }
 
     fn unindex(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, old: Option<&Self>) {
+        // A new post has nothing to withdraw.
+        if effect.kind != Kind::Post || old.is_some() {
+            derived::withdraw(rows, effect);
+        }
         if effect.kind == Kind::Register {
             names::unindex(rows, effect.user);
         }
@@ -169,6 +173,7 @@ impl payload::Payload for Payload {
             }
             Kind::Post | Kind::Trim | Kind::Revision => {}
         }
+        derived::add(rows, effect);
     }
 
     fn index_request(
@@ -183,6 +188,6 @@ impl payload::Payload for Payload {
     }
 
     fn is_index_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
-        SearchState::is_due(rows, version, entries)
+        SearchState::is_due(rows, version, entries) || derived::is_due(rows, version)
     }
 }

@@ -11,6 +11,8 @@ use crate::social::model::payload::Kind;
 use crate::social::model::post::{ConversationId, PostId};
 use gaggle_base::id::UserId;
 
+/// The first byte of the keys of all [`Topic::By`].
+pub(super) const BY: u8 = 0;
 /// The first byte of the keys of all [`Topic::Imported`].
 pub(crate) const IMPORTED: u8 = 90;
 
@@ -51,7 +53,7 @@ impl Topic {
     /// The prefix of its rows' keys. No topic's prefix starts with another's. Those from 0x80 on index files.
     pub fn key(&self) -> Vec<u8> {
         match self {
-            Self::By(user) => [&[0][..], &user.0].concat(),
+            Self::By(user) => [&[BY][..], &user.0].concat(),
             Self::Imported(user) => [&[IMPORTED][..], &user.0].concat(),
             Self::Marked(user, collection) => [&[1][..], &user.0, &[*collection as u8]].concat(),
             Self::Inbox(user) => [&[2][..], &user.0].concat(),

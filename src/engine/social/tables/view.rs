@@ -6,7 +6,6 @@
 use std::iter::successors;
 
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::Memo;
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -16,6 +15,7 @@ use crate::social::model::post::PostId;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::item::Item;
 use crate::social::tables::names::{self, UserRow};
+use crate::social::tables::newest::NewestCache;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{UserId, VersionVector};
@@ -23,9 +23,6 @@ use gaggle_base::limits;
 
 /// A scan steps over so many writes of one record. After that, a seek to the last write is cheaper.
 const WRITES_SCANNED: usize = 16;
-
-/// The newest items of each author.
-pub(crate) type NewestCache = Memo<UserId, Vec<Item>>;
 
 /// Whether a view ends at its vector.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,6 +44,12 @@ pub struct View<'a> {
 impl<'a> View<'a> {
     pub fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
         Self { rows, upto, newest: None, bound: Bound::Vector }
+    }
+
+    /// [`Self::unbounded`], for code that has no vector.
+    pub(crate) fn of_all(rows: &'a dyn Rows) -> Self {
+        static EMPTY: VersionVector = VersionVector::new();
+        Self::new(rows, &EMPTY).unbounded()
     }
 
     /// The view of every stored row, also of entries that readers do not see yet.

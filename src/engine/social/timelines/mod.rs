@@ -1,24 +1,27 @@
 //! Timelines: which lists each one merges, and what it omits.
 
+mod home;
 mod page;
+mod sources;
 
 pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
 
+use self::sources::Sources;
 use crate::replica::keys;
 use crate::replica::log;
 use crate::replica::requests::RequestRow;
-use crate::replica::rows::{Table, Walk};
+use crate::replica::rows::Walk;
 use crate::social::accounts;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::{PostsQuery, Timeline};
-use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::record::operator_id;
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
-use crate::social::tables::topic::{IMPORTED, Topic};
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{backdated, posts, spellings};
+use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::time::Hlc;
@@ -32,7 +35,7 @@ pub(crate) fn read(
     let moderator =
         matches!(query.of, Timeline::Readable | Timeline::Marked(Collection::Remove)).then(|| viewer.moderating());
     let viewer = moderator.as_ref().unwrap_or(viewer);
-    let (sources, filter) = sources(viewer, &query.of)?;
+    let (sources, filter) = plan(viewer, &query.of)?;
     let reader = &mut Reader::new(viewer, filter).with_cache(cache);
     Ok(match (&query.since, query.after) {
         (Some(since), _) => page::after_cursor(reader, &sources, since, query),
@@ -43,18 +46,28 @@ pub(crate) fn read(
 
 /// The lists that hold a timeline's posts, and what it omits. Timelines that merge no lists have none.
 pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>, Filter), Refusal> {
+    plan(viewer, of).map(|(sources, filter)| (sources.reaching(Hlc::ZERO), filter))
+}
+
+/// [`sources()`], without opening any.
+fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filter), Refusal> {
     let account = |name| accounts::resolve(viewer.view, name);
     let (topic, filter) = match of {
-        Timeline::Home => return Ok((home(viewer, Filter::Home), Filter::Home)),
-        Timeline::HomeWithHistory => return Ok((home(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory)),
-        Timeline::List(id) => return Ok((list(viewer, *id), Filter::List(*id))),
-        Timeline::Public => return Ok((vec![Source::POSTS], Filter::Public)),
-        Timeline::Readable => return Ok((vec![Source::POSTS], Filter::Muted)),
+        Timeline::Home => return Ok((home::sources(viewer, Filter::Home), Filter::Home)),
+        Timeline::HomeWithHistory => {
+            return Ok((home::sources(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory));
+        }
+        Timeline::List(id) => return Ok((Sources::of(list(viewer, *id)), Filter::List(*id))),
+        Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Public)),
+        Timeline::Readable => return Ok((Sources::of(vec![Source::POSTS]), Filter::Muted)),
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
         Timeline::Profile(name) => (Topic::By(account(name)?), Filter::Muted),
         Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),
         Timeline::Hashtag(tag) => {
-            return Ok((spellings::topics(viewer.view.rows, tag).map(Source::all).collect(), Filter::Public));
+            return Ok((
+                Sources::of(spellings::topics(viewer.view.rows, tag).map(Source::all).collect()),
+                Filter::Public,
+            ));
         }
         Timeline::Marked(Collection::Remove) => (Topic::Marked(operator_id(), Collection::Remove), Filter::Removed),
         Timeline::Marked(collection) => (Topic::Marked(viewer.user, *collection), Filter::Nothing),
@@ -62,32 +75,10 @@ pub(crate) fn sources(viewer: &Viewer<'_>, of: &Timeline) -> Result<(Vec<Source>
         Timeline::Direct => (Topic::Direct(viewer.user), Filter::Muted),
         Timeline::Conversation(id) => (Topic::Conversation(*id), Filter::Muted),
         Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
-            return Ok((Vec::new(), Filter::Nothing));
+            return Ok((Sources::of(Vec::new()), Filter::Nothing));
         }
     };
-    Ok((vec![Source::all(topic)], filter))
-}
-
-/// The lists of the home timeline: the viewer's own, and those of followed accounts and hashtags.
-fn home(viewer: &Viewer<'_>, filter: Filter) -> Vec<Source> {
-    let (view, user) = (viewer.view, viewer.user);
-    let follows = Follows::new(view);
-    let followees = follows.followees(user).filter(|(author, _)| *author != user && !viewer.is_blocked_by(*author));
-    // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
-    let adds_imported =
-        filter != Filter::HomeWithHistory && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
-    let followees = followees.flat_map(|(author, since)| {
-        let posts =
-            Source { topic: Some(Topic::By(author)), after: (filter != Filter::HomeWithHistory).then_some(since) };
-        let adds_imported = adds_imported && !backdated::contains(view.rows, since);
-        std::iter::once(posts).chain(adds_imported.then(|| Source::all(Topic::Imported(author))))
-    });
-    let tags = view.keys_on(user, Collection::FollowTag).into_iter().filter_map(|(key, since)| {
-        let RecordKey::Tag(tag) = key else { return None };
-        let topics = spellings::topics(view.rows, tag.as_str());
-        Some(topics.map(move |topic| Source { topic: Some(topic), after: Some(since) }))
-    });
-    std::iter::once(Source::all(Topic::By(user))).chain(followees).chain(tags.flatten()).collect()
+    Ok((Sources::of(vec![Source::all(topic)]), filter))
 }
 
 /// The posts and boosts of a list's members whose follow is in effect. A deleted list has none.

@@ -8,13 +8,13 @@
 
 use std::collections::BTreeSet;
 
+use super::sources::Sources;
 use crate::replica::keys::Timestamp;
 use crate::replica::log;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::PostsQuery;
 use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::tables::item::Item;
-use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::view::View;
 use crate::social::viewer::Reader;
 use gaggle_base::convert::to_usize;
@@ -54,10 +54,10 @@ impl Capacity {
 }
 
 /// The first `limit` posts after a timestamp.
-pub(super) fn first_after(reader: &mut Reader<'_>, sources: &[Source], after: Hlc, limit: u32) -> QueryResponse {
+pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after: Hlc, limit: u32) -> QueryResponse {
     let view = reader.viewer.view;
     let (mut scanned, mut last) = (0, after);
-    let items = Merged::rising(view, sources, Hlc(after.0.saturating_add(1))).take(limits::ANSWER_EFFECTS_MAX);
+    let items = sources.rising(view, Hlc(after.0.saturating_add(1))).take(limits::ANSWER_EFFECTS_MAX);
     let posts = items.filter_map(|item| {
         (scanned, last) = (scanned + 1, item.timestamp.hlc);
         reader.read(&item)
@@ -72,7 +72,7 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &[Source], after: Hl
 /// The newest `limit` posts before a timestamp.
 pub(super) fn newest(
     reader: &mut Reader<'_>,
-    sources: &[Source],
+    sources: &Sources<'_>,
     before: Option<Timestamp>,
     limit: u32,
 ) -> QueryResponse {
@@ -80,12 +80,12 @@ pub(super) fn newest(
     let mut cursor = view.upto.clone();
     if let Some(before) = before {
         // Earlier pages have delivered the items from there on.
-        let later = Merged::rising(view, sources, before.hlc).filter(|item| item.timestamp >= before);
+        let later = sources.rising(view, before.hlc).filter(|item| item.timestamp >= before);
         let later = later.take(limits::ANSWER_EFFECTS_MAX).filter(|item| reader.viewer.may_know_item(item));
         let later = later.filter(|item| !item.is_imported(view.rows));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
-    newest_of(reader, Merged::new(view, sources, before), cursor, limit)
+    newest_of(reader, sources.newest(view, before), cursor, limit)
 }
 
 /// The first `limit` posts of items that come newest first. `cursor` is that of the response.
@@ -169,12 +169,12 @@ fn lower_below(view: View<'_>, later: impl Iterator<Item = Item>, held: &Version
 /// The first posts after a cursor, by timestamp.
 pub(super) fn after_cursor(
     reader: &mut Reader<'_>,
-    sources: &[Source],
+    sources: &Sources<'_>,
     since: &VersionVector,
     query: &PostsQuery,
 ) -> QueryResponse {
     let (viewer, view) = (reader.viewer, reader.viewer.view);
-    let new = Merged::rising(view, sources, log::first_clock_after::<Payload>(view.rows, since));
+    let new = sources.rising(view, log::first_clock_after::<Payload>(view.rows, since));
     let new = new.filter(|item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item));
     let mut new = new.filter(|item| !item.is_imported(view.rows)).peekable();
     let (mut capacity, mut more) = (Capacity::new(query.limit), false);

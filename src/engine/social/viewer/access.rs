@@ -1,9 +1,8 @@
 //! The access rules for one reader.
 
 use std::cell::{OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::follows::Follows;
 use super::preferences::Preferences;
 use crate::replica::rows;
 use crate::social::model::collection::Collection;
@@ -16,6 +15,7 @@ use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::moderation::Hidden;
+use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
@@ -50,7 +50,8 @@ pub struct Viewer<'a> {
     pub preferences: Preferences<'a>,
     /// Whether audiences do not apply.
     is_moderating: bool,
-    blocked_by: OnceCell<BTreeSet<UserId>>,
+    /// Whether each account that was looked up blocks the viewer; `None` if nobody does.
+    blocked_by: OnceCell<Option<RefCell<BTreeMap<UserId, bool>>>>,
     /// Whether the host has any restricted post.
     has_restricted: OnceCell<bool>,
     follows: RefCell<BTreeMap<UserId, bool>>,
@@ -82,8 +83,11 @@ impl<'a> Viewer<'a> {
 
     /// Whether an account has blocked the viewer.
     pub(crate) fn is_blocked_by(&self, user: UserId) -> bool {
-        let load = || records::owners(self.view.rows, &[Collection::Block], &RecordKey::Account(self.user));
-        self.blocked_by.get_or_init(load).contains(&user)
+        let (rows, key) = (self.view.rows, RecordKey::Account(self.user));
+        let known =
+            self.blocked_by.get_or_init(|| records::has_owner(rows, Collection::Block, &key).then(RefCell::default));
+        let check = || records::is_on(rows, user, Collection::Block, &key);
+        known.as_ref().is_some_and(|known| *known.borrow_mut().entry(user).or_insert_with(check))
     }
 
     /// Whether the viewer's follow is in effect both for readers and by everything that the host stores.

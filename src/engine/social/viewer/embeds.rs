@@ -1,20 +1,15 @@
-//! What a post shows besides its text: the results of its poll, its quote policy and count, and its link preview. Like the other
+//! What a post shows besides its text: the results of its poll, its quote policy, and its link preview. Like the other
 //! counts, none of it depends on the viewer.
 
-use crate::replica::keys;
-use crate::replica::rows::{Rows, Table, Walk};
+use crate::replica::rows::Rows;
+use crate::social::counts::Counter;
 use crate::social::model::collection::Collection;
-use crate::social::model::poll::{PollView, Vote};
+use crate::social::model::poll::PollView;
 use crate::social::model::post::PostId;
 use crate::social::model::preview::LinkPreview;
 use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::tagged;
-use crate::social::moderation::Hidden;
-use crate::social::tables::item::Item;
 use crate::social::tables::records;
-use crate::social::tables::topic::Topic;
-use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 
 /// Whether the end of a post's poll has been recorded.
@@ -23,22 +18,8 @@ pub(crate) fn is_poll_closed(rows: &dyn Rows, post: &PostId) -> bool {
 }
 
 /// Counts the votes of active accounts for the current options.
-pub(super) fn count_votes(rows: &dyn Rows, hidden: &Hidden<'_>, post: &PostId, view: &mut PollView) {
-    let (prefix, fingerprint) = (RecordKey::Post(post.clone()).subject(Collection::Vote), view.poll.fingerprint());
-    let (mut counts, mut voters) = (vec![0_u32; view.poll.options.len()], 0);
-    rows.ascend(Table::SettingsBySubject, &prefix, &keys::end(&prefix), &mut |key, value| {
-        let is_active =
-            key.get(prefix.len()..).and_then(keys::parse_user).is_some_and(|user| !hidden.has_account(user));
-        if let Some(vote) = tagged::decode::<Vote>(value).ok().filter(|vote| is_active && vote.poll == fingerprint) {
-            voters += 1;
-            for choice in vote.choices {
-                if let Some(count) = counts.get_mut(to_usize(choice)) {
-                    *count += 1;
-                }
-            }
-        }
-        Walk::On
-    });
+pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId, view: &mut PollView) {
+    let (voters, counts) = counter.votes(post, &view.poll);
     (view.voters, view.votes, view.closed) = (voters, counts.iter().sum(), is_poll_closed(rows, post));
     view.counts = (view.closed || !view.poll.hide_totals).then_some(counts);
 }
@@ -59,15 +40,6 @@ pub(crate) fn quote_policy(rows: &dyn Rows, post: &PostId, written: Option<Quote
 pub(super) fn is_revoked(rows: &dyn Rows, quoted_author: UserId, quote: PostId) -> bool {
     records::last(rows, quoted_author, Collection::QuoteRevocation, &RecordKey::Post(quote))
         .is_some_and(|(_, row)| row.is_on())
-}
-
-/// The number of unrestricted posts that show this one as a quote.
-pub(super) fn count_quotes(rows: &dyn Rows, hidden: &Hidden<'_>, post: &PostId) -> u32 {
-    records::count(rows, Table::Topics, &Topic::QuotesOf(post.clone()).key(), |key, value| {
-        let quote = Item::parse(Table::Topics, key, value).filter(|item| item.subject.is_empty());
-        let quote = quote.and_then(|item| Some(PostId { author: item.user, request: item.cause(rows)?.request }));
-        quote.is_some_and(|quote| !hidden.has_post(&quote) && !is_revoked(rows, post.author, quote))
-    })
 }
 
 /// The preview that was fetched for a post, unless an edit has changed its link since.

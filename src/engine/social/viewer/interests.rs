@@ -1,44 +1,42 @@
 //! What a user wants to see, among what the user may see: mutes, and the rules of the home timeline.
 
-use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
 
-use super::follows::Follows;
 use super::mutes;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
-use crate::replica::rows::Walk;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::PostDetails;
 use crate::social::moderation;
+use crate::social::tables::derived::{Derived, Index};
+use crate::social::tables::follows::Follows;
+use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{backdated, posts, records};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_base::time::micros;
+use gaggle_base::time::{Hlc, micros};
 
-/// The mutes and follows of one user.
+/// The mutes and follows of one user. Each is looked up when a post needs it, because there may be thousands.
 pub(crate) struct Interests<'a> {
     view: View<'a>,
     user: UserId,
-    /// The accounts that the user has muted or blocked.
-    hidden: BTreeSet<UserId>,
-    /// Since when each account is followed. Loaded on first use.
-    followees: OnceCell<BTreeMap<UserId, Timestamp>>,
+    /// Whether the user hides each account; `None` for a user who has never muted or blocked.
+    hidden: Option<RefCell<BTreeMap<UserId, bool>>>,
+    follows: OnceCell<Follows<'a>>,
+    /// Since when each account is followed.
+    followees: RefCell<BTreeMap<UserId, Option<Timestamp>>>,
     /// Whether the home timeline includes what an account posted before it was followed.
     has_history: bool,
 }
 
 impl<'a> Interests<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
-        let hidden = Collection::HIDING.into_iter().flat_map(|collection| view.accounts_on(user, collection));
-        let mut hidden: BTreeSet<UserId> = hidden.map(|(account, _)| account).collect();
-        if !hidden.is_empty() && view.has_written(user, Collection::MuteOptions) {
-            hidden.retain(|account| mutes::hides_posts(view, user, *account));
-        }
-        Self { view, user, hidden, followees: OnceCell::new(), has_history: false }
+        let hidden = view.has_written_between(user, Collection::Mute, Collection::Block).then(RefCell::default);
+        Self { view, user, hidden, follows: OnceCell::new(), followees: RefCell::default(), has_history: false }
     }
 
     /// The same for a home timeline that includes earlier posts.
@@ -48,7 +46,8 @@ impl<'a> Interests<'a> {
 
     /// Whether the user has muted or blocked an account.
     pub(crate) fn hides(&self, account: UserId) -> bool {
-        self.hidden.contains(&account)
+        let check = || mutes::hides_posts(self.view, self.user, account);
+        self.hidden.as_ref().is_some_and(|known| *known.borrow_mut().entry(account).or_insert_with(check))
     }
 
     /// Whether the user gets no notifications from an account.
@@ -82,25 +81,25 @@ impl<'a> Interests<'a> {
     }
 
     fn is_own_or_followed(&self, account: UserId) -> bool {
-        account == self.user || self.followees().contains_key(&account)
+        account == self.user || self.followed_since(account).is_some()
     }
 
-    fn followees(&self) -> &BTreeMap<UserId, Timestamp> {
-        self.followees.get_or_init(|| Follows::new(self.view).followees(self.user).collect())
+    fn followed_since(&self, account: UserId) -> Option<Timestamp> {
+        let load = || self.follows.get_or_init(|| Follows::new(self.view)).since(self.user, account);
+        *self.followees.borrow_mut().entry(account).or_insert_with(load)
     }
 
     /// Whether the home timeline has what an account posted or boosted at this timestamp.
     fn includes(&self, by: UserId, at: Timestamp) -> bool {
-        let is_followed = || self.followees().get(&by).is_some_and(|since| self.has_history || at > *since);
+        let is_followed = || self.followed_since(by).is_some_and(|since| self.has_history || at > since);
         by == self.user || (!self.hides(by) && is_followed())
     }
 
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
     fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
         let (rows, boosted) = (self.view.rows, boost.timestamp());
-        let is_near = |at: Timestamp| {
-            at < boosted && boosted.hlc.wall().0.saturating_sub(at.hlc.wall().0) < micros(limits::BOOST_APART)
-        };
+        let is_within = |at: Hlc| boosted.hlc.wall().0.saturating_sub(at.wall().0) < micros(limits::BOOST_APART);
+        let is_near = |at: Timestamp| at < boosted && is_within(at.hlc);
         let id = boost.post_id();
         let created = posts::find(rows, &id).map(|(at, _)| at);
         // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
@@ -116,14 +115,21 @@ impl<'a> Interests<'a> {
         if is_recent && self.wants_reply(boost.details()) {
             return true;
         }
-        let (key, mut found) = (RecordKey::Post(id), false);
-        records::each_owner(rows, Collection::Boost, &key, &mut |other| {
+        let key = RecordKey::Post(id);
+        let has_shown_it = |other: UserId| {
             let is_shown = |(at, _)| is_near(at) && self.includes(other, at) && !moderation::is_suspended(rows, other);
-            found = other != by
+            other != by
                 && self.is_own_or_followed(other)
-                && self.view.record(other, Collection::Boost, &key).is_some_and(is_shown);
-            if found { Walk::Stop } else { Walk::On }
-        });
-        found
+                && records::is_on(rows, other, Collection::Boost, &key)
+                && self.view.record(other, Collection::Boost, &key).is_some_and(is_shown)
+        };
+        let followed = Ids::owners_of(rows, Collection::Boost, &key)
+            .joined(Ids::keys_of(rows, self.user, Collection::Follow), None);
+        let mut followed = std::iter::once(self.user).chain(followed);
+        let Some(derived) = Derived::open(rows) else { return followed.any(has_shown_it) };
+        let recent = derived.newest(Index::Owners(Collection::Boost, &key), Some(boosted.hlc));
+        // Such a boost is in both lists, so the search ends with the shorter one.
+        let mut pairs = recent.take_while(|(at, _)| is_within(*at)).zip(followed);
+        pairs.any(|((_, one), other)| has_shown_it(one) || has_shown_it(other))
     }
 }

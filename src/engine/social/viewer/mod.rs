@@ -9,7 +9,6 @@
 
 mod access;
 pub(crate) mod embeds;
-mod follows;
 mod interests;
 pub(crate) mod mutes;
 mod opt_outs;
@@ -17,8 +16,8 @@ mod preferences;
 mod reader;
 mod render;
 
+pub(crate) use crate::social::tables::follows::Follows;
 pub(crate) use access::{Viewer, unknown_post};
-pub(crate) use follows::Follows;
 pub(crate) use interests::Interests;
 pub(crate) use reader::{Filter, Reader};
 pub(crate) use render::Renderer;

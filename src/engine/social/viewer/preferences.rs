@@ -1,12 +1,11 @@
 //! One account's lists, filters and follow options, loaded once for a read. An account without any costs one lookup.
 
 use std::cell::{OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::iter::successors;
 
 use minicbor::Decode;
 
-use super::follows::Follows;
 use super::mutes;
 use crate::social::model::collection::Collection;
 use crate::social::model::numbered::{ids_in, key, member_key};
@@ -17,6 +16,7 @@ use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::model::text::{FilteredText, Keyword};
+use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -30,8 +30,8 @@ pub struct Preferences<'a> {
     user: UserId,
     /// Whether the account has ever written any of them.
     is_used: OnceCell<bool>,
-    /// The members of exclusive lists.
-    exclusive: OnceCell<BTreeSet<UserId>>,
+    /// The ids of the exclusive lists.
+    exclusive: OnceCell<Vec<u64>>,
     filters: OnceCell<Vec<LoadedFilter>>,
     has_muted_threads: OnceCell<bool>,
     /// Whether each post that was looked at is in a muted thread.
@@ -104,11 +104,12 @@ impl<'a> Preferences<'a> {
     pub(crate) fn home_admits(&self, by: UserId, details: &PostDetails) -> bool {
         let exclusive = || {
             let lists = self.lists().into_iter().filter(|(_, list)| list.exclusive);
-            lists.flat_map(|(id, _)| self.members(id)).collect()
+            lists.map(|(id, _)| id).collect()
         };
         by == self.user
             || !self.is_used()
-            || (!self.exclusive.get_or_init(exclusive).contains(&by) && self.follow_admits(by, details))
+            || (!self.exclusive.get_or_init(exclusive).iter().any(|list| self.is_member(*list, by))
+                && self.follow_admits(by, details))
     }
 
     /// Whether a list shows a post that its member `by` wrote or boosted.

@@ -4,7 +4,7 @@ use super::access::Viewer;
 use super::interests::Interests;
 use super::render::{PostCache, Renderer};
 use crate::social::model::payload::Kind;
-use crate::social::model::post::Visibility;
+use crate::social::model::post::{Post, Visibility};
 use crate::social::model::record::operator_id;
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::tables::item::Item;
@@ -71,6 +71,13 @@ impl<'a> Reader<'a> {
         if (self.filter.omits_muted() && self.interests.hides(item.user))
             || (self.filter == Filter::Boosts && item.kind != Kind::Post)
             || self.viewer.is_blocked_by(item.user)
+        {
+            return None;
+        }
+        if item.kind == Kind::Post
+            && let Some(audience) = Post::audience_in(&item.subject)
+            && (!self.viewer.may_know(item.user, Some(&audience))
+                || (matches!(self.filter, Filter::List(_)) && audience.visibility == Visibility::Direct))
         {
             return None;
         }

@@ -8,7 +8,8 @@ use crate::replica::keys::Timestamp;
 use crate::replica::memo::{Cached, Memo};
 use crate::replica::meta;
 use crate::replica::payload::{Carriers, Cause};
-use crate::replica::rows::{self, Rows, Table};
+use crate::replica::rows::{self, Rows};
+use crate::social::counts::{Counter, PostCounts};
 use crate::social::model::collection::Collection;
 use crate::social::model::evidence::Evidence;
 use crate::social::model::payload::Kind;
@@ -22,8 +23,7 @@ use crate::social::moderation::Hidden;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
-use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::topic::Topic;
+use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -137,7 +137,8 @@ pub(crate) struct Renderer<'a> {
     view: View<'a>,
     hidden: Hidden<'a>,
     names: BTreeMap<UserId, String>,
-    counts: BTreeMap<PostId, [u32; 3]>,
+    counter: Counter<'a>,
+    counts: BTreeMap<PostId, PostCounts>,
     polls: BTreeMap<PostId, PollView>,
     /// Whether the cluster version allows quotes.
     has_quotes: Option<bool>,
@@ -146,7 +147,15 @@ pub(crate) struct Renderer<'a> {
 impl<'a> Renderer<'a> {
     pub(crate) fn new(view: View<'a>) -> Self {
         let (names, counts, polls) = Default::default();
-        Self { view, hidden: Hidden::new(view.rows), names, counts, polls, has_quotes: None }
+        Self {
+            view,
+            hidden: Hidden::new(view.rows),
+            counter: Counter::new(view.rows),
+            names,
+            counts,
+            polls,
+            has_quotes: None,
+        }
     }
 
     /// The name of an account.
@@ -271,14 +280,14 @@ impl<'a> Renderer<'a> {
         Rendered { post, parent_audience, quoted }
     }
 
-    /// Adds what cluster version 7 introduced: poll results, the quote policy and count, and the link preview.
+    /// Adds what cluster version 7 introduced: poll results, the quote policy and the link preview.
     fn add_embeds(&mut self, post: &mut PostView) {
-        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let rows = self.view.rows;
         let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_7);
         let id = post.post_id();
         if let Some(view) = &mut post.details.poll {
             let counted = self.polls.entry(id.clone()).or_insert_with(|| {
-                embeds::count_votes(rows, hidden, &id, view);
+                embeds::count_votes(rows, &self.counter, &id, view);
                 PollView::clone(view)
             });
             **view = counted.clone();
@@ -289,7 +298,6 @@ impl<'a> Renderer<'a> {
         let link = post.text.contains("://").then(|| first_link(&post.parts())).flatten();
         post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
         let details = &mut post.details;
-        details.quotes = Some(embeds::count_quotes(rows, hidden, &id)).filter(|count| *count > 0);
         details.quote_policy = Some(match details.audience {
             Some(_) => QuotePolicy::Nobody,
             None => embeds::quote_policy(rows, &id, details.quote_policy),
@@ -299,20 +307,10 @@ impl<'a> Renderer<'a> {
     /// Adds the counts and the timestamp of the parent. Returns the parent's audience.
     fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Audience> {
         let (rows, hidden) = (self.view.rows, &self.hidden);
-        let counts = self.counts.entry(post.post_id()).or_insert_with_key(|id| {
-            let (replies, key) = (Topic::RepliesTo(id.clone()).key(), RecordKey::Post(id.clone()));
-            let is_active = |user| !hidden.has_account(user);
-            let is_counted = |key: &[u8], value: &[u8]| {
-                Item::parse(Table::Topics, key, value)
-                    .is_some_and(|reply| reply.subject.is_empty() && !hidden.has_item(&reply))
-            };
-            [
-                records::count_owners(rows, Collection::Like, &key, is_active),
-                records::count_owners(rows, Collection::Boost, &key, is_active),
-                records::count(rows, Table::Topics, &replies, is_counted),
-            ]
-        });
-        [post.details.likes, post.details.boosts, post.details.replies] = *counts;
+        let PostCounts { likes, boosts, replies, quotes } =
+            *self.counts.entry(post.post_id()).or_insert_with_key(|id| self.counter.post(id));
+        (post.details.likes, post.details.boosts, post.details.replies) = (likes, boosts, replies);
+        post.details.quotes = (quotes > 0).then_some(quotes);
         let parent = post.details.reply_to.as_ref()?;
         if let Some(request) = posts::request(rows, parent) {
             let item = Item::of_request(parent.author, &parent.request, &request);

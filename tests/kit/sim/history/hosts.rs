@@ -6,6 +6,7 @@ use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, RequestId, Seq, Ve
 use gaggle_base::topology::AckLevel;
 use gaggle_client::v2;
 use gaggle_engine::service::commit::StoreState;
+use gaggle_engine::service::digests_are_comparable;
 use gaggle_engine::service::entry::Entry;
 use gaggle_engine::service::kind::Payload;
 use gaggle_engine::service::trim::Trim;
@@ -162,6 +163,7 @@ impl History {
         let differing: Option<(usize, Digest)> = others
             .filter_map(|(other, facts)| facts.store_state.as_ref().map(|store_state| (other, store_state)))
             .filter(|(_, other)| other.unheld.is_empty())
+            .filter(|(_, other)| digests_are_comparable(other.digest, store_state.digest))
             .find(|(_, other)| other.vector == store_state.vector && other.digest != store_state.digest)
             .map(|(other, found)| (other, found.digest));
         let Some((other, digest)) = differing else { return Ok(()) };

@@ -1,0 +1,33 @@
+//! The home timeline of an account that follows thousands.
+
+use super::*;
+
+/// The rows that the first two pages take while the followed accounts post.
+fn cost(follows: u32) -> [usize; 2] {
+    let (mut site, cache) = (Site::new(limits::VERSION_10, follows + 1), &mut Cache::default());
+    // Once any account is locked, checking a follow takes a lookup.
+    site.run(0, Operation::set_own(Collection::Locked, Value::On));
+    site.run_all(
+        (1..=follows).flat_map(|who| [(0, Operation::follow(name(who))), (who, Operation::post(text("old")))]),
+    );
+    let first = PostsQuery::newest(Timeline::HomeWithHistory, 20);
+    site.measure(&site.request(0, Query::Posts(first.clone())), cache);
+    site.run_all((0..40).map(|number| (1 + number * 37 % follows, Operation::post(text("new")))));
+    let mut before = None;
+    [(); 2].map(|()| {
+        let query = Query::Posts(PostsQuery { before, ..first.clone() });
+        let (response, cost) = site.measure(&site.request(0, query.clone()), cache);
+        assert_eq!(response, site.read(0, query));
+        let QueryResponse::Posts { posts, .. } = response else { panic!("not posts") };
+        assert_eq!(Vec::from_iter(posts.iter().map(|post| post.text.as_str())), ["new"; 20]);
+        before = Some(posts[0].timestamp);
+        cost
+    })
+}
+
+#[test]
+fn two_thousand_follows_cost_at_most_twice_as_many_rows_as_twenty() {
+    let (few, many) = (cost(20), cost(2_000));
+    println!("rows for two pages: {few:?} with 20 follows, {many:?} with 2,000");
+    assert!(many[0] <= 2 * few[0] && many[1] <= 2 * few[1]);
+}

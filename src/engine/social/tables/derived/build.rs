@@ -1,0 +1,71 @@
+//! Builds the derived rows in bounded steps, between which other writes go on.
+
+use super::index::PREFIX;
+use super::rules::Keys;
+use super::source::{Source, Span};
+use super::state::State;
+use super::{text_lists, update};
+use crate::replica::digest::Digested;
+use crate::replica::keys;
+use crate::replica::memory_tables::Tables;
+use crate::replica::rows::{Rows, RowsMut, Table};
+use crate::social::tables::scan::{Direction, keys_in};
+use gaggle_base::limits;
+
+/// Whether [`step`] has work, in a cluster of this version.
+pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
+    version >= limits::VERSION_10 && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some())
+}
+
+/// Handles up to `max` rows or sources of the current phase, and of each further phase that it reaches.
+pub(crate) fn step(rows: &mut Digested<'_>, max: usize) {
+    let mut state = State::load(rows).unwrap_or(State::Clearing);
+    if state == State::Ready {
+        return update::catch_up(rows, max);
+    }
+    // The lists must be outside the digest before they are repaired.
+    if state == State::Clearing && rows.exclude_local_lists(max) && clear(rows, max) {
+        state = State::Pruning(Vec::new());
+    }
+    if let State::Pruning(from) = state {
+        state = text_lists::prune(rows, from, max).map_or(State::Adding(Vec::new()), State::Pruning);
+    }
+    if let State::Adding(from) = state {
+        let found: Vec<Source> = sources(rows, &from).take(max + 1).collect();
+        for source in found.iter().take(max) {
+            let keys = Keys::of(rows, source);
+            update::contribute(rows, source, &keys);
+            if source.table == Table::Posts {
+                text_lists::complete(rows, source);
+            }
+        }
+        state = found.get(max).map_or(State::Ready, |next| State::Adding(next.id()));
+    }
+    state.save(rows);
+}
+
+/// Deletes up to `max` derived rows. Returns whether none is left.
+fn clear(rows: &mut dyn RowsMut, max: usize) -> bool {
+    let all = keys_in(rows, Table::Meta, (PREFIX.to_vec(), keys::end(PREFIX)), Direction::Ascending);
+    let found: Vec<Vec<u8>> = all.take(max).collect();
+    found.iter().for_each(|key| rows.delete(Table::Meta, key));
+    found.len() < max
+}
+
+/// The sources from an id on.
+fn sources(rows: &dyn Rows, from: &[u8]) -> impl Iterator<Item = Source> {
+    let (first, key) = from.split_first().unwrap_or((&0, &[]));
+    Source::TABLES.into_iter().filter(move |table| *table as u8 >= *first).flat_map(move |table| {
+        let from = if table as u8 == *first { key.to_vec() } else { Vec::new() };
+        let mut span = Span { table, prefix: Vec::new(), from };
+        std::iter::from_fn(move || span.take(rows))
+    })
+}
+
+/// The derived rows that a build from scratch gives.
+pub(crate) fn rebuilt(rows: &dyn Rows) -> Tables {
+    let mut built = Tables::default();
+    sources(rows, &[]).for_each(|source| update::contribute(&mut built, &source, &Keys::of(rows, &source)));
+    State::Ready.save(&mut built);
+    built
+}

@@ -1,0 +1,136 @@
+//! The layout of the derived keys. A change here or in the rules needs a new `state::FORMAT`, but no cluster version.
+
+use crate::social::model::collection::Collection;
+use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::record::{RecordKey, key_of};
+use gaggle_base::id::UserId;
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
+
+/// The prefix in Meta of all derived rows. No other key of Meta starts with it.
+pub(crate) const PREFIX: &[u8] = b"x";
+/// The byte after [`PREFIX`] in all keys about one account. They are adjacent, so that a write changes few pages.
+const ACCOUNT: u8 = 0;
+/// Longer terms are truncated, which can only cause false matches.
+const TERM_BYTES_MAX: usize = 32;
+
+/// What is counted about a post, an account or a week.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Count {
+    Likes,
+    Boosts,
+    Replies,
+    Quotes,
+    /// Public and unlisted posts.
+    Posts,
+    /// Followers-only posts.
+    PrivatePosts,
+    Following,
+    Followers,
+    FollowRequests,
+    Authors,
+    Registrations,
+}
+
+/// A range of derived keys. Each variant says what follows its prefix; *dated* means a timestamp and an id.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Index<'a> {
+    /// The counts of a post: a [`Count`].
+    Post(&'a PostId),
+    /// The votes for the options with this fingerprint: a choice, or nothing for the number of voters.
+    Votes(&'a PostId, u64),
+    /// The replies to a post: the author and the timestamp.
+    Replies(&'a PostId),
+    /// The counts of an account: a [`Count`].
+    Account(UserId),
+    /// The number of an owner's records in a collection with a limit, without deleted ones.
+    Records(UserId, Collection),
+    /// The numbers of an account's unrestricted posts: the week.
+    WeeklyPosts(UserId),
+    /// The number of an author's followers-only posts that name a recipient.
+    AddressedCount(UserId, UserId),
+    /// Those posts, dated.
+    Addressed(UserId, UserId),
+    /// The first post of each run of an author's posts with this visibility or a narrower one, dated.
+    Runs(UserId, Visibility),
+    /// An account's conversations: their ids.
+    Conversations(UserId),
+    /// An owner's follows in effect, mutes, blocks or devices, dated.
+    Keys(UserId, Collection),
+    /// The accounts that wait for an account's approval, dated.
+    FollowRequests(UserId),
+    /// The last revocation of each of an account's devices, dated.
+    Revocations(UserId),
+    /// The accounts that follow an account, or have liked or boosted a post, dated.
+    Owners(Collection, &'a RecordKey),
+    /// The numbers of reactions to announcements: the key of the reaction.
+    Reactions,
+    /// The counts of the site: the week and a [`Count`].
+    Weeks,
+    /// All accounts, dated by their registration.
+    Registered,
+    /// The accounts with followers: their number and the account.
+    Popular,
+    /// The accounts whose name or display name has a term with this start: its rest, a zero and the account.
+    Term(&'a str),
+    /// The accounts with an e-mail address: the account.
+    Mailbox(&'a str),
+    /// The sources whose keys depend on other rows at present: the source. The value lists the keys.
+    Exceptions,
+    /// The spans of sources that wait for an update: the span. The value is the next key.
+    Pending,
+}
+
+impl Index<'_> {
+    /// The prefix, followed by `rest`.
+    pub(super) fn key(self, rest: &[u8]) -> Vec<u8> {
+        let site = |tag: u8, part: &[u8]| [PREFIX, &[tag], part, rest].concat();
+        let account = |user: UserId, tag: u8, part: &[u8]| [PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest].concat();
+        let post = |post: &PostId, tag: u8, part: &[u8]| [PREFIX, &[1], &post.key(), &[tag], part, rest].concat();
+        match self {
+            Self::Post(id) => post(id, 0, &[]),
+            Self::Votes(id, fingerprint) => post(id, 1, &fingerprint.to_be_bytes()),
+            Self::Replies(id) => post(id, 2, &[]),
+            Self::Owners(collection, RecordKey::Post(id)) => post(id, 3, &[collection as u8]),
+            Self::Account(user) => account(user, 0, &[]),
+            Self::Records(user, collection) => account(user, 1, &[collection as u8]),
+            Self::WeeklyPosts(user) => account(user, 2, &[]),
+            Self::AddressedCount(user, recipient) => account(user, 3, &recipient.0),
+            Self::Addressed(user, recipient) => account(user, 4, &recipient.0),
+            Self::Runs(user, visibility) => account(user, 5, &[u8::from(visibility == Visibility::Direct)]),
+            Self::Conversations(user) => account(user, 6, &[]),
+            Self::Keys(user, collection) => account(user, 7, &[collection as u8]),
+            Self::FollowRequests(user) => account(user, 8, &[]),
+            Self::Revocations(user) => account(user, 9, &[]),
+            Self::Owners(collection, key) => site(2, &key.subject(collection)),
+            Self::Reactions => site(3, &[]),
+            Self::Weeks => site(4, &[]),
+            Self::Registered => site(5, &[]),
+            Self::Popular => site(6, &[]),
+            Self::Term(term) => site(7, &term.as_bytes()[..term.len().min(TERM_BYTES_MAX)]),
+            Self::Mailbox(address) => site(8, &key_of(address.to_ascii_lowercase()).0),
+            Self::Exceptions => site(9, &[]),
+            Self::Pending => site(10, &[]),
+        }
+    }
+
+    /// The key of a count.
+    pub(super) fn count(self, count: Count) -> Vec<u8> {
+        self.key(&[count as u8])
+    }
+
+    /// The key of an item in a dated index.
+    pub(super) fn dated(self, at: Hlc, id: UserId) -> Vec<u8> {
+        self.key(&[&at.0.to_be_bytes()[..], &id.0].concat())
+    }
+}
+
+/// The account that a key is about.
+pub(super) fn account_in(key: &[u8]) -> Option<UserId> {
+    key.strip_prefix(PREFIX)?.strip_prefix(&[ACCOUNT])?.first_chunk().copied().map(UserId)
+}
+
+/// The number of the week that has a time. Weeks start on Monday, and 1 January 1970 was a Thursday.
+pub(crate) fn week_of(at: Wall) -> u16 {
+    u16::try_from((at.0 / micros(DAY) + 3) / 7).unwrap_or(u16::MAX)
+}

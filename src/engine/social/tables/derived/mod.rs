@@ -1,0 +1,24 @@
+//! Counts and indexes that are local to a host: outside the digest, absent from backups, and rebuildable.
+//!
+//! They form one multiset of keys, stored in Meta as `key -> number`. Each *source* (an account, a post or a record)
+//! contributes keys by the [`rules`]. A count is a key that many sources contribute, and an index row is a key that one
+//! does. The merge withdraws a source's keys before it changes, and adds them afterwards ([`update`]).
+//!
+//! The rows exist from cluster version 10, so no older process, which would not update them, can write to their store.
+//! They are built in bounded steps ([`build`]). Until then [`Derived::open`] returns `None`, and reads scan.
+//!
+//! `service/tests/derived.rs` and the simulator compare them with a rebuild and with a recount.
+
+mod build;
+mod index;
+mod read;
+mod rules;
+mod source;
+mod state;
+mod text_lists;
+mod update;
+
+pub(crate) use build::{is_due, rebuilt, step};
+pub(crate) use index::{Count, Index, PREFIX, week_of};
+pub(crate) use read::Derived;
+pub(super) use update::{add, withdraw};

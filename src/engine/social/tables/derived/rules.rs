@@ -1,0 +1,257 @@
+//! Which keys each source contributes, and which sources depend on an effect.
+//!
+//! The rules see every stored row. `social::counts` states the same rules for counts as scans.
+
+use super::index::{Count, Index, account_in, week_of};
+use super::source::{Source, Span};
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::payload::Effect;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::model::access::EmailAddress;
+use crate::social::model::collection::{Collection, Writers};
+use crate::social::model::payload::Kind;
+use crate::social::model::poll::Vote;
+use crate::social::model::post::{Post, PostId, Visibility};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::text::{fold, terms};
+use crate::social::tables::follows::Follows;
+use crate::social::tables::item::Item;
+use crate::social::tables::names;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use gaggle_base::id::UserId;
+
+/// The collections whose records do not count while their owner is suspended.
+const COUNTED: [Collection; 5] =
+    [Collection::Follow, Collection::Like, Collection::Boost, Collection::Vote, Collection::AnnouncementReaction];
+
+/// The keys of a source.
+#[derive(Debug, Default)]
+pub(super) struct Keys {
+    /// What it contributes unless other rows interfere. This depends only on the source's own rows.
+    pub(super) usual: Vec<Vec<u8>>,
+    /// What it contributes, given suspensions, removals, blocks, locks and its author's previous post.
+    pub(super) actual: Vec<Vec<u8>>,
+}
+
+impl Keys {
+    pub(super) fn of(rows: &dyn Rows, source: &Source) -> Self {
+        let mut found = Self::default();
+        let owner = source.key.first_chunk().copied().map_or(UserId::NOBODY, UserId);
+        if source.table == Table::Users {
+            found.add_account(rows, owner);
+        } else if source.table == Table::Posts {
+            if let Some(((at, author), row)) = keys::parse_listed(&source.key).zip(rows.get(Table::Posts, &source.key))
+                && let Some(post) = PostRow::decode(&row)
+            {
+                found.add_post(rows, author, at, &post);
+            }
+        } else if let Some((at, row)) = records::last_with_prefix(rows, &source.key) {
+            found.add_record(rows, owner, at, &row.record);
+        }
+        found
+    }
+
+    fn push(&mut self, key: Vec<u8>) {
+        self.push_unless([key], || false);
+    }
+
+    fn push_unless(&mut self, keys: impl IntoIterator<Item = Vec<u8>>, is_excluded: impl FnOnce() -> bool) {
+        let start = self.usual.len();
+        self.usual.extend(keys);
+        if !is_excluded() {
+            self.actual.extend_from_slice(&self.usual[start..]);
+        }
+    }
+
+    fn add_terms(&mut self, user: UserId, text: &str) {
+        let end = [&[0][..], &user.0].concat();
+        terms(&fold(text)).for_each(|term| self.push(Index::Term(term).key(&end)));
+    }
+
+    fn add_account(&mut self, rows: &dyn Rows, user: UserId) {
+        if let Some((at, row)) = names::registration(rows, user) {
+            self.push(Index::Registered.dated(at.hlc, user));
+            self.push(weekly(&week(at), Count::Registrations));
+            self.add_terms(user, row.registered.name.as_str());
+        }
+    }
+
+    fn add_post(&mut self, rows: &dyn Rows, author: UserId, at: Timestamp, post: &PostRow<'_>) {
+        if let Some(parent) = &post.reply_to {
+            self.push(Index::Replies(parent).key(&[&author.0[..], &keys::timestamp(at)].concat()));
+        }
+        let Some(audience) = &post.extension.audience else { return self.add_unrestricted(rows, author, at, post) };
+        let previous = previous_restriction(rows, author, at);
+        let run = |visibility| Index::Runs(author, visibility).dated(at.hlc, author);
+        self.actual.extend(previous.is_none().then(|| run(Visibility::Private)));
+        if let Some(conversation) = audience.conversation(author) {
+            self.actual.extend((previous != Some(Visibility::Direct)).then(|| run(Visibility::Direct)));
+            for user in audience.recipients.iter().chain([&author]) {
+                self.push(Index::Conversations(*user).key(&conversation.0.0));
+            }
+        } else {
+            self.push(Index::Account(author).count(Count::PrivatePosts));
+            for user in &audience.recipients {
+                self.push(Index::AddressedCount(author, *user).key(&[]));
+                self.push(Index::Addressed(author, *user).dated(at.hlc, author));
+            }
+        }
+    }
+
+    fn add_unrestricted(&mut self, rows: &dyn Rows, author: UserId, at: Timestamp, post: &PostRow<'_>) {
+        let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
+        let is_hidden = is_suspended(rows, author) || records::has_owner(rows, Collection::Remove, &id);
+        self.push(Index::Account(author).count(Count::Posts));
+        self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || is_hidden);
+        self.push_unless(post.reply_to.iter().map(|parent| Index::Post(parent).count(Count::Replies)), || is_hidden);
+        if let Some(quoted) = &post.extension.quote {
+            let is_excluded = || is_hidden || records::is_on(rows, quoted.author, Collection::QuoteRevocation, &id);
+            self.push_unless([Index::Post(quoted).count(Count::Quotes)], is_excluded);
+        }
+    }
+
+    fn add_record(&mut self, rows: &dyn Rows, owner: UserId, at: Timestamp, record: &Record) {
+        let (collection, key, value) = (record.collection, &record.key, &record.value);
+        if *value != Value::Off && matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX) {
+            self.push(Index::Records(owner, collection).key(&[]));
+        }
+        let since = || View::of_all(rows).on_since(owner, collection, key).unwrap_or(at);
+        let is_hidden = || is_suspended(rows, owner);
+        match (collection, key, value) {
+            (Collection::Follow, RecordKey::Account(followee), Value::On) => {
+                self.add_follow(rows, owner, *followee, since());
+            }
+            (Collection::Like | Collection::Boost, RecordKey::Post(post), Value::On) => {
+                let count = if collection == Collection::Like { Count::Likes } else { Count::Boosts };
+                let listed = Index::Owners(collection, key).dated(since().hlc, owner);
+                self.push_unless([Index::Post(post).count(count), listed], is_hidden);
+            }
+            (Collection::Vote, RecordKey::Post(post), _) => {
+                let Some(Vote { poll, choices }) = value.get() else { return };
+                let votes = Index::Votes(post, poll);
+                let chosen = choices.iter().map(|choice| votes.key(&choice.to_be_bytes()));
+                self.push_unless(chosen.chain([votes.key(&[])]), is_hidden);
+            }
+            (Collection::AnnouncementReaction, RecordKey::Id(id), Value::On) => {
+                self.push_unless([Index::Reactions.key(&id.0)], is_hidden);
+            }
+            (Collection::Mute | Collection::Block, RecordKey::Account(account), Value::On) => {
+                self.push(Index::Keys(owner, collection).dated(since().hlc, *account));
+            }
+            (Collection::Device, RecordKey::Id(device), _) => {
+                if *value == Value::On {
+                    self.push(Index::Keys(owner, collection).dated(at.hlc, *device));
+                }
+                if let Some(revoked) = last_revocation(rows, owner, key) {
+                    self.push(Index::Revocations(owner).dated(revoked.hlc, *device));
+                }
+            }
+            (Collection::DisplayName, _, Value::Text(name)) => self.add_terms(owner, name.as_str()),
+            (Collection::EmailAddress, _, _) => {
+                let Some(EmailAddress { address, .. }) = value.get() else { return };
+                self.push(Index::Mailbox(&address).key(&owner.0));
+            }
+            (_, _, _) => {}
+        }
+    }
+
+    fn add_follow(&mut self, rows: &dyn Rows, follower: UserId, followee: UserId, requested: Timestamp) {
+        let outgoing = |since: Timestamp| {
+            let listed = Index::Keys(follower, Collection::Follow).dated(since.hlc, followee);
+            [Index::Account(follower).count(Count::Following), listed]
+        };
+        let incoming = |since: Timestamp| {
+            let listed = Index::Owners(Collection::Follow, &RecordKey::Account(followee)).dated(since.hlc, follower);
+            [Index::Account(followee).count(Count::Followers), listed]
+        };
+        let request = || {
+            let listed = Index::FollowRequests(followee).dated(requested.hlc, follower);
+            [Index::Account(followee).count(Count::FollowRequests), listed]
+        };
+        self.usual.extend(outgoing(requested).into_iter().chain(incoming(requested)));
+        if records::is_on(rows, followee, Collection::Block, &RecordKey::Account(follower)) {
+            return;
+        }
+        let approved = Follows::new(View::of_all(rows)).approved_at(follower, followee, requested);
+        self.actual.extend(approved.filter(|_| !is_suspended(rows, followee)).into_iter().flat_map(outgoing));
+        if !is_suspended(rows, follower) {
+            self.actual.extend(approved.map_or_else(request, incoming));
+        }
+    }
+}
+
+/// The key that a count contributes in turn, while it has this value.
+pub(super) fn key_of_count(key: &[u8], number: u32) -> Option<Vec<u8>> {
+    let user = account_in(key).filter(|_| number > 0)?;
+    if key == Index::Account(user).count(Count::Followers) {
+        return Some(Index::Popular.key(&[&number.to_be_bytes()[..], &user.0].concat()));
+    }
+    key.strip_prefix(&Index::WeeklyPosts(user).key(&[])[..]).map(|week| weekly(week, Count::Authors))
+}
+
+/// The other sources whose actual keys may have changed with an effect.
+pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span> {
+    let one = |source: Option<Source>| Vec::from_iter(source.map(|source| Span::new(source.table, source.key)));
+    let followers = |user| Span::new(Table::SettingsBySubject, RecordKey::Account(user).subject(Collection::Follow));
+    let collection = rows::decode_first::<Collection>(effect.subject);
+    let key = effect.subject.get(1..).unwrap_or_default();
+    match (effect.kind, collection, keys::parse_user(key)) {
+        (Kind::Post, _, _) | (Kind::Record, Some(Collection::Boost), _) if posts::restricted_count(rows) > 0 => {
+            let list = Topic::By(effect.user).key();
+            let from = keys::after(&keys::listed(&list, effect.at, effect.user));
+            one(Span { table: Table::Topics, prefix: list, from }.take(rows))
+        }
+        (Kind::Record, Some(Collection::Suspend), Some(user)) => {
+            let own =
+                COUNTED.map(|collection| Span::new(Table::Settings, records::collection_prefix(user, collection)));
+            own.into_iter().chain([followers(user), Span::new(Table::Topics, Topic::By(user).key())]).collect()
+        }
+        (Kind::Record, Some(Collection::Locked), _) => vec![followers(effect.user)],
+        (Kind::Record, Some(Collection::Block | Collection::FollowApproval), Some(follower)) => {
+            one(Some(Source::record(follower, Collection::Follow, &RecordKey::Account(effect.user))))
+        }
+        (Kind::Record, Some(Collection::Remove | Collection::QuoteRevocation), _) => one(post_with_key(rows, key)),
+        (_, _, _) => Vec::new(),
+    }
+}
+
+/// The post with this [`PostId::key`].
+fn post_with_key(rows: &dyn Rows, key: &[u8]) -> Option<Source> {
+    let (author, request) = key.strip_suffix(&[0])?.split_first_chunk()?;
+    let post = PostId { author: UserId(*author), request: std::str::from_utf8(request).ok()?.parse().ok()? };
+    posts::find(rows, &post).map(|(at, _)| Source::post(post.author, at))
+}
+
+fn week(at: Timestamp) -> [u8; 2] {
+    week_of(at.hlc.wall()).to_be_bytes()
+}
+
+fn weekly(week: &[u8], count: Count) -> Vec<u8> {
+    Index::Weeks.key(&[week, &[count as u8]].concat())
+}
+
+fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
+    records::has_owner(rows, Collection::Suspend, &RecordKey::Account(user))
+}
+
+/// The visibility of the item before a timestamp in an author's list, if that is a restricted post.
+fn previous_restriction(rows: &dyn Rows, author: UserId, at: Timestamp) -> Option<Visibility> {
+    let (list, mut previous) = (Topic::By(author).key(), None);
+    rows.descend(Table::Topics, &list, &keys::listed(&list, at, author), &mut |key, value| {
+        previous = Item::parse(Table::Topics, key, value).filter(|item| item.kind == Kind::Post);
+        Walk::Stop
+    });
+    Post::audience_in(&previous?.subject).map(|audience| audience.visibility)
+}
+
+fn last_revocation(rows: &dyn Rows, owner: UserId, device: &RecordKey) -> Option<Timestamp> {
+    let (prefix, mut found) = (records::prefix(owner, Collection::Device, device), None);
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+        found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, _)| at);
+        if found.is_some() { Walk::Stop } else { Walk::On }
+    });
+    found
+}
