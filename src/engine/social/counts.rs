@@ -14,7 +14,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::post::{Audience, Post, PostId, Visibility};
-use crate::social::model::record::RecordKey;
+use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::tagged;
 use crate::social::moderation::Hidden;
 use crate::social::tables::derived::{self, Count, Derived, Index};
@@ -25,6 +25,7 @@ use crate::social::tables::records;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 
 /// The counts of a post. Restricted and removed replies and quotes are not counted.
@@ -192,6 +193,24 @@ impl<'a> Counter<'a> {
         });
         count
     }
+}
+
+/// The number of an owner's records in a collection with a limit, including tombstones, up to `max`.
+pub(crate) fn stored_records(view: View<'_>, owner: UserId, collection: Collection, max: usize) -> usize {
+    let Some(derived) = Derived::open(view.rows) else { return view.count_keys(owner, collection, max) };
+    let [live, deleted] = derived.counts(Index::Records(owner, collection), [Count::Live, Count::Tombstones]);
+    to_usize(live.saturating_add(deleted)).min(max)
+}
+
+/// Whether an owner has at least `max` records that are not deleted, in a collection with a limit.
+pub(crate) fn has_live_records(view: View<'_>, owner: UserId, collection: Collection, max: usize) -> bool {
+    if let Some(derived) = Derived::open(view.rows) {
+        return to_usize(derived.number(Index::Records(owner, collection), &[Count::Live as u8])) >= max;
+    }
+    let next = |after: Option<&RecordKey>| view.next_key(owner, collection, after);
+    let is_live = |key: &RecordKey| view.value(owner, collection, key) != Value::Off;
+    let live = || std::iter::successors(next(None), |last| next(Some(last))).filter(is_live).take(max).count();
+    view.count_keys(owner, collection, max) == max && live() == max
 }
 
 fn each_row(rows: &dyn Rows, table: Table, prefix: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {

@@ -10,7 +10,7 @@ use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
-use crate::social::{accounts, notifications};
+use crate::social::{accounts, counts, notifications};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
@@ -70,10 +70,8 @@ fn check_text(what: &str, text: &str, max: usize) -> Result<(), Refusal> {
 /// Rejects a new record if the owner has `max` that are not deleted.
 fn check_count(cx: Context<'_>, record: &Record, what: &str, max: usize) -> Result<(), Refusal> {
     let (view, collection) = (cx.view(), record.collection);
-    let exists = |key: &RecordKey| view.value(cx.user, collection, key) != Value::Off;
-    let next = |after: Option<&RecordKey>| view.next_key(cx.user, collection, after);
-    let count = || std::iter::successors(next(None), |last| next(Some(last))).filter(exists).count();
-    if !exists(&record.key) && view.count_keys(cx.user, collection, max) == max && count() >= max {
+    let is_new = view.value(cx.user, collection, &record.key) == Value::Off;
+    if is_new && counts::has_live_records(view, cx.user, collection, max) {
         return Err(bad_request(format!("you can have up to {max} {what}: remove one first")));
     }
     Ok(())

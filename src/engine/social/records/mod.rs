@@ -13,7 +13,7 @@ use crate::social::model::text;
 use crate::social::posts::{links, polls, publish, quotes};
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{graph, reports, roles, scheduled, site, uploads};
+use crate::social::{counts, graph, reports, roles, scheduled, site, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Hashtag, UserId};
 
@@ -124,7 +124,9 @@ fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     // A known key is counted already. Counting at every write would delay all other writes.
     match schema.writers {
         Writers::Owner(max)
-            if max < usize::MAX && last.is_none() && view.count_keys(cx.user, record.collection, max) == max =>
+            if max < usize::MAX
+                && last.is_none()
+                && counts::stored_records(view, cx.user, record.collection, max) == max =>
         {
             reject(
                 ErrorCode::BadRequest,

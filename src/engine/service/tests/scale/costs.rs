@@ -93,8 +93,6 @@ const LINEAR: &[(&[&str], &[&str])] = &[
     // These write one batch, and leave the rest to background steps.
     (&["lock", "unlock", "suspend"], &["followers", "follow requests"]),
     (&["suspend", "delete the account"], &["follows", "posts", "private posts", "conversations"]),
-    // These count the owner's records, up to their limit.
-    (&["follow", "block", "mute", "add a keyword"], &["follows", "blocks", "filters"]),
 ];
 
 /// A site on which account 0 has a post with a poll, a friend, a list and a filter.

@@ -97,3 +97,15 @@ fn a_revocation_ends_earlier_codes_and_the_last_device_stays() {
     let QueryResponse::Devices(devices) = site.read(0, Query::Devices) else { panic!("not devices") };
     assert_eq!(Vec::from_iter(devices.iter().map(|device| device.key)), [user(0), user(3)]);
 }
+
+#[test]
+fn a_limit_counts_the_records_that_exist() {
+    let (mut site, max) = (Site::new(limits::VERSION_10, 1), limits::FEATURED_TAGS_MAX);
+    let feature = |number: usize, value| {
+        Operation::set(Collection::FeaturedTag, RecordKey::Tag(format!("tag{number}").parse().unwrap()), value)
+    };
+    site.run_all((0..max).map(|number| (0, feature(number, Value::On))));
+    let write = site.write(0, feature(max, Value::On));
+    assert!(matches!(site.host.write(write), WriteOutcome::Request(Err(_))));
+    site.run_all([(0, feature(0, Value::Off)), (0, feature(max, Value::On))]);
+}

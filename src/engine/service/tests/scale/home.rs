@@ -31,3 +31,34 @@ fn two_thousand_follows_cost_at_most_twice_as_many_rows_as_twenty() {
     println!("rows for two pages: {few:?} with 20 follows, {many:?} with 2,000");
     assert!(many[0] <= 2 * few[0] && many[1] <= 2 * few[1]);
 }
+
+#[test]
+fn a_like_evicts_only_its_own_post_from_the_cache() {
+    let (mut site, cache) = (Site::new(limits::VERSION_10, 2), &mut Cache::default());
+    let posts = [(); 21].map(|()| site.run(0, Operation::post(text("hello"))));
+    let mut read = |site: &mut Site| {
+        let query = Query::Posts(PostsQuery::newest(Timeline::Home, 20));
+        let (response, cost) = site.measure(&site.request(0, query.clone()), cache);
+        assert_eq!(response, site.read(0, query));
+        cost
+    };
+    let (cold, warm) = (read(&mut site), read(&mut site));
+    site.run(1, mark(Collection::Like, &posts[0]));
+    assert_eq!(read(&mut site), warm);
+    site.run(1, mark(Collection::Like, &posts[20]));
+    assert!(read(&mut site) - warm < (cold - warm) / 10);
+}
+
+#[test]
+fn cached_follows_apply_only_once_readers_see_them() {
+    let (mut site, cache) = (Site::new(limits::VERSION_10, 3), &mut Cache::default());
+    site.run_all([1, 2].map(|who| (who, Operation::post(text("hello")))));
+    let mut requests = Vec::new();
+    for op in [Operation::follow(name(1)), Operation::follow(name(2)), Operation::unfollow(name(1))] {
+        site.run(0, op);
+        requests.push(site.request(0, Query::Posts(PostsQuery::newest(Timeline::HomeWithHistory, 20))));
+        for request in requests.iter().rev() {
+            assert_eq!(Ok(site.measure(request, cache).0), request.evaluate(&site.host.rows));
+        }
+    }
+}

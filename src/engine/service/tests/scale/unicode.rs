@@ -41,10 +41,10 @@ fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
     misindex(&mut other);
     assert_eq!(digest(&site), digest(&other));
     assert_eq!(other.posts(0, Timeline::Hashtag("café".into())), []);
-    let mut state = other.host.rows.get(Table::Meta, derived::PREFIX).unwrap();
+    let mut state = other.host.rows.get(Table::Meta, derived::STATE_KEY).unwrap();
     // The major version of Unicode follows the format's number.
     state[1] -= 1;
-    other.host.rows.put(Table::Meta, derived::PREFIX, &state);
+    other.host.rows.put(Table::Meta, derived::STATE_KEY, &state);
     other.settle();
     assert_eq!((digest(&site), site.host.rows.merged()), (digest(&other), other.host.rows.merged()));
     other.assert_exact();

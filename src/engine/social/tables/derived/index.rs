@@ -13,7 +13,7 @@ const ACCOUNT: u8 = 0;
 /// Longer terms are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: usize = 32;
 
-/// What is counted about a post, an account or a week.
+/// What is counted about a post, an account, a collection or a week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Count {
@@ -30,6 +30,9 @@ pub(crate) enum Count {
     FollowRequests,
     Authors,
     Registrations,
+    /// Records that are not deleted.
+    Live,
+    Tombstones,
 }
 
 /// A range of derived keys. Each variant says what follows its prefix; *dated* means a timestamp and an id.
@@ -43,7 +46,7 @@ pub(crate) enum Index<'a> {
     Replies(&'a PostId),
     /// The counts of an account: a [`Count`].
     Account(UserId),
-    /// The number of an owner's records in a collection with a limit, without deleted ones.
+    /// The numbers of an owner's records in a collection with a limit: a [`Count`].
     Records(UserId, Collection),
     /// The numbers of an account's unrestricted posts: the week.
     WeeklyPosts(UserId),

@@ -21,4 +21,6 @@ mod update;
 pub(crate) use build::{is_due, rebuilt, step};
 pub(crate) use index::{Count, Index, PREFIX, week_of};
 pub(crate) use read::Derived;
+#[cfg(test)]
+pub(crate) use state::STATE_KEY;
 pub(super) use update::{add, withdraw};

@@ -115,8 +115,9 @@ impl Keys {
 
     fn add_record(&mut self, rows: &dyn Rows, owner: UserId, at: Timestamp, record: &Record) {
         let (collection, key, value) = (record.collection, &record.key, &record.value);
-        if *value != Value::Off && matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX) {
-            self.push(Index::Records(owner, collection).key(&[]));
+        if matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX) {
+            let count = if *value == Value::Off { Count::Tombstones } else { Count::Live };
+            self.push(Index::Records(owner, collection).count(count));
         }
         let since = || View::of_all(rows).on_since(owner, collection, key).unwrap_or(at);
         let is_hidden = || is_suspended(rows, owner);

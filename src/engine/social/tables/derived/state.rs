@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::index::PREFIX;
 use super::source::Source;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
+
+/// The key in Meta of the state. It is no other key's prefix, or a cached value that has read it would depend on those.
+pub(crate) const STATE_KEY: &[u8] = b"xstate";
 
 /// The version of the layout and the rules, and those of the Unicode tables.
 type Format = (u8, (u8, u8, u8), (u8, u8, u8));
@@ -27,15 +29,15 @@ pub(super) enum State {
 impl State {
     /// The stored state; `None` if no build has made progress.
     pub(super) fn load(rows: &dyn Rows) -> Option<Self> {
-        let stored = rows::decode::<(Format, Self)>(&rows.get(Table::Meta, PREFIX)?);
+        let stored = rows::decode::<(Format, Self)>(&rows.get(Table::Meta, STATE_KEY)?);
         Some(stored.filter(|(format, _)| *format == FORMAT).map_or(Self::Clearing, |(_, state)| state))
     }
 
     pub(super) fn save(&self, rows: &mut dyn RowsMut) {
         if *self == Self::Clearing {
-            rows.delete(Table::Meta, PREFIX);
+            rows.delete(Table::Meta, STATE_KEY);
         } else {
-            rows.put(Table::Meta, PREFIX, &rows::encode(&(FORMAT, self)));
+            rows.put(Table::Meta, STATE_KEY, &rows::encode(&(FORMAT, self)));
         }
     }
 
