@@ -5,6 +5,7 @@
 
 mod archives;
 mod commands;
+mod compaction;
 mod evidence;
 mod profiles;
 mod reads;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 pub use archives::*;
 pub use commands::*;
+pub use compaction::*;
 pub use evidence::*;
 pub use profiles::*;
 pub use reads::*;
@@ -57,8 +59,8 @@ pub const RECORD_BYTES_MAX: usize = 4 << 10;
 pub const HASHTAG_CHARS_MAX: usize = 100;
 /// Edits of one post. All are kept as long as the post.
 pub const POST_EDITS_MAX: usize = 20;
-/// People whom one person has ever joined, and muted, and blocked; hashtags that one has followed. Each look at a timeline reads
-/// them, in some microseconds each. One more is refused.
+/// The accounts that one user follows, mutes or blocks, and the followed hashtags. A timeline read may load them all. One
+/// more is rejected.
 pub const SUBJECTS_MAX: usize = 5_000;
 /// Posts of one thread: as many as one answer has.
 pub const THREAD_POSTS_MAX: usize = ANSWER_POSTS_MAX as usize;

@@ -18,6 +18,7 @@ mod archives;
 mod backups;
 mod bench;
 mod browser;
+mod compaction;
 mod conversation;
 mod copies;
 mod crowd;

@@ -63,6 +63,19 @@ fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_re
     }
 }
 
+#[test]
+fn compaction_changes_no_result_and_survives_an_old_backup() {
+    let mut cutoffs = 0;
+    for seed in 0..6 {
+        let outcome = run(Options { scenario: Scenario::Compaction, ..Options::new(seed) });
+        assert_eq!(outcome.failure, None, "seed {seed}");
+        cutoffs += outcome.counts.cutoffs;
+    }
+    assert!(cutoffs >= 10, "{cutoffs}");
+    let mutated = |seed| run(Options { mutant: Some(Mutant::OmitsCutoffs), ..Options::new(seed) }).failure;
+    assert_eq!((0..20).find_map(mutated).map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P5"));
+}
+
 /// `sim --scenario week` runs it with longer days.
 #[test]
 fn a_week_of_operation_shows_people_no_error() {
@@ -106,7 +119,7 @@ fn every_mutant_of_the_second_half_is_found() {
 
 #[test]
 fn every_leak_is_found_as_a_breach_of_p12() {
-    for mutant in &Mutant::ALL[22..] {
+    for mutant in Mutant::ALL.iter().filter(|mutant| matches!(mutant, Mutant::Leak(_))) {
         let failure = (0..100).find_map(|seed| run(Options { mutant: Some(*mutant), ..Options::new(seed) }).failure);
         assert_eq!(failure.map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P12"), "{mutant:?}");
     }

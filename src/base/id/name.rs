@@ -296,11 +296,16 @@ impl RequestId {
 
     /// The UUIDv7 that this is; none if a person chose it.
     pub fn uuid(&self) -> Option<Uuid> {
-        let decoded = || BASE32HEX_NOPAD.decode(self.0.to_ascii_uppercase().as_bytes()).ok();
-        let uuid = Uuid::try_parse(&self.0).ok().or_else(|| Uuid::from_slice(&decoded()?).ok())?;
+        // Every merge calls this, so it does not allocate.
+        let uuid = if let Ok(digits) = <[u8; 26]>::try_from(self.0.as_bytes()) {
+            let mut bytes = [0; 16];
+            BASE32HEX_NOPAD.decode_mut(&digits.map(|digit| digit.to_ascii_uppercase()), &mut bytes).ok()?;
+            Uuid::from_bytes(bytes)
+        } else {
+            Uuid::try_parse(&self.0).ok().filter(|_| self.0.len() == uuid::fmt::Hyphenated::LENGTH)?
+        };
         let is_v7 = uuid.get_version_num() == 7 && uuid.get_variant() == Variant::RFC4122;
-        let is_made = is_v7 && Self::FORMS.iter().any(|form| form(uuid) == *self);
-        is_made.then_some(uuid)
+        (is_v7 && !self.0.bytes().any(|digit| digit.is_ascii_uppercase())).then_some(uuid)
     }
 }
 

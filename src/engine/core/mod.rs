@@ -8,6 +8,7 @@ mod alarms;
 mod blockers;
 mod clock_error;
 mod clones;
+mod compaction;
 mod detector;
 mod director;
 mod duties;

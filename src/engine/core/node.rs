@@ -513,7 +513,7 @@ impl Node {
         out.push(Output::Exit { failure: Some(reason) });
     }
 
-    /// As the primary: has posts removed that need not be kept, if a look for them is due.
+    /// As the primary: removes expired posts and overwritten records, if that is due.
     fn trim_posts(&mut self, now: Now, out: &mut Outputs) {
         // What the clock does matters only to who removes posts by age.
         let has_age = self.config.topology.posts.max_age.is_some() && self.serving.settled_primary().is_some();
@@ -521,6 +521,7 @@ impl Node {
         let agreement = self.agreement(now);
         if let Some(primary) = self.serving.settled_primary() {
             primary.trim_posts(now, agreement, steady, out);
+            primary.compact(now, agreement, out);
         }
     }
 

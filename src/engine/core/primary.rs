@@ -16,6 +16,7 @@ mod settings;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use crate::core::compaction::Compaction;
 use crate::core::feeds::Feeds;
 use crate::core::io::{Output, Outputs, WriteSequencer};
 use crate::core::pending_acks::PendingAcks;
@@ -91,6 +92,7 @@ pub(crate) struct Primary {
     beginning: Option<Origin>,
     /// How far the store was asked to cut the log. It may not have done so yet.
     cut: VersionVector,
+    compaction: Compaction,
     trimming: Trimming,
     /// What was held when posts were removed last.
     trimmed: VersionVector,
@@ -121,6 +123,7 @@ impl Primary {
             room: Room::Enough,
             beginning: None,
             cut: VersionVector::new(),
+            compaction: Compaction::new(now, place),
             trimming: Trimming::new(now.mono, settings.posts, place, store_state.trim),
             trimmed: VersionVector::new(),
             tidying: None,
@@ -200,6 +203,7 @@ impl Primary {
         self.progress.on_committed(&self.store_state.vector);
         for (id, outcome) in &outcomes {
             self.repairs.on_outcome(now.mono, *id, Some(outcome), out);
+            self.compaction.on_persisted(now, *id, Some(outcome));
             if let Some(request) = self.back_from_store(*id) {
                 self.on_admission(now.mono, request, outcome, &before, out);
             }
@@ -255,6 +259,13 @@ impl Primary {
         if version > self.store_state.version {
             tracing::info!(version, "cluster version raised");
             self.writer.persist(Write::RaiseVersion(version), out);
+        }
+    }
+
+    /// Persists a step of compaction, if one is due.
+    pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, out: &mut Outputs) {
+        if agreement == Agreement::All && self.can_make_room() && self.store_state.version >= limits::VERSION_10 {
+            self.compaction.on_tick(now, &self.progress, |step| self.writer.persist(Write::Compact(step), out));
         }
     }
 
@@ -330,6 +341,7 @@ impl Primary {
         self.tidying.take_if(|(step, _)| writes.contains(step));
         for id in writes {
             self.repairs.on_outcome(now.mono, *id, None, out);
+            self.compaction.on_persisted(now, *id, None);
             if let Some(request) = self.back_from_store(*id) {
                 self.refuse(request.client, request.number, self.disk_full(), out);
             }

@@ -109,11 +109,16 @@ impl ReplicaProgress {
         all_known && entries.iter().any(|(origin, seq)| seq > self.own.get(origin) && lost(origin))
     }
 
-    /// How many entries other hosts hold, and this one does not.
-    pub(crate) fn lacking(&self) -> u64 {
+    /// The entries that at least one host holds.
+    pub(crate) fn held_by_any(&self) -> VersionVector {
         let mut all = self.own.clone();
         self.others.values().for_each(|vector| all.merge(vector));
-        all.iter().map(|(origin, seq)| seq.0 - self.own.get(origin).0).fold(0, u64::saturating_add)
+        all
+    }
+
+    /// How many entries other hosts hold, and this one does not.
+    pub(crate) fn lacking(&self) -> u64 {
+        self.held_by_any().iter().map(|(origin, seq)| seq.0 - self.own.get(origin).0).fold(0, u64::saturating_add)
     }
 
     /// Whether every host holds these entries.

@@ -6,6 +6,9 @@
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
+use uuid::Uuid;
+
+use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry, EntryError};
 use crate::replica::log::EntryBatch;
@@ -237,8 +240,17 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Creates a trim entry if one is due.
     pub(crate) fn trim(&mut self, keep: &RetentionLimits) -> Result<(), String> {
-        let due = trim::due::<P>(&self.rows, self.meta.trim, keep, self.wall);
-        due.map_or(Ok(()), |before| self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(before)))
+        let Some(before) = trim::due::<P>(&self.rows, self.meta.trim, keep, self.wall) else { return Ok(()) };
+        let has_cutoffs = P::cutoff(&Scope::Forgettable).since() <= self.meta.version;
+        match trim::partial::<P>(&self.rows, before).filter(|_| has_cutoffs) {
+            Some(id) => self.create_cutoff(&Scope::Forgettable, id),
+            None => self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(before)),
+        }
+    }
+
+    /// Creates a [cutoff](super::cutoff).
+    pub(crate) fn create_cutoff(&mut self, scope: &Scope, id: Uuid) -> Result<(), String> {
+        self.create_own(scope.owner(), id.into(), P::cutoff(scope))
     }
 
     /// Performs one step of a sweep (see [`sweep`]), and abandons an unfinished snapshot.

@@ -7,6 +7,7 @@
 
 use uuid::Uuid;
 
+use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry};
 use crate::replica::payload::{Action, Cause, Effect, KnownRevision, Payload};
@@ -14,8 +15,7 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::replica::{keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
-use gaggle_base::time::{Hlc, micros};
+use gaggle_base::time::Hlc;
 
 /// Applies an entry. This is idempotent, and any order of entries gives the same rows.
 pub(crate) fn apply<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, entry: &Entry<P>) {
@@ -26,7 +26,12 @@ pub(crate) fn apply<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, entry: 
             let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
             merge::<P>(rows, *trim, user, request, RequestRow::of_revisions(vec![revision]));
         }
-        Action::Effect => merge(rows, *trim, entry.user, &entry.request, RequestRow::of(entry)),
+        Action::Effect => {
+            if entry.payload.cutoff_scope() == Some(Scope::Forgettable) {
+                raise_trim::<P>(rows, trim, cutoff::last_trim_keeping(&entry.request).unwrap_or_default());
+            }
+            merge(rows, *trim, entry.user, &entry.request, RequestRow::of(entry));
+        }
     }
 }
 
@@ -42,8 +47,13 @@ pub(crate) fn merge<P: Payload>(
     other: RequestRow<P>,
 ) {
     let lifetime = other.lifetime();
-    if other.is_forgettable() && request_age::forgotten(id, trim) {
+    if (other.is_forgettable() && request_age::forgotten(id, trim)) || cutoff::is_void(rows, trim, (user, id), &other) {
         return;
+    }
+    if let Some(scope) = other.payload.as_ref().and_then(P::cutoff_scope) {
+        for (user, id) in cutoff::voided_by::<P>(rows, &scope, id) {
+            RequestRow::<P>::get(rows, user, &id).into_iter().for_each(|row| remove(rows, user, &id, &row));
+        }
     }
     let mut old = RequestRow::<P>::get(rows, user, id);
     match old.take_if(|row| row.lifetime() != lifetime) {
@@ -154,8 +164,7 @@ pub(crate) fn each_forgotten<P: Payload>(
     trims: std::ops::Range<Hlc>,
     visit: &mut dyn FnMut(UserId, RequestId, RequestRow<P>, Hlc) -> Walk,
 ) {
-    let memory = micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN);
-    let millis = |trim: Hlc| trim.wall().0.saturating_sub(memory) / 1_000;
+    let millis = |trim: Hlc| request_age::horizon(trim.wall()).0 / 1_000;
     // A UUIDv7 starts with its millisecond.
     let first_of = |millis: u64| form(Uuid::from_u128(u128::from(millis) << 80));
     let (first, end) = (first_of(millis(trims.start)), first_of(millis(trims.end) + 1));

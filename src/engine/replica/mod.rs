@@ -5,6 +5,7 @@
 //! it together with the microblog, in `service/tests`.
 
 pub mod commit;
+pub mod cutoff;
 pub(crate) mod dependencies;
 pub(crate) mod digest;
 pub mod entry;

@@ -9,6 +9,7 @@ use std::fmt::Debug;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Table};
@@ -26,11 +27,19 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     const EXPIRING: Self::Kind;
     /// The table of those effects. Its keys are those of [`super::keys::listed`], without a prefix.
     const EXPIRING_TABLE: Table;
+    /// The kind of effect that overwrites its user's earlier ones with the same subject. Cutoffs are of this kind too.
+    const OVERWRITING: Self::Kind;
+    /// The table of those effects. Its keys start with the user and the subject.
+    const OVERWRITING_TABLE: Table;
 
     /// How the entry changes the tables.
     fn action(&self) -> Action<'_, Self::Change>;
     /// The payload of a trim.
     fn trim(before: Hlc) -> Self;
+    /// The payload of a [cutoff](super::cutoff). Its request must be kept as long as those in its scope would be.
+    fn cutoff(scope: &Scope) -> Self;
+    /// The inverse of [`Self::cutoff`].
+    fn cutoff_scope(&self) -> Option<Scope>;
     /// The payload of a revision.
     fn revision(user: UserId, request: RequestId, change: Self::Change) -> Self;
     /// Whether a revision deletes its target.
@@ -91,7 +100,7 @@ pub enum Lifetime {
     Expiring,
     /// The effect refers to an expiring one. A trim removes both it and the request once its id is too old.
     Dependent,
-    /// It is kept for ever.
+    /// No trim removes it.
     Permanent,
 }
 

@@ -18,6 +18,11 @@ pub(crate) fn forgotten_at(id: &RequestId) -> Option<Hlc> {
     (micros <= Hlc(u64::MAX).wall().0).then_some(Hlc::at(Wall(micros)))
 }
 
+/// The time before which no host accepts an id, if all clocks show about `now`.
+pub(crate) fn horizon(now: Wall) -> Wall {
+    Wall(now.0.saturating_sub(micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN)))
+}
+
 /// When an id was made; `None` if a user chose it.
 pub(crate) fn made_at(id: &RequestId) -> Option<Wall> {
     let (seconds, nanos) = id.uuid()?.get_timestamp()?.to_unix();

@@ -17,7 +17,7 @@ use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
-/// A delete that only an orphan carried: its user, its request id and its payload.
+/// A delete or cutoff that only an orphan carried: its user, its request id and its payload.
 type LostDelete<P> = (UserId, RequestId, P);
 
 /// Removes orphans from the next `SWEEP_ROWS_MAX` requests, so that one step takes a few milliseconds.
@@ -58,7 +58,7 @@ fn keep_held<P: Payload>(
     // If the payload of the held entries is unknown, the row stays as it is.
     let left = row.clone().held_in(rows, held).ok()?;
     merge::remove(rows, user, &id, &row);
-    let left = left?;
+    let Some(left) = left else { return Some((user, id, row.payload.filter(|lost| lost.cutoff_scope().is_some())?)) };
     let is_deleted = left.is_deleted();
     merge::merge(rows, trim, user, &id, left);
     let delete = row.revisions.into_iter().find(|revision| P::is_delete(&revision.change) && !is_deleted)?;

@@ -11,6 +11,7 @@
 //! Ids that users chose hold no time, so they are kept for ever, as are the ids of permanent effects.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, Walk};
@@ -75,6 +76,21 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
         return None;
     }
     Some(times.get(limits::TRIM_ROWS_MAX - 1).copied().map_or(cutoff, after).min(cutoff))
+}
+
+/// The id for a [cutoff](super::cutoff) that goes part of the way, if the last millisecond that a trim would forget has
+/// more than `TRIM_ROWS_MAX` ids.
+pub(crate) fn partial<P: Payload>(rows: &dyn Rows, before: Hlc) -> Option<Uuid> {
+    let mut ids = Vec::new();
+    for form in RequestId::FORMS {
+        let most = ids.len() + limits::TRIM_ROWS_MAX;
+        merge::each_forgotten::<P>(rows, form, Hlc(before.0.saturating_sub(1))..before, &mut |_, id, _, _| {
+            ids.extend(id.uuid());
+            if ids.len() <= most { Walk::On } else { Walk::Stop }
+        });
+    }
+    ids.sort_unstable();
+    (ids.len() > limits::TRIM_ROWS_MAX).then(|| ids[limits::TRIM_ROWS_MAX - 1])
 }
 
 /// The smallest trim above a timestamp.

@@ -10,6 +10,7 @@ pub mod admission {
     pub use crate::service::write::{Admission, AdmissionResult, WriteRequest, accepted, admit};
     pub use crate::social::admission::{Accepted, AdmissionContext, OperationRequest};
     pub use crate::social::commands::stored::{CommandRequest, Performed};
+    pub use crate::social::compaction::CompactionStep;
     pub use crate::social::context::{AdmissionRules, Source};
     pub use crate::wire::v1::write::WriteOp;
 }

@@ -13,6 +13,7 @@ use crate::replica::trim::RetentionLimits;
 use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::social::auth::devices;
 use crate::social::commands::stored::{CommandRequest, Performed};
+use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
@@ -60,6 +61,8 @@ pub enum Write {
     Repair(Vec<u8>),
     /// Removes the entries up to this vector from logs that differ from another host's, and drops their digests.
     TruncateFork(VersionVector),
+    /// Removes some overwritten writes of records, at every host.
+    Compact(CompactionStep),
 }
 
 impl Write {
@@ -67,8 +70,8 @@ impl Write {
     /// commits the other writes without these, which would otherwise make every commit fail.
     pub fn is_retried(&self) -> bool {
         match self {
-            Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index => true,
             Self::Repair(_) | Self::TruncateFork(_) => true,
+            Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index | Self::Compact(_) => true,
             Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
             Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
         }
@@ -96,6 +99,8 @@ pub enum WriteOutcome {
     Command(Result<Performed, Refusal>),
     /// The chunk of a repair is merged. This replica lacked so many of its requests, wholly or in part.
     Repaired(u64),
+    /// A step of compaction is done, and its pass continues with this one.
+    Compacting(CompactionStep),
 }
 
 /// The result of a commit.
@@ -182,6 +187,7 @@ impl Writer<'_> {
                 Ok(())
             }
             Write::Trim(keep) => commit.trim(keep),
+            Write::Compact(step) => return step.perform(commit).map_or(WriteOutcome::Done, WriteOutcome::Compacting),
             Write::Sweep => commit.sweep(),
             Write::SetOrigin(origin) => {
                 commit.set_origin(*origin);

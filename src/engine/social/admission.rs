@@ -13,6 +13,7 @@ use crate::replica::rows::Rows;
 use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
 use crate::social::auth::devices;
+use crate::social::compaction::removed;
 use crate::social::context::{AdmissionRules, Context, Source};
 use crate::social::hosts::enrolment;
 use crate::social::implied::{self, Implied};
@@ -130,6 +131,9 @@ pub(crate) fn admit(
     }
     if !is_import {
         check_age(host, id)?;
+    }
+    if let Some(id) = removed::check_id(cx, op)? {
+        return admit(rows, host, &OperationRequest { id, ..request.as_ref().clone() });
     }
     if needs_account(op, rules.source) {
         register::check_writer(cx, caller)?;

@@ -16,6 +16,7 @@ pub mod admission;
 pub(crate) mod auth;
 pub mod cache;
 pub mod commands;
+pub mod compaction;
 pub mod context;
 mod conversations;
 pub mod counts;

@@ -303,6 +303,7 @@ impl World {
             | Write::Truncate(_)
             | Write::Trim(_)
             | Write::RaiseVersion(_)
+            | Write::Compact(_)
             | Write::Sweep
             | Write::Repair(_)
             | Write::TruncateFork(_)
@@ -417,6 +418,7 @@ impl World {
             }
             match Entry::decode(bytes) {
                 Ok(entry) => entries.push(entry),
+                Err(_) if super::compaction::is_cutoff(bytes) => self.counts.cutoffs += 1,
                 Err(error) => self.fail(format!("host {host}: the log holds bytes that are {error}")),
             }
         }

@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 mod answers;
 mod check;
 mod clock;
+mod compaction;
 mod dice;
 mod disk;
 mod drains;
@@ -55,16 +56,19 @@ pub enum Scenario {
     PutBackAlone,
     /// What operators live through in a week, one case after the other ([`week`]).
     Week,
+    /// Drawn faults, after which overwritten records are removed and an older backup is restored ([`compaction`]).
+    Compaction,
 }
 
 impl Scenario {
-    const ALL: [Self; 3] = [Self::Drawn, Self::PutBackAlone, Self::Week];
+    const ALL: [Self; 4] = [Self::Drawn, Self::PutBackAlone, Self::Week, Self::Compaction];
 
     pub fn name(self) -> &'static str {
         match self {
             Self::Drawn => "drawn",
             Self::PutBackAlone => "put-back-alone",
             Self::Week => "week",
+            Self::Compaction => "compaction",
         }
     }
 }
@@ -159,7 +163,10 @@ pub struct Outcome {
 }
 
 /// Runs one simulation.
-pub fn run(options: Options) -> Outcome {
+pub fn run(mut options: Options) -> Outcome {
+    if options.mutant == Some(Mutant::OmitsCutoffs) {
+        options.scenario = Scenario::Compaction;
+    }
     let (scenario, faults_until) = (options.scenario, options.faults_until);
     let mut world = World::new(options);
     world.note_faults();
@@ -172,6 +179,9 @@ pub fn run(options: Options) -> Outcome {
         while world.step(world.calls_until) {}
         world.go_on_calling();
         healed_in = settle(&mut world);
+    }
+    if world.failure.is_none() && scenario == Scenario::Compaction {
+        world.compact_and_restore();
     }
     if world.failure.is_none() {
         world.check_survivors();

@@ -73,12 +73,15 @@ pub enum Mutant {
     BlindRepair,
     /// Rows travel only towards the host that was reverted, as if the others were right (P13).
     OneWayRepair,
+    /// A snapshot omits the cutoffs of compaction, so a restored host keeps what they removed (P5). It implies the scenario
+    /// `compaction`.
+    OmitsCutoffs,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
 }
 
 impl Mutant {
-    pub const ALL: [Self; 33] = [
+    pub const ALL: [Self; 34] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -112,6 +115,7 @@ impl Mutant {
         Self::Leak(Leak::CountsHiddenReplies),
         Self::Leak(Leak::WrongInbox),
         Self::Leak(Leak::IgnoresApprovals),
+        Self::OmitsCutoffs,
     ];
 
     pub fn name(self) -> &'static str {
@@ -138,6 +142,7 @@ impl Mutant {
             Self::TrustsItsDisk => "trusts-its-disk",
             Self::BlindRepair => "blind-repair",
             Self::OneWayRepair => "one-way-repair",
+            Self::OmitsCutoffs => "omits-cutoffs",
             Self::Leak(leak) => leak.name(),
         }
     }
@@ -173,6 +178,7 @@ impl Mutant {
             | Self::OtherBytes
             | Self::DeafToCopies
             | Self::PassesOver
+            | Self::OmitsCutoffs
             | Self::Leak(_) => &[],
         }
     }
@@ -355,7 +361,11 @@ impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        self.rows.ascend(table, from, to, &mut |key, value| visit(&self.turned(table, key), value));
+        self.rows.ascend(table, from, to, &mut |key, value| {
+            let is_omitted =
+                self.mutant == Some(Mutant::OmitsCutoffs) && super::compaction::is_cutoff_request(table, value);
+            if is_omitted { Walk::On } else { visit(&self.turned(table, key), value) }
+        });
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {

@@ -191,6 +191,8 @@ pub struct Counts {
     pub trims: u64,
     /// Requests that a repair brought to a host.
     pub repaired: u64,
+    /// Cutoffs of compaction that hosts have logged.
+    pub cutoffs: u64,
 }
 
 /// Everything.
@@ -235,7 +237,12 @@ impl World {
         let mut dice = SeededRng::new(options.seed);
         let logs = options.mutant.map_or(Logs::Any, Mutant::logs);
         let posts = super::shape::posts(options.seed, options.mutant.map_or(Posts::Any, Mutant::posts));
-        let topology = Topology { posts, ..super::shape::topology(&mut dice, logs, options.shape) };
+        let mut topology = Topology { posts, ..super::shape::topology(&mut dice, logs, options.shape) };
+        // Half of the restored hosts then need a snapshot. Retention would leave no posts to compare.
+        if options.scenario == Scenario::Compaction {
+            topology.log_entries_kept *= options.seed % 2;
+            topology.posts.max_age = None;
+        }
         let faults = Faults::draw(&options, &topology);
         let (load, calls_until, first_version) = (Load::draw(&options), options.calls_until, first_version(&options));
         let mut procs = Vec::new();

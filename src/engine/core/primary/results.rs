@@ -37,7 +37,11 @@ impl Primary {
             WriteOutcome::Request(Err(error)) | WriteOutcome::Command(Err(error)) => {
                 return self.refuse(client, number, error, out);
             }
-            WriteOutcome::Done | WriteOutcome::Waits { .. } | WriteOutcome::Refused(_) | WriteOutcome::Repaired(_) => {
+            WriteOutcome::Done
+            | WriteOutcome::Waits { .. }
+            | WriteOutcome::Refused(_)
+            | WriteOutcome::Repaired(_)
+            | WriteOutcome::Compacting(_) => {
                 return;
             }
         };

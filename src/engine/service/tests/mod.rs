@@ -2,6 +2,7 @@
 
 mod commands;
 mod commit;
+mod compaction;
 mod device;
 mod export;
 mod feeds;

@@ -87,6 +87,10 @@ fn nobody_joins_more_people_than_a_timeline_can_look_at() {
     assert_eq!(host.write(Write::Batch(batch("b", 1, &joins))), WriteOutcome::Done);
     host.join(1, "bob");
     assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("carl"))), ErrorCode::BadRequest);
+    // Only current follows count.
+    host.leave(1, "bob");
+    host.join(1, "carl");
+    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::BadRequest);
     host.ask(1, WriteOp::set_person(Setting::Mute, "bob", Value::On));
 }
 

@@ -35,7 +35,7 @@ fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
 }
 
 /// When operators last revoked all credentials of an account; zero if never. An account id is the hash of no invite.
-pub(super) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
+pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
     invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
 }
 

@@ -10,6 +10,7 @@ use crate::replica::entry;
 use crate::replica::log::{self, LogReader};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
+use crate::social::compaction::removed;
 use crate::social::model::collection::Collection;
 use crate::social::model::export::{ExportCursor, ExportItem, TablePlace};
 use crate::social::model::payload::{Entry, Payload};
@@ -106,6 +107,7 @@ impl Page<'_> {
 
     fn push(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
         let view = self.viewer.view;
+        let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
         let Some((user, mut payload)) =
             exported(user, payload).filter(|(user, payload)| !self.is_replaced(at, *user, payload))
         else {
@@ -174,7 +176,8 @@ impl Page<'_> {
             let followed = |member: ListMember| Follows::new(view).requested_at(user, member.account);
             value.get().and_then(followed).is_some_and(|since| since.hlc > at)
         } else {
-            *collection == Collection::MuteOptions && has_later(Collection::Mute)
+            *collection == Collection::MuteOptions
+                && records::last(view.rows, user, Collection::Mute, key).is_none_or(|(muted, _)| muted.hlc > at)
         };
         has_ended || has_later(*collection)
     }

@@ -20,6 +20,8 @@ use super::post::{AUDIENCES_SINCE, Visibility};
 use super::preview::LinkPreview;
 use super::quote::QuotePolicy;
 use super::tagged::{self, positional};
+use crate::replica::cutoff::Scope;
+use crate::replica::rows;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
@@ -81,10 +83,13 @@ const fn large<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
     ValueType::Typed(|bytes| bytes.len() <= limits::LARGE_RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
 }
 
+/// The value type of cutoffs.
+const CUTOFF: ValueType = ValueType::Typed(|bytes| rows::decode::<Scope>(bytes).is_some());
+
 /// Who may write the records of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Writers {
-    /// Each account writes its own, under at most so many keys.
+    /// Each account writes its own, and has at most so many at a time.
     Owner(usize),
     /// Operators, who all own the same records.
     Operators,
@@ -337,6 +342,10 @@ collections! {
     ProfileExtras: Own, large::<ProfileExtras>(), Owner(ANY), Private, ("describe", "described"), limits::VERSION_9;
     /// The registration or a token of an app that no user has authorized. Each slot is an owner without a name.
     AppSlot: Own, large::<access::AppSlot>(), Owner(ANY), Local, ("register", "registered"), limits::VERSION_10;
+    /// The id up to which compaction has removed the writes of another record. Only the primary writes it.
+    Cutoff: Own, CUTOFF, Owner(ANY), Local, ("store", "stored"), limits::VERSION_10;
+    /// The cutoff of a record that retention removes, such as a like.
+    DependentCutoff: Own, CUTOFF, Owner(ANY), Local, ("store", "stored"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -404,6 +413,11 @@ impl Collection {
     #[doc(hidden)]
     pub fn is_scheduled(self) -> bool {
         matches!(self, Self::ScheduledPost | Self::ScheduledMedia)
+    }
+
+    /// Whether it holds the cutoffs of compaction.
+    pub(crate) fn is_cutoff(self) -> bool {
+        matches!(self, Self::Cutoff | Self::DependentCutoff)
     }
 
     /// Whether only operators write it.

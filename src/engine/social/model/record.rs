@@ -3,6 +3,7 @@
 //! Their positional encoding extends that of the version 1 `Set`, so every stored `Set` is a record.
 
 use std::fmt;
+use std::sync::LazyLock;
 
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -29,7 +30,8 @@ pub fn operator_key() -> PublicKey {
 
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub fn operator_id() -> UserId {
-    UserId::of(&operator_key())
+    static ID: LazyLock<UserId> = LazyLock::new(|| UserId::of(&operator_key()));
+    *ID
 }
 
 /// The key of an [`OperatorRecord`] that is known by a name.

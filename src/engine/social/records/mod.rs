@@ -16,6 +16,7 @@ use crate::social::tables::{names, records};
 use crate::social::{counts, graph, reports, roles, scheduled, site, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Hashtag, UserId};
+use gaggle_base::limits;
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
@@ -29,17 +30,22 @@ pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
 
-/// Admits a write of a record.
-pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
-    if request.changes_devices() {
-        return devices::admit(cx, request);
-    }
+/// A requested record with the key under which it is stored.
+pub(crate) fn resolve(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
     let mut key = request.key.clone().try_map(|name| names::resolve(cx.rows, &name))?;
     // An import reproduces each spelling's own record.
     if let (RecordKey::Tag(tag), false) = (&mut key, cx.is_import() || request.collection == Collection::FeaturedTag) {
         *tag = hashtags::as_followed(cx.view(), cx.user, tag);
     }
-    let record = Record { collection: request.collection, key, value: request.value.clone() };
+    Ok(Record { collection: request.collection, key, value: request.value.clone() })
+}
+
+/// Admits a write of a record.
+pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
+    if request.changes_devices() {
+        return devices::admit(cx, request);
+    }
+    let record = resolve(cx, request)?;
     let schema = record.collection.schema();
     if record.is_forbidden_to(cx.user) {
         let message =
@@ -92,7 +98,9 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             graph::check_approval(cx, *follower, value)
         }
         (Collection::EmailAddress, _, Value::Typed(_)) => recovery::check_address(cx),
-        (Collection::Redraft | Collection::Evidence, _, _) => Err(bad_request("only the cluster writes these records")),
+        (Collection::Redraft | Collection::Evidence | Collection::Cutoff | Collection::DependentCutoff, _, _) => {
+            Err(bad_request("only the cluster writes these records"))
+        }
         (Collection::Report, _, _) => reports::check(cx, record),
         (Collection::Role, RecordKey::Account(user), Value::Typed(_)) => roles::check_grant(cx, *user),
         (Collection::AdminOffer, _, Value::On) => roles::check_offer(cx),
@@ -121,20 +129,29 @@ fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         }
         (_, _) => {}
     }
-    // A known key is counted already. Counting at every write would delay all other writes.
     match schema.writers {
-        Writers::Owner(max)
-            if max < usize::MAX
-                && last.is_none()
-                && counts::stored_records(view, cx.user, record.collection, max) == max =>
-        {
-            reject(
-                ErrorCode::BadRequest,
-                format!("you have {done} {max} by now, which is the limit: reuse one of them"),
-            )
-        }
+        Writers::Owner(max) if max < usize::MAX => check_limit(cx, record, last.as_ref(), max),
         Writers::Owner(_) | Writers::Operators => Ok(()),
     }
+}
+
+/// Rejects a record beyond the `max` that its owner may have at a time. `last` is the value that it replaces.
+fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usize) -> Result<(), Refusal> {
+    if last.is_some_and(|last| *last != Value::Off || record.value == Value::Off) {
+        return Ok(());
+    }
+    let (view, (_, done)) = (cx.view(), record.collection.schema().verb);
+    let keys_max = max * limits::UNCOMPACTED_KEYS_FACTOR;
+    let keys = counts::stored_records(view, cx.user, record.collection, keys_max);
+    let live = || list::all(view, cx.user, record.collection).take(max).count();
+    if keys >= max && record.value != Value::Off && live() >= max {
+        return Err(bad_request(format!("you have {done} {max}, which is the limit: remove one first")));
+    }
+    // An export has the tombstones of a longer time than a store does.
+    if keys >= keys_max && last.is_none() && !cx.is_import() {
+        return Err(bad_request(format!("you have {done} {keys_max} recently: removed ones count for nine days")));
+    }
+    Ok(())
 }
 
 /// Whether a toggle is stored although it has that value already.

@@ -1,12 +1,14 @@
 //! The table of records, and its inverse index. The lookups here see all rows; [`super::view`] has those as of a vector.
 //!
-//! Every write of a record stays as a row, under `owner, collection, key, timestamp`. The last one is the value.
+//! Each write of a record is a row under `owner, collection, key, timestamp`. The last one is the value, and the others
+//! stay until [compaction](crate::social::compaction) removes them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Cause;
@@ -43,12 +45,21 @@ impl RecordRow {
     }
 }
 
+impl Record {
+    /// The scope of the cutoffs that remove an owner's writes of this record.
+    pub(crate) fn scope(&self, owner: UserId) -> Scope {
+        Scope::Writes(owner, self.key.subject(self.collection))
+    }
+}
+
 /// Whether retention removes a record with this subject: one whose key is a post, which is older than it; an upload,
-/// which has expired long before; or the copy of a post in a report.
+/// which has expired long before; the copy of a post in a report; or the cutoff of such a record.
 pub(super) fn is_dependent(subject: &[u8]) -> bool {
     rows::decode_first::<Collection>(subject).is_some_and(|collection| {
-        matches!(collection, Collection::Upload | Collection::Redraft | Collection::Evidence)
-            || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
+        matches!(
+            collection,
+            Collection::Upload | Collection::Redraft | Collection::Evidence | Collection::DependentCutoff
+        ) || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
     })
 }
 

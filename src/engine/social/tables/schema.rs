@@ -1,11 +1,14 @@
 //! Connects the microblog's payload to the replication engine. Each method dispatches to the table of a kind.
 
+use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::payload::{self, Action, Cause, Effect, Known, Lifetime};
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::trim::Trim;
+use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
+use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, files, item, jobs, names, posts, records, topic};
 use gaggle_base::id::{RequestId, UserId};
@@ -37,6 +40,8 @@ impl payload::Payload for Payload {
 
     const EXPIRING: Kind = Kind::Post;
     const EXPIRING_TABLE: Table = Table::Posts;
+    const OVERWRITING: Kind = Kind::Record;
+    const OVERWRITING_TABLE: Table = Table::Settings;
 
     fn action(&self) -> Action<'_, Change> {
         match self {
@@ -48,6 +53,17 @@ impl payload::Payload for Payload {
 
     fn trim(before: Hlc) -> Self {
         Self::Trim(Trim { before })
+    }
+
+    fn cutoff(scope: &Scope) -> Self {
+        let is_dependent = matches!(scope, Scope::Writes(_, subject) if records::is_dependent(subject));
+        let collection = if is_dependent { Collection::DependentCutoff } else { Collection::Cutoff };
+        Self::Record(Record { collection, key: RecordKey::Own, value: Value::Typed(rows::encode(scope)) })
+    }
+
+    fn cutoff_scope(&self) -> Option<Scope> {
+        let Self::Record(Record { collection, value: Value::Typed(bytes), .. }) = self else { return None };
+        collection.is_cutoff().then(|| rows::decode(bytes))?
     }
 
     fn revision(author: UserId, request: RequestId, change: Change) -> Self {
@@ -71,6 +87,10 @@ impl payload::Payload for Payload {
             }
             Self::Post(post) => {
                 require(post.extension.replaced.is_none(), "a new post with replaced files").and(post.check(user))
+            }
+            Self::Record(record) if record.collection.is_cutoff() => {
+                let fits = |scope: Scope| scope.owner() == user && Self::cutoff(&scope) == *self;
+                require(self.cutoff_scope().is_some_and(fits), "a cutoff that does not match its scope")
             }
             Self::Record(record) => record.check(user),
             Self::Trim(trim) => {

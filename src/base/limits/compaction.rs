@@ -1,0 +1,18 @@
+//! The limits of the compaction of overwritten records.
+
+use std::time::Duration;
+
+/// Rows that one step scans for overwritten records. All writes wait meanwhile.
+pub const COMPACTION_SCAN_ROWS: usize = 4_096;
+/// Writes that one cutoff removes. A longer history takes several steps.
+pub const COMPACTION_WRITES_MAX: usize = 2_048;
+/// The pause between two steps.
+pub const COMPACTION_PAUSE: Duration = Duration::from_millis(100);
+/// The time from a primary's election to its first pass. Each further host waits that much longer, so that they
+/// rarely do the same work.
+pub const COMPACTION_DELAY: Duration = Duration::from_secs(600);
+/// The time between two passes over all records.
+pub const COMPACTION_INTERVAL: Duration = super::DAY;
+/// How many times its limit an account's collection may hold, with the removed records that await compaction. Reads scan
+/// those too. A further key is rejected.
+pub const UNCOMPACTED_KEYS_FACTOR: usize = 4;

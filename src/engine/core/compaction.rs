@@ -1,0 +1,94 @@
+//! When a primary compacts overwritten records.
+//!
+//! A pass begins while all hosts are up and agree on the time, so none of them accepts an old request id any more. Its
+//! first step waits until every host holds what any of them held then. A host that is away therefore suspends compaction,
+//! and its writes merge into whole histories when it returns.
+
+use std::time::Duration;
+
+use crate::core::replica_progress::ReplicaProgress;
+use crate::service::commit::{WriteId, WriteOutcome};
+use crate::social::compaction::CompactionStep;
+use gaggle_base::limits;
+use gaggle_base::time::{Instant, Now, Wall, micros};
+
+/// The state of a primary's passes.
+#[derive(Debug)]
+pub(crate) enum Compaction {
+    /// No pass is running. Ids age by the wall clock, so that measures the pause.
+    Idle { since: Wall, pause: Duration },
+    /// The next step is due.
+    Waiting { due: Instant, step: CompactionStep },
+    /// A step is at the store.
+    Persisting(WriteId),
+}
+
+impl Compaction {
+    /// The state after an election, at the host with this index.
+    pub(crate) fn new(now: Now, place: u32) -> Self {
+        Self::Idle { since: now.wall, pause: limits::COMPACTION_DELAY * (place + 1) }
+    }
+
+    /// Persists the next step if it is due. Call this only while all hosts agree.
+    pub(crate) fn on_tick(
+        &mut self,
+        now: Now,
+        progress: &ReplicaProgress,
+        persist: impl FnOnce(CompactionStep) -> WriteId,
+    ) {
+        match self {
+            Self::Idle { since, pause } if now.wall.0.abs_diff(since.0) >= micros(*pause) => {
+                let step = CompactionStep::first(now.wall, progress.held_by_any());
+                *self = Self::Waiting { due: now.mono, step };
+            }
+            Self::Waiting { due, step } if now.mono >= *due => {
+                if progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable) {
+                    *self = Self::Persisting(persist(step.clone()));
+                } else if now.mono.since(*due) >= limits::COMPACTION_DELAY {
+                    // Some of the entries may have been lost with a disk.
+                    *self = Self::new(now, 0);
+                }
+            }
+            Self::Idle { .. } | Self::Waiting { .. } | Self::Persisting(_) => {}
+        }
+    }
+
+    /// The store has finished with a write. There is no outcome if its commit failed.
+    pub(crate) fn on_persisted(&mut self, now: Now, id: WriteId, outcome: Option<&WriteOutcome>) {
+        if !matches!(self, Self::Persisting(own) if *own == id) {
+            return;
+        }
+        *self = match outcome {
+            Some(WriteOutcome::Compacting(next)) => {
+                Self::Waiting { due: now.mono + limits::COMPACTION_PAUSE, step: next.clone() }
+            }
+            Some(_) | None => Self::Idle { since: now.wall, pause: limits::COMPACTION_INTERVAL },
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_base::id::{HostId, Origin, Seq, VersionVector};
+    use gaggle_base::topology::AckLevel;
+
+    #[test]
+    fn a_pass_waits_until_every_host_holds_what_any_of_them_held() {
+        let [a, b, c]: [HostId; 3] = ["a", "b", "c"].map(|name| name.parse().unwrap());
+        let entries: VersionVector = [(Origin { host: b, incarnation: 1 }, Seq(5))].into_iter().collect();
+        let mut progress = ReplicaProgress::new(a, vec![a, b, c], AckLevel::Peer, VersionVector::new());
+        let now = crate::core::testing::at(0);
+        let mut compaction = Compaction::Idle { since: now.wall, pause: Duration::ZERO };
+        let mut begins = |progress: &ReplicaProgress| {
+            compaction.on_tick(now, progress, |_| WriteId(1));
+            matches!(compaction, Compaction::Persisting(_))
+        };
+        progress.on_held(b, &entries);
+        assert!(!begins(&progress) && !begins(&progress));
+        progress.on_committed(&entries);
+        assert!(!begins(&progress));
+        progress.on_held(c, &entries);
+        assert!(begins(&progress));
+    }
+}

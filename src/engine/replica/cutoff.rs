@@ -1,0 +1,105 @@
+//! Cutoffs: how requests are removed, identically at every host, without remembering each id.
+//!
+//! A cutoff is an ordinary request with a UUIDv7 id. It makes every request *void* that is in its [`Scope`] and whose id is
+//! a UUIDv7 up to its own. The highest cutoff of a scope replaces the others, so merges still commute (P5).
+//!
+//! The id decides, because all entries that carry a request agree on it. Their timestamps differ, and so a retry that a
+//! distant host accepted could pass a cutoff by timestamp and undo a later write (P2).
+//!
+//! Which cutoffs are harmless is decided by the host that creates them, and is no part of the merge. The tests are in
+//! `service/tests/compaction`.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::replica::payload::{Cause, Payload};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Walk};
+use crate::replica::{keys, merge, request_age};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::time::Hlc;
+
+/// The requests that a cutoff applies to. Entries hold its encoding.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Scope {
+    /// A user's [overwriting](Payload::OVERWRITING) requests with one subject.
+    Writes(UserId, #[serde(with = "serde_bytes")] Vec<u8>),
+    /// The requests that trims forget. A trim cannot stop within one millisecond of ids, however many there are.
+    Forgettable,
+}
+
+impl Scope {
+    /// The user in whose name its cutoffs are written. The hash is keyed, so no account has this id.
+    pub(crate) fn owner(&self) -> UserId {
+        let hash = blake3::keyed_hash(b"gaggle: the owner of its cutoffs", &rows::encode(self));
+        UserId(std::array::from_fn(|index| hash.as_bytes()[index]))
+    }
+
+    /// The id of its cutoff, if it has one.
+    pub(crate) fn cutoff<P: Payload>(&self, rows: &dyn Rows) -> Option<Uuid> {
+        let mut found = None;
+        each_write::<P>(rows, &self.owner().0, |id| found = id.uuid());
+        found
+    }
+
+    /// Whether its cutoff has reached an id.
+    pub(crate) fn has_passed<P: Payload>(&self, rows: &dyn Rows, id: &RequestId) -> bool {
+        id.uuid().is_some_and(|id| Some(id) <= self.cutoff::<P>(rows))
+    }
+}
+
+/// Whether a request is void, or is a cutoff that a higher one has replaced.
+pub(super) fn is_void<P: Payload>(
+    rows: &dyn Rows,
+    trim: Hlc,
+    (user, id): (UserId, &RequestId),
+    row: &RequestRow<P>,
+) -> bool {
+    // The trim has forgotten all earlier milliseconds, and no cutoff is in a later one.
+    let is_next_to_trim = row.is_forgettable() && trim > Hlc::ZERO && last_trim_keeping(id) == Some(trim);
+    if is_next_to_trim && Scope::Forgettable.has_passed::<P>(rows, id) {
+        return true;
+    }
+    match row.payload.as_ref().and_then(P::cutoff_scope) {
+        Some(scope) => id.uuid().is_none_or(|id| Some(id) < scope.cutoff::<P>(rows)),
+        None => row.kind == P::OVERWRITING && Scope::Writes(user, row.subject.clone()).has_passed::<P>(rows, id),
+    }
+}
+
+/// The highest trim that does not forget an id.
+pub(super) fn last_trim_keeping(id: &RequestId) -> Option<Hlc> {
+    request_age::forgotten_at(id).map(|at| Hlc(at.0.saturating_sub(1)))
+}
+
+/// The stored requests that a new cutoff makes void or replaces.
+pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &RequestId) -> Vec<(UserId, RequestId)> {
+    let (owner, bound, mut found) = (scope.owner(), cutoff.uuid(), Vec::new());
+    let is_reached = |id: &RequestId| id.uuid().is_some_and(|id| Some(id) <= bound);
+    each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));
+    match scope {
+        Scope::Writes(user, subject) => each_write::<P>(rows, &[&user.0[..], subject].concat(), |id| {
+            found.extend(is_reached(&id).then_some((*user, id)));
+        }),
+        Scope::Forgettable => {
+            let Some(trim) = last_trim_keeping(cutoff) else { return found };
+            for form in RequestId::FORMS {
+                merge::each_forgotten::<P>(rows, form, trim..Hlc(trim.0 + 1), &mut |user, id, _, _| {
+                    if !is_reached(&id) {
+                        return Walk::Stop;
+                    }
+                    found.push((user, id));
+                    Walk::On
+                });
+            }
+        }
+    }
+    found
+}
+
+/// Visits the request ids of the overwriting effects whose keys have this prefix.
+fn each_write<P: Payload>(rows: &dyn Rows, prefix: &[u8], mut visit: impl FnMut(RequestId)) {
+    rows.ascend(P::OVERWRITING_TABLE, prefix, &keys::end(prefix), &mut |_, row| {
+        rows::decode_first::<Cause>(row).into_iter().for_each(|cause| visit(cause.request));
+        Walk::On
+    });
+}

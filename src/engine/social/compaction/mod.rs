@@ -1,0 +1,138 @@
+//! Compaction: finds the overwritten writes of records, and removes them with [cutoffs](crate::replica::cutoff).
+//!
+//! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
+//! that was removed. `core::compaction` decides when.
+
+mod plan;
+pub(crate) mod removed;
+
+use crate::replica::commit::Commit;
+use crate::replica::cutoff::Scope;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::{entry, keys};
+use crate::social::model::collection::{Access, Collection};
+use crate::social::model::payload::Payload;
+use crate::social::model::record::Value;
+use crate::social::tables::records::RecordRow;
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use plan::History;
+
+/// One step of a pass.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CompactionStep {
+    /// When the pass began.
+    now: Wall,
+    /// What any host held then. Every host holds it by now.
+    pub(crate) stable: VersionVector,
+    position: Position,
+}
+
+/// The key at which a step starts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Position {
+    Records(Vec<u8>),
+    Log(Vec<u8>),
+}
+
+impl CompactionStep {
+    /// The first step of a pass.
+    pub(crate) fn first(now: Wall, stable: VersionVector) -> Self {
+        Self { now, stable, position: Position::Records(Vec::new()) }
+    }
+
+    /// Performs this step, and returns the next one.
+    pub(crate) fn perform(&self, commit: &mut Commit<'_, Payload>) -> Option<Self> {
+        let meta = commit.meta();
+        // During a snapshot, a record's history may have gaps.
+        let is_whole = meta.snapshot.is_none() && meta.unheld.vector.is_empty() && meta.vector.covers(&self.stable);
+        if !is_whole || meta.version < limits::VERSION_10 || meta.origin.is_none() {
+            return None;
+        }
+        let position = match &self.position {
+            Position::Records(from) => self.compact(commit, from).map_or(Position::Log(Vec::new()), Position::Records),
+            Position::Log(from) => Position::Log(self.erase_from_log(commit, from)?),
+        };
+        Some(Self { position, ..self.clone() })
+    }
+
+    /// Creates cutoffs for the records from a key on. Returns where to continue.
+    fn compact(&self, commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
+        let (candidates, next) = candidates(&commit.rows, from);
+        let mut work = 0;
+        for (prefix, owner, collection) in candidates {
+            if work >= limits::COMPACTION_WRITES_MAX {
+                return Some(prefix);
+            }
+            let history = History::load(&commit.rows, &prefix, self);
+            work += history.len();
+            let Some(plan) = history.plan(&commit.rows, owner, collection) else { continue };
+            let scope = Scope::Writes(owner, prefix[keys::USER..].to_vec());
+            // A row below its cutoff is damage, and the same cutoff again would not remove it.
+            if scope.cutoff::<Payload>(&commit.rows) >= Some(plan.cutoff) {
+                continue;
+            }
+            match commit.create_cutoff(&scope, plan.cutoff) {
+                Ok(()) if plan.removed == limits::COMPACTION_WRITES_MAX => return Some(prefix),
+                Ok(()) => {}
+                Err(error) => tracing::warn!(%error, "cannot compact a record"),
+            }
+        }
+        next
+    }
+
+    /// Truncates the log towards the first removed secret from a key on. Returns where to continue.
+    fn erase_from_log(&self, commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
+        let (mut scanned, mut next, mut secret) = (0, None, None);
+        commit.rows.ascend(Table::Log, from, &[], &mut |key, bytes| {
+            scanned += 1;
+            secret = entry::parse(bytes).ok().filter(|entry| {
+                matches!(&entry.payload, Payload::Record(record) if is_erased(record.collection)
+                    && self.stable.holds(entry.id)
+                    && record.scope(entry.user).has_passed::<Payload>(&commit.rows, &entry.request))
+            });
+            next = (secret.is_some() || scanned == limits::COMPACTION_SCAN_ROWS).then(|| key.to_vec());
+            if next.is_some() { Walk::Stop } else { Walk::On }
+        });
+        if let Some(mut upto) = secret.map(|entry| entry.id) {
+            upto.seq.0 = upto.seq.0.min(commit.meta().cut.get(upto.origin).0 + limits::CUT_ENTRIES_MAX);
+            commit.truncate(&[(upto.origin, upto.seq)].into_iter().collect());
+        }
+        next
+    }
+}
+
+/// Whether a collection's old values must leave the store, even if that saves no space.
+fn is_erased(collection: Collection) -> bool {
+    collection.schema().access == Access::Secret || collection == Collection::SignUp
+}
+
+/// A record that may have writes to remove: the prefix of their keys, its owner and its collection.
+type Candidate = (Vec<u8>, UserId, Collection);
+
+/// The candidates among the next rows, and where to continue.
+fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>) {
+    let (mut found, mut previous) = (Vec::<Candidate>::new(), Vec::new());
+    let (mut scanned, mut next) = (0, None);
+    rows.ascend(Table::Settings, from, &[], &mut |key, row| {
+        let prefix = &key[..key.len().saturating_sub(keys::TIMESTAMP)];
+        let Some((owner, subject)) = prefix.split_first_chunk() else { return Walk::On };
+        let Some(collection) = rows::decode_first(subject) else { return Walk::On };
+        scanned += 1;
+        next = (scanned == limits::COMPACTION_SCAN_ROWS).then(|| keys::end(prefix));
+        let is_tombstone = || rows::decode::<RecordRow>(row).is_some_and(|row| row.record.value == Value::Off);
+        // The next step skips the other writes of the last record.
+        let may_shrink = previous == prefix
+            || next.is_some()
+            || plan::is_revocable(collection)
+            || (plan::drops_tombstones(collection) && is_tombstone());
+        if may_shrink && !plan::keeps_history(collection) && found.last().is_none_or(|last| last.0 != prefix) {
+            found.push((prefix.to_vec(), UserId(*owner), collection));
+        }
+        prefix.clone_into(&mut previous);
+        if next.is_some() { Walk::Stop } else { Walk::On }
+    });
+    (found, next)
+}

@@ -1,0 +1,122 @@
+//! Which writes of one record no reader needs any more.
+
+use uuid::Uuid;
+
+use super::CompactionStep;
+use crate::replica::rows::{Rows, Table, Walk};
+use crate::replica::{keys, request_age};
+use crate::social::auth::invites;
+use crate::social::model::collection::{Collection, Writers};
+use crate::social::model::record::Value;
+use crate::social::moderation;
+use crate::social::tables::records::RecordRow;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// Whether a collection's overwritten values still decide something, such as which follows needed approval.
+pub(super) fn keeps_history(collection: Collection) -> bool {
+    use Collection::{AuditLog, Device, Evidence, Locked, NotificationPolicy, Report, ReportTriage, Upload};
+    matches!(collection, AuditLog | Device | Evidence | Locked | NotificationPolicy | Report | ReportTriage | Upload)
+}
+
+/// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
+pub(super) fn drops_tombstones(collection: Collection) -> bool {
+    matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX)
+}
+
+/// Whether a lockout or the deletion of the account ends a collection's values without overwriting them.
+pub(super) fn is_revocable(collection: Collection) -> bool {
+    matches!(collection, Collection::Totp | Collection::EmailAddress)
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    On,
+    Off,
+    Value,
+}
+
+/// What the plan needs to know of a write.
+struct Write {
+    at: Hlc,
+    /// Only a write with a UUIDv7 can be removed.
+    id: Option<Uuid>,
+    state: State,
+    is_retryable: bool,
+}
+
+/// A cutoff for one record.
+pub(super) struct Plan {
+    pub(super) cutoff: Uuid,
+    /// The number of writes that it removes.
+    pub(super) removed: usize,
+}
+
+/// The writes of a record, the oldest first.
+pub(super) struct History {
+    writes: Vec<Write>,
+    /// So many of the first writes are old and held by every host. No reader's view ends before the last of them.
+    settled: usize,
+}
+
+impl History {
+    /// Reads the writes whose keys have this prefix.
+    pub(super) fn load(rows: &dyn Rows, prefix: &[u8], step: &CompactionStep) -> Self {
+        let (mut writes, mut settled) = (Vec::new(), 0);
+        let horizon = Hlc::at(request_age::horizon(step.now));
+        rows.ascend(Table::Settings, prefix, &keys::end(prefix), &mut |key, row| {
+            let Some((at, RecordRow { cause, record })) = RecordRow::parse(key, row) else { return Walk::On };
+            let is_retryable = !request_age::forgotten(&cause.request, Hlc::at(step.now));
+            let is_settled = (at.hlc < horizon || !is_retryable) && cause.entries.any_in(&step.stable, at.origin);
+            settled += usize::from(is_settled && settled == writes.len());
+            let state = match record.value {
+                Value::On => State::On,
+                Value::Off => State::Off,
+                Value::Text(_) | Value::Typed(_) => State::Value,
+            };
+            writes.push(Write { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
+            Walk::On
+        });
+        Self { writes, settled }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.writes.len()
+    }
+
+    /// The next cutoff, if one is worth its own rows.
+    pub(super) fn plan(&self, rows: &dyn Rows, owner: UserId, collection: Collection) -> Option<Plan> {
+        let current = self.settled.checked_sub(1)?;
+        let Write { at, state, .. } = self.writes[current];
+        let is_revoked = is_revocable(collection)
+            && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());
+        let plan = match state {
+            _ if is_revoked => self.before(self.settled),
+            // A toggle is on since the first of several such writes.
+            State::On => self.through(self.writes[..current].iter().rposition(|write| write.state != State::On)?),
+            State::Off if drops_tombstones(collection) => self.through(current),
+            // A stream that resumes must name the boost that is gone.
+            State::Off if collection == Collection::Boost => self.before(current.checked_sub(1)?),
+            State::Off | State::Value => self.before(current),
+        };
+        plan.filter(|plan| plan.removed > 1 || plan.removed == self.len() || super::is_erased(collection))
+    }
+
+    /// Removes the writes up to a tombstone. The tombstone goes last, or an earlier write would count again.
+    fn through(&self, tombstone: usize) -> Option<Plan> {
+        let is_whole = |plan: &Plan| plan.removed == tombstone + 1 && Some(plan.cutoff) == self.writes[tombstone].id;
+        self.before(tombstone + 1).filter(is_whole).or_else(|| self.before(tombstone))
+    }
+
+    /// Removes writes before an index. Clients' clocks differ, so a write that stays may have a lower id than some of them.
+    fn before(&self, index: usize) -> Option<Plan> {
+        let (overwritten, needed) = self.writes.split_at(index);
+        let lowest_needed = needed.iter().filter_map(|write| write.id).min().unwrap_or(Uuid::max());
+        let ids = overwritten.iter().filter(|write| !write.is_retryable).filter_map(|write| write.id);
+        let mut ids: Vec<Uuid> = ids.filter(|id| *id < lowest_needed).collect();
+        ids.sort_unstable();
+        ids.truncate(limits::COMPACTION_WRITES_MAX);
+        Some(Plan { cutoff: *ids.last()?, removed: ids.len() })
+    }
+}
