@@ -33,12 +33,13 @@ def import_lines(cluster: Cluster, name: str, lines: list[Line], year: int) -> s
     wall, client, hosts = ((end - start) / len(lines) for start, end in zip(before, clocks(), strict=True))
     if summary["imported"] != len(lines):
         raise SystemExit(f"of {len(lines)} {name}: {summary}")
-    return f"{name}: {1 / wall:,.0f} lines/s, CPU per line {client * 1e6:.0f} us (client) + {hosts * 1e6:.0f} us (hosts)"
+    return f"{name}: {1 / wall:,.0f} lines/s, CPU/line {client * 1e6:.0f} us (client) + {hosts * 1e6:.0f} us (hosts)"
 
 
 def measure(cluster: Cluster, accounts: int, each: int) -> None:
     dice = random.Random(0)
-    people = [{"by": {"key": dice.randbytes(32).hex()}, "kind": "person", "registered": f"u{n}"} for n in range(accounts)]
+    keys = [dice.randbytes(32).hex() for _ in range(accounts)]
+    people = [{"by": {"key": key}, "kind": "person", "registered": f"u{n}"} for n, key in enumerate(keys)]
     import_lines(cluster, "accounts", people, 2020)
     users = [line["by"] for line in map(json.loads, cluster.gaggle("export").splitlines()) if line["kind"] == "person"]
     posts = [{"by": by, "kind": "post", "id": "p", "post": f"{by['user']}/p", "text": "hello"} for by in users]

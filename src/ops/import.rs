@@ -1,7 +1,9 @@
 //! Writes the lines of an export into a cluster.
 //!
 //! Many lines are in flight at once, and a failover may reorder them. So a line waits for the earlier lines whose order
-//! matters to it ([`conflict`]), and a rejected line is retried once after all earlier lines have finished. Request ids make an import idempotent.
+//! matters to it ([`order`]), and a rejected line is retried once after all earlier lines have finished. Request ids make an import idempotent.
+
+mod order;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -9,7 +11,7 @@ use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::error::Error;
-use crate::export::line::{Line, Request, name_by_id};
+use crate::export::line::{Line, Request};
 use crate::export::respell::respelled;
 use crate::media_folder::{MediaFolder, Pushed};
 use crate::reporter::Reporter;
@@ -17,18 +19,16 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::ClientError;
-use gaggle_client::v2::{Client, Collection, Operation, Record, RecordKey};
+use gaggle_client::v2::{Client, Operation};
+use order::{Claimed, Claims};
 
-/// Lines in flight: enough to share syncs, and fewer than one connection may have pending.
-const IN_FLIGHT_MAX: usize = 256;
+/// Lines in flight: nearly all that a client may have pending, because the lines of one commit share its pages.
+const IN_FLIGHT_MAX: usize = 880;
 const _: () = assert!(IN_FLIGHT_MAX < limits::CLIENT_REQUESTS_MAX);
 /// The delay before a write with an unknown outcome is retried.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Retries of a write that needs a newer cluster version. A new cluster takes a few seconds to agree on its version.
 const UPGRADE_RETRIES_MAX: u32 = 15;
-/// An account's record in the second collection counts only if it is later than one in the first.
-const ORDERED: [[Collection; 2]; 2] =
-    [[Collection::Follow, Collection::ListMember], [Collection::Mute, Collection::MuteOptions]];
 
 /// The result of an import that ran to the end of its valid input.
 #[derive(Debug, Default)]
@@ -91,15 +91,18 @@ impl Importer<'_> {
     /// where requests are sent in the order in which they are spawned.
     pub async fn run(&self, mut next_line: impl AsyncFnMut() -> Option<(u64, String)>) -> Result<Summary, Error> {
         let (mut summary, mut in_flight, mut names) = (Summary::default(), VecDeque::new(), BTreeSet::new());
-        let (mut is_input_open, mut next) = (true, None::<(u64, Request)>);
+        let (mut is_input_open, mut next) = (true, None::<(u64, Claims, Request)>);
+        let mut claimed = Claimed::default();
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
         let mut accepted = 1;
         while is_input_open || !in_flight.is_empty() || next.is_some() {
             let kept = summary.kept_times;
             let may_wait = |sent: &Request| sent.version > accepted || (sent.dated.is_some() && kept != KeptTimes::All);
-            let blocks = |sent: &InFlight, next: &Request| may_wait(&sent.request) || conflict(&sent.request, next);
-            let is_free = |next: &Request| !in_flight.iter().any(|sent| blocks(sent, next));
-            if let Some((number, mut request)) = next.take_if(|(_, request)| is_free(request)) {
+            let is_held_up = in_flight.back().is_some_and(|last: &InFlight| may_wait(&last.request));
+            if let Some((number, claims, mut request)) =
+                next.take_if(|(_, claims, _)| !is_held_up && !claimed.blocks(claims))
+            {
+                claimed.add(claims);
                 drop_time(&mut request, kept);
                 in_flight.push_back(self.send(number, request));
             }
@@ -107,13 +110,14 @@ impl Importer<'_> {
                 biased;
                 response = first_response(&mut in_flight), if !in_flight.is_empty() => {
                     let Some(sent) = in_flight.pop_front() else { break };
+                    claimed.remove(&Claims::of(&sent.request));
                     accepted = accepted.max(sent.request.version);
                     self.finish(sent, response?, &mut summary).await?;
                 }
                 line = next_line(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
                     Some((_, text)) if text.trim().is_empty() => {}
                     Some((number, text)) => match self.prepare(number, &text, &mut names, &mut summary).await {
-                        Ok(request) => next = Some((number, request)),
+                        Ok(request) => next = Some((number, Claims::of(&request), request)),
                         Err(error) => (is_input_open, summary.invalid) = (false, Some(error.at_line(number))),
                     },
                     None => is_input_open = false,
@@ -221,31 +225,6 @@ fn drop_time(request: &mut Request, kept: KeptTimes) -> bool {
     }
 }
 
-/// Whether the result depends on the order of two requests.
-fn conflict(one: &Request, other: &Request) -> bool {
-    match (&one.op, &other.op) {
-        (Operation::Record(a), Operation::Record(b)) => {
-            let is_same_record = (one.key, a.collection, &a.key) == (other.key, b.collection, &b.key);
-            let is_ordered = |pair| ORDERED.contains(&pair) && one.key == other.key;
-            is_same_record
-                || is_ordered([a.collection, b.collection])
-                || is_ordered([b.collection, a.collection])
-                || decides_follow(one, a, b)
-                || decides_follow(other, b, a)
-        }
-        (Operation::Revision(a), Operation::Revision(b)) => one.key == other.key && a.post == b.post,
-        (_, _) => false,
-    }
-}
-
-/// Whether `record`, written by `request`, locks an account or approves a follower, and `follow` follows that account. A follow
-/// that overtook the lock would need no approval, and an approval that overtook the follow would not apply to it.
-fn decides_follow(request: &Request, record: &Record<String>, follow: &Record<String>) -> bool {
-    matches!(record.collection, Collection::Locked | Collection::FollowApproval)
-        && follow.collection == Collection::Follow
-        && request.key.is_some_and(|key| follow.key == RecordKey::Account(name_by_id(UserId::of(&key))))
-}
-
 /// Waits for the response to the oldest line in flight. Cancel-safe: the line stays in the queue.
 async fn first_response(in_flight: &mut VecDeque<InFlight>) -> Result<Result<Outcome, ClientError>, Error> {
     match in_flight.front_mut() {
@@ -273,30 +252,5 @@ async fn write(client: Client, request: Request, hosts: u32) -> Result<Outcome, 
             Err(error) => return Err(error),
         }
         tokio::time::sleep(RETRY_DELAY).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use gaggle_base::id::PublicKey;
-    use gaggle_client::v2::Value;
-
-    #[test]
-    fn a_follow_keeps_its_order_with_the_lock_and_the_approvals_of_its_target() {
-        let [ann, bob, cat] = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
-        let name = |key| name_by_id(UserId::of(&key));
-        let by = |key, op| Request { key: Some(key), id: "a".parse().unwrap(), op, dated: None, version: 2 };
-        let (follows_ann, follows_cat) = (by(bob, Operation::follow(name(ann))), by(bob, Operation::follow(name(cat))));
-        for op in [Operation::set_own(Collection::Locked, Value::On), Operation::approve_follower(name(bob))] {
-            let decision = by(ann, op);
-            assert!(conflict(&decision, &follows_ann) && conflict(&follows_ann, &decision));
-            assert!(!conflict(&decision, &follows_cat));
-        }
-        assert!(conflict(&follows_ann, &by(bob, Operation::unfollow(name(ann)))));
-        assert!(!conflict(&follows_ann, &by(cat, Operation::follow(name(ann)))));
-        let member =
-            |key| by(key, Operation::set(Collection::ListMember, RecordKey::Id(UserId::default()), Value::Off));
-        assert!(conflict(&follows_ann, &member(bob)) && !conflict(&follows_ann, &member(cat)));
     }
 }

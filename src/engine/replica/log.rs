@@ -205,7 +205,8 @@ pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Opti
 fn first_from(rows: &dyn Rows, origin: Origin, (cut, last): (Seq, Seq), clock: Hlc) -> Seq {
     let mut places = cut.0 + 1..last.0 + 1;
     while !places.is_empty() {
-        let middle = places.start + (places.end - places.start) / 2;
+        // The first entry is tried first, because the times of an import usually precede the whole log.
+        let middle = if places.start == cut.0 + 1 { places.start } else { places.start.midpoint(places.end) };
         match stored(rows, EntryId { origin, seq: Seq(middle) }).is_some_and(|(found, _)| found < clock) {
             true => places.start = middle + 1,
             false => places.end = middle,

@@ -34,6 +34,22 @@ impl Packed {
         self.at_or_after(txn, &self.block_key(key))?.map_or(Ok(None), |(_, block)| block.get(key))
     }
 
+    /// Which of these keys, in ascending order, have a row. Keys that lead to the same block share one seek.
+    pub(super) fn contains_each<'k>(
+        self,
+        txn: &RoTxn<'_>,
+        keys: impl Iterator<Item = &'k [u8]>,
+    ) -> heed::Result<Vec<bool>> {
+        let (mut results, mut current) = (Vec::new(), None::<Found<'_>>);
+        for key in keys {
+            if results.is_empty() || current.is_some_and(|(last, _)| last[1..] < *key) {
+                current = self.at_or_after(txn, &self.block_key(key))?;
+            }
+            results.push(current.map_or(Ok(None), |(_, block)| block.get(key))?.is_some());
+        }
+        Ok(results)
+    }
+
     /// The rows with `from <= key < to` (`to` empty: to the end), such that each has this order to the next.
     pub(super) fn range<'t>(
         self,

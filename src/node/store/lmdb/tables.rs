@@ -123,8 +123,12 @@ impl Dbs {
     ) -> heed::Result<usize> {
         let (db, packed) = (self.plain[table as usize], self.packed(table));
         let (mut changes, mut bytes) = (Vec::<Change>::new(), 0);
-        for (key, stored) in rows {
-            if packed.map_or(Ok(None), |packed| packed.get(txn, key))?.is_some() {
+        let rows: Vec<_> = rows.collect();
+        let keys = rows.iter().map(|(key, _)| *key);
+        let are_packed =
+            packed.map_or_else(|| Ok(vec![false; rows.len()]), |packed| packed.contains_each(txn, keys))?;
+        for ((key, stored), is_packed) in rows.into_iter().zip(are_packed) {
+            if is_packed {
                 changes.push((key.to_vec(), stored));
             } else if let Some(stored) = stored {
                 bytes += key.len() + stored.len();
