@@ -10,7 +10,7 @@ pub const WHY_MISSING: &str = "it was deleted, has expired, or is on a host that
 
 /// What to do about a host whose data is damaged or wrong. An empty folder where no other host has the data would lose it all.
 #[doc(hidden)]
-pub const REPLACE_DATA: &str = "if other hosts have its data, stop its processes, move its data folder aside and restart them. Otherwise restore a backup with `gaggle backup restore`";
+pub const REPLACE_DATA: &str = "it is replaced automatically once another host with its data is reachable (see `gaggle events`). Otherwise restore a backup with `gaggle backup restore`";
 
 /// What to do with a request that got an error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

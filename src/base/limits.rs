@@ -6,6 +6,7 @@
 mod archives;
 mod commands;
 mod compaction;
+mod damage;
 mod evidence;
 mod profiles;
 mod reads;
@@ -17,6 +18,7 @@ use std::time::Duration;
 pub use archives::*;
 pub use commands::*;
 pub use compaction::*;
+pub use damage::*;
 pub use evidence::*;
 pub use profiles::*;
 pub use reads::*;
@@ -305,7 +307,7 @@ pub const LOG_DIFFERENCES_MAX: usize = 16;
 
 // The store. What one transaction does is bounded, because everybody else waits for its lock.
 
-/// Bytes of the LMDB map. This is address space, not disk. When it is full, writes are refused with `DiskFull`.
+/// Bytes of a store, unless `[store] max_size` says otherwise. When it is full, writes are refused with `DiskFull`.
 pub const STORE_BYTES_MAX: usize = 1 << 38;
 /// Bytes of the journal, in which commits wait for their way into the tables. All that is in it is read again when a process
 /// takes over, and a commit that finds it full takes longer.

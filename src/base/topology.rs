@@ -16,6 +16,7 @@ mod model;
 mod parse;
 mod settings;
 mod source;
+mod store;
 mod typed;
 
 #[doc(hidden)]

@@ -29,6 +29,7 @@ mod directors;
 mod feeds;
 mod home;
 mod io;
+mod returning;
 mod search;
 mod seen;
 mod server;
@@ -133,7 +134,8 @@ impl Session {
             Input::FeedDropped { feed } => self.feeds.end(feed, &mut self.cx.out),
         }
         let changed = self.cx.connections.take_changed() | self.cx.cluster.take_changed() | self.calls.end_recall();
-        if changed || self.may_return() || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
+        let may_move = self.may_return() || self.calls.may_release();
+        if changed || may_move || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
             self.settle();
         }
         self.close_unused();
@@ -221,13 +223,6 @@ impl Session {
         // What was decided here is not news.
         self.cx.connections.take_changed();
         self.cx.cluster.take_changed();
-    }
-
-    /// A pending write would be stored at both hosts, and the merge could change its timestamp.
-    fn may_return(&self) -> bool {
-        self.server.good(&self.cx).and(self.server.home.target(&self.cx)).is_some()
-            && self.seen.lacking_with(None).is_empty()
-            && self.calls.asks().all(|ask| ask.body.write_id().is_none())
     }
 
     fn open_feeds(&mut self) {
@@ -427,6 +422,9 @@ impl Session {
     fn send(&mut self, key: CallKey) {
         if self.directors.is_doubted() {
             return;
+        }
+        if self.is_home_ready() {
+            self.calls.hold_back();
         }
         let targets = targets(&self.cx, &self.directors, &self.server, &self.seen);
         self.calls.send(&mut self.cx, key, &targets);

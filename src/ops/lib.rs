@@ -11,6 +11,7 @@ pub mod clock;
 pub mod doctor;
 pub mod drill;
 pub mod error;
+pub mod events;
 pub mod export;
 mod file_alarms;
 pub mod hosts;

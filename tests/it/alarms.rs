@@ -131,6 +131,8 @@ async fn the_doctor_finds_what_is_wrong_here() {
     assert!(status.status == Some(8) && status.out.contains("is missing W6.pub"), "{status:?}");
     let found = find().await;
     assert!(found.len() == 2 && found[0].contains("W5.key") && found[1].contains("W6.pub is missing"), "{found:?}");
+    // Stopped, the host cannot repair it first.
+    cluster.pids_of("lenss3").await.into_iter().for_each(|pid| signal(pid, Signal::STOP));
     let journal = fs::File::options().write(true).open(cluster.path("data/lenss3/store/journal")).unwrap();
     journal.write_all_at(&[0xaa; 100], 0).unwrap();
     let found = find().await;
@@ -162,9 +164,11 @@ fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_host_with_a_damaged_row_goes_on_and_every_host_tells_of_it() {
+async fn a_host_that_cannot_replace_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     let cluster = Cluster::start(Ups::One).await;
     let before = post_needle_in_hay(&cluster).await;
+    // It has already set aside as many stores as it may.
+    (1..=3).for_each(|number| fs::create_dir(cluster.path(&format!("data/lenss3/damaged-{number}"))).unwrap());
     // The row of the post, but not its entry in the log.
     damage_needle(&cluster, |before| before.ends_with(BEFORE_NEEDLE));
     let all = ["timeline", "--user", "ann", "-n", "1000"];
@@ -186,8 +190,8 @@ async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
     // The entry of the post, but not its row.
     damage_needle(&cluster, |before| !before.ends_with(BEFORE_NEEDLE));
     fs::remove_dir_all(cluster.path("data/lenss4")).unwrap();
-    cluster.start_host("lenss4");
     cluster.wait("told", |status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is damaged"))).await;
+    cluster.start_host("lenss4");
     // It answers when it has all that ann has seen.
     let timeline = ["timeline", "--user", "ann", "-n", "1000", "--via", "lenss4", "--timeout", "25"];
     let timeline = cluster.gaggle(&timeline).await;

@@ -22,6 +22,7 @@ mod compaction;
 mod conversation;
 mod copies;
 mod crowd;
+mod damage;
 mod database;
 mod differences;
 mod dns;

@@ -61,7 +61,8 @@ fn location(text: &str) -> Option<(Option<String>, String, String)> {
     (!has_more && path.split('/').all(is_name)).then(|| (endpoint, name.to_owned(), prefix.to_owned()))
 }
 
-fn size(text: &str) -> Option<u64> {
+/// The bytes of a size such as `10 GB`.
+pub(super) fn size(text: &str) -> Option<u64> {
     let units = [("MB", 1_000_000), ("GB", 1_000_000_000), ("TB", 1_000_000_000_000)];
     let text = text.to_ascii_uppercase();
     let (number, unit) = units.into_iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;

@@ -18,6 +18,7 @@ use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::Settings;
 use super::source::{Source, TopologyError};
+use super::store::RawStore;
 use super::typed;
 use crate::id::{HostId, ProcessId, is_word};
 use crate::limits::{CONFIGURATION_BYTES_MAX, HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
@@ -49,6 +50,8 @@ struct RawTopology {
     people: RawPeople,
     #[serde(default)]
     media: RawMedia,
+    #[serde(default)]
+    store: RawStore,
     #[serde(default)]
     outbound: RawOutbound,
     acme: Option<Spanned<RawAcme>>,
@@ -295,6 +298,7 @@ impl Checker<'_> {
             email: raw.email.as_ref().map(|table| table.check(source)).transpose()?,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
+            store_limit: raw.store.limit(source)?,
             allows_private_outbound: raw.outbound.allow_private,
             has_link_previews: raw.outbound.link_previews.unwrap_or(web.url.is_some()),
             bucket: raw.media.bucket(source)?,

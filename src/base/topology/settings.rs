@@ -28,6 +28,8 @@ pub struct Settings {
     pub floating_address: Option<IpAddr>,
     /// The limits and the maintenance of media files.
     pub media: MediaConfig,
+    /// The most bytes of a host's store, if not the default.
+    pub store_limit: Option<u64>,
     /// The bucket for media files, if they are not kept on the hosts' disks.
     pub bucket: Option<BucketConfig>,
     /// Whether requests to URLs that users choose may reach private and loopback addresses.

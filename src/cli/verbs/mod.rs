@@ -20,6 +20,7 @@ mod doctor;
 mod drain;
 mod drill;
 mod edit;
+mod events;
 mod export;
 mod followers;
 mod host;
@@ -193,6 +194,7 @@ const GROUPS: &[Group] = &[
                 summary: "Check health and configuration",
                 entries: &[
                     entry::<status::Status>("status"),
+                    entry::<events::Events>("events"),
                     entry::<doctor::Doctor>("doctor"),
                     entry::<config::Config>("config"),
                 ],

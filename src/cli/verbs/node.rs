@@ -6,6 +6,7 @@ use std::{env, io, thread};
 
 use clap::Args;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde_json::json;
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
@@ -16,7 +17,9 @@ use crate::output::{is_journal, wants_colours};
 use crate::runner::Verb;
 use gaggle_base::id::ProcessId;
 use gaggle_client::Handover;
-use gaggle_node::runtime::{NodeOptions, OPEN_DOOR, RunError, check_node, run_node_with, tell_removed};
+use gaggle_node::runtime::{
+    NodeOptions, OPEN_DOOR, RunError, check_data, check_node, exit_on_crash, run_node_with, tell_removed,
+};
 use gaggle_ops::hosts::agent;
 use gaggle_web::{self as web, DoorOptions};
 
@@ -28,12 +31,16 @@ const FILES: u64 = 65_536;
 #[command(
     after_help = "Example:\n  gaggle node W5 --topology topology/lenss.toml\n\nEnvironment:\n  GAGGLE_LOG_FORMAT  set to json to log one JSON object per line"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Node {
     /// The id of the process in the topology file
     id: ProcessId,
     /// Only check that the process could start with the current files and data
     #[arg(long)]
     check: bool,
+    /// Only read all rows of the process's host. `doctor` and the scrub run this as a child process
+    #[arg(long, hide = true)]
+    verify: bool,
     #[command(flatten)]
     log: LogOptions,
 }
@@ -44,7 +51,19 @@ impl Verb for Node {
         let file = context.topology()?;
         file.check_process(self.id).inspect_err(|_| tell_removed(self.id))?;
         let options = NodeOptions { topology: file.topology.clone(), base: file.base(), id: self.id };
-        if self.check {
+        if let Some(process) = file.topology.process(self.id).filter(|_| self.check || self.verify) {
+            let (place, output) = (file.place(process.host), context.output);
+            let report = move |problem: String| {
+                // The exit status reports it too.
+                let _ = output.print(json!({"problem": problem}), &problem);
+                Failure::failed(problem)
+            };
+            exit_on_crash(&place, move |problem| output.failure(&report(problem)))
+                .map_err(|error| Failure::failed(error.to_string()))?;
+            if self.verify {
+                let rows = check_data(&place).map_err(|error| report(error.to_string()))?.unwrap_or(0);
+                return output.print(json!({"rows": rows}), &format!("all {rows} rows are intact"));
+            }
             check_node(&options).map_err(failure)?;
             let open = std::env::var(OPEN_DOOR).ok().and_then(|addr| addr.parse().ok());
             let Some(((door, _), open)) = door_of(&file, self.id).zip(open) else { return Ok(()) };

@@ -116,6 +116,8 @@ pub(super) struct Calls {
     /// A server that has calls with a token which it cannot satisfy. Until all of them are back, callers send nothing there: so they
     /// keep their order.
     recalled: Option<ConnId>,
+    /// Whether callers' requests for the server wait for the next [`Self::send_waiting`].
+    is_holding: bool,
 }
 
 impl Calls {
@@ -187,6 +189,7 @@ impl Calls {
             Route::Process(process) => {
                 cx.connect(process).filter(|id| cx.connections.get(*id).is_some_and(|conn| conn.is_open()))
             }
+            Route::Server if self.is_holding && matches!(key, CallKey::Caller(_)) => None,
             Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
         };
         let Some(id) = to else { return };
@@ -202,10 +205,31 @@ impl Calls {
 
     /// Sends all that wait.
     pub(super) fn send_waiting(&mut self, cx: &mut Context, targets: &Targets<'_>) {
+        self.is_holding = false;
         let waiting = self.all.iter().filter(|(_, call)| call.state == CallState::Waiting).map(|(key, _)| *key);
         for key in waiting.collect::<Vec<_>>() {
             self.send(cx, key, targets);
         }
+    }
+
+    /// Whether a write was sent, and is not answered yet.
+    pub(super) fn has_write_under_way(&self) -> bool {
+        let was_sent = |call: &&Call| call.state != CallState::Waiting || call.outcome == Outcome::Unknown;
+        self.all.values().filter(was_sent).any(|call| call.ask.body.write_id().is_some())
+    }
+
+    /// Holds back further calls if a server is working on a write.
+    pub(super) fn hold_back(&mut self) {
+        self.is_holding |= self.has_write_at_server();
+    }
+
+    /// Whether calls are held back for writes that have been answered.
+    pub(super) fn may_release(&self) -> bool {
+        self.is_holding && !self.has_write_at_server()
+    }
+
+    fn has_write_at_server(&self) -> bool {
+        self.all.values().any(|call| matches!(call.state, CallState::Sent(_)) && call.ask.body.write_id().is_some())
     }
 
     /// All calls that this server has will come back, and are then sent again.

@@ -27,6 +27,8 @@ pub(crate) struct Monitor {
     full_until: Option<Instant>,
     /// The last write that is at the store, and since when the store has finished none.
     busy: Option<(WriteId, Instant)>,
+    /// Since when the probe of the disk is overdue.
+    probe_late: Option<Instant>,
     /// When the last commits ended, and what they took.
     commits: VecDeque<(Instant, Duration)>,
     is_slow: bool,
@@ -45,6 +47,7 @@ impl Monitor {
             disk: DiskSpace::Enough,
             full_until: None,
             busy: None,
+            probe_late: None,
             commits: VecDeque::with_capacity(COMMITS),
             is_slow: false,
             goal: (VersionVector::new(), 0),
@@ -76,9 +79,18 @@ impl Monitor {
         }
     }
 
-    /// For how long the store has finished none of its writes.
+    pub(crate) fn on_probe_late(&mut self, now: Instant) {
+        self.probe_late.get_or_insert(now);
+    }
+
+    pub(crate) fn on_probe_done(&mut self) {
+        self.probe_late = None;
+    }
+
+    /// For how long the store has finished none of its writes, or the probe has been overdue.
     fn busy_for(&self, now: Instant) -> Duration {
-        self.busy.map_or(Duration::ZERO, |(_, since)| now.since(since))
+        let since = self.busy.map(|(_, since)| since).into_iter().chain(self.probe_late).min();
+        since.map_or(Duration::ZERO, |since| now.since(since))
     }
 
     /// Whether the store has been busy with one commit for so long that nobody should wait for it.

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use crate::core::damage::Upkeep;
 use crate::core::share::Share;
 use crate::replica::repair::{Finding, RepairRequest};
 use crate::service::answer::QueryRequest;
@@ -312,6 +313,9 @@ pub enum Input {
         /// The result.
         finding: Finding,
     },
+    /// News from the upkeep of the store.
+    #[doc(hidden)]
+    Upkeep(Upkeep),
 }
 
 /// What a node wants done, in order.

@@ -9,6 +9,8 @@ mod blockers;
 mod clock_error;
 mod clones;
 mod compaction;
+#[doc(hidden)]
+pub mod damage;
 mod detector;
 mod director;
 mod duties;
@@ -38,4 +40,5 @@ mod status;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;
+mod transitions;
 mod waiting_requests;

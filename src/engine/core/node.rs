@@ -33,6 +33,7 @@ use crate::core::reports::Reports;
 use crate::core::retention::{Agreement, SteadyClock};
 use crate::core::serving::Serving;
 use crate::core::sessions::Sessions;
+use crate::core::transitions::Transitions;
 use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
 use crate::service::step_from_v1;
 use crate::social::model::query::Scope;
@@ -51,6 +52,7 @@ mod heartbeats;
 mod peers;
 mod repairs;
 mod schedule;
+mod upkeep;
 mod versions;
 
 /// What a node is told at its start.
@@ -122,6 +124,7 @@ pub struct Node {
     process_reports: ProcessReports,
     stopped_readers: StoppedReaders,
     monitor: Monitor,
+    transitions: Transitions,
     hearing: Hearing,
     clones: Clones,
     clock_error: ClockError,
@@ -156,6 +159,7 @@ impl Node {
             process_reports: ProcessReports::new(host),
             stopped_readers: StoppedReaders::default(),
             monitor: Monitor::new(at),
+            transitions: Transitions::default(),
             hearing: Hearing::default(),
             clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
@@ -309,16 +313,10 @@ impl Node {
             }
             Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, (epoch, result), out),
             Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
+            Input::Upkeep(upkeep) => self.on_upkeep(now, upkeep, out),
             Input::Damaged => self.reports.on_damaged(),
             Input::Reported(report) => self.on_own_report(report, out),
             Input::Terminate => self.on_terminate(now, out),
-        }
-    }
-
-    fn on_disk_space(&mut self, free: u64, size: u64, out: &mut Outputs) {
-        self.monitor.on_disk(free, size);
-        if let Some(primary) = self.serving.primary_mut() {
-            primary.on_disk(free, out);
         }
     }
 
@@ -381,6 +379,7 @@ impl Node {
         }
         self.spread_changes(now, out);
         self.spread_versions(now, out);
+        self.transitions.record(self.config.me, self.held_duties(), &self.members, out);
         self.leave_if_done(now, out);
     }
 

@@ -177,6 +177,15 @@ impl Primary {
         self.writer.persist(Write::Truncate(VersionVector::new()), out)
     }
 
+    /// Commits writes that were salvaged from a damaged store, unless they would interrupt a snapshot.
+    pub(crate) fn commit_salvage(&mut self, writes: Vec<Write>, out: &mut Outputs) {
+        if self.can_make_room() && self.takes_entries() && self.receiver.has_no_snapshot() {
+            for write in writes {
+                self.writer.persist(write, out);
+            }
+        }
+    }
+
     /// Whether the store knows the incarnation that goes on here.
     pub(crate) fn has_begun(&self) -> bool {
         self.beginning.is_none()

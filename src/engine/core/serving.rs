@@ -23,6 +23,7 @@ use crate::core::io::{Output, Outputs};
 use crate::core::membership::Membership;
 use crate::core::primary::{Primary, PrimarySettings};
 use crate::service::commit::{Committed, StoreState, WriteId};
+use crate::wire::events::{Event, EventKind};
 use crate::wire::heartbeat::{Fitness, HostView, PrimaryStatus};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;
@@ -45,6 +46,8 @@ pub(crate) struct Serving {
     state: State,
     /// Whether this process knows that its host has not been down since it was settled which incarnation goes on.
     incarnation: Incarnation,
+    /// Whether the store replaces a damaged one, and is not filled yet.
+    pub(crate) is_refilling: bool,
 }
 
 #[derive(Debug)]
@@ -155,6 +158,7 @@ impl Serving {
             incarnations: ChaCha8Rng::seed_from_u64(seed),
             state: State::Idle,
             incarnation: Incarnation::Unsettled,
+            is_refilling: false,
         }
     }
 
@@ -432,6 +436,8 @@ impl Serving {
             Disk::Hangs => tracing::warn!("the disk does not respond, and no other host is ready"),
             Disk::IsReplaced => {
                 tracing::warn!("the disk does not respond, so other hosts serve the clients");
+                let event = Event::new(EventKind::Storage, "the disk did not respond", "sent clients to other hosts");
+                out.push(Output::Record(event));
                 leadership.primary.hand_back(&refusal, out);
             }
         }
@@ -439,12 +445,12 @@ impl Serving {
 
     /// Sends nobody to a host that is nearly empty, however long it takes to fill: nobody would be known there, and names would be free.
     pub(crate) fn compare_with_others(&mut self, members: &Membership) {
-        let Some(leadership) = self.leadership_mut() else { return };
+        let State::Leading(leadership) = &mut self.state else { return };
         let held = leadership.primary.store_state().entries;
         // A host that answers lags behind by a second's worth under load.
         let most = (held.max(limits::FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
         let has_most = |view: &HostView| view.serving().is_some() && view.record.entries > most;
-        leadership.is_nearly_empty = members.views().any(has_most);
+        leadership.is_nearly_empty = self.is_refilling || members.views().any(has_most);
     }
 
     /// Whether a newer epoch exists than this process serves under.

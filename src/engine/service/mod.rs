@@ -7,6 +7,8 @@ mod compat;
 #[doc(hidden)]
 pub mod faults;
 mod read;
+#[doc(hidden)]
+pub mod salvage;
 mod write;
 
 #[cfg(test)]

@@ -1,5 +1,14 @@
 //! Events: what a process found, and what it did about it. `gaggle events` shows their history.
 
+use std::collections::BTreeSet;
+
+use minicbor::bytes::ByteVec;
+use minicbor::{Decode, Encode};
+
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
 /// What an event is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -52,4 +61,56 @@ impl Event {
     pub fn new(kind: EventKind, found: impl Into<String>, done: impl Into<String>) -> Self {
         Self { kind, found: found.into(), done: done.into() }
     }
+}
+
+/// An event in the history.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Recorded {
+    /// The time by the clock of the machine that recorded it.
+    #[n(0)]
+    pub time: Wall,
+    /// The host that recorded it.
+    #[n(1)]
+    pub host: HostId,
+    /// The process that recorded it; `None` for a command.
+    #[n(2)]
+    pub process: Option<ProcessId>,
+    /// The name of its kind. A later release may have more kinds.
+    #[n(3)]
+    pub kind: String,
+    /// What was found.
+    #[n(4)]
+    pub found: String,
+    /// What was done.
+    #[n(5)]
+    pub done: String,
+}
+
+impl Recorded {
+    /// Adds the time and the source to an event, and cuts its texts to their limit.
+    pub fn new(event: &Event, time: Wall, host: HostId, process: Option<ProcessId>) -> Self {
+        let cut = |text: &str| text[..text.floor_char_boundary(limits::EVENT_TEXT_BYTES_MAX)].to_owned();
+        Self {
+            time,
+            host,
+            process,
+            kind: event.kind.name().to_owned(),
+            found: cut(&event.found),
+            done: cut(&event.done),
+        }
+    }
+}
+
+/// A part of a host's history. Two hosts exchange these until both have the union.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct EventExchange {
+    /// The names of all events that the sender has.
+    #[n(0)]
+    pub names: BTreeSet<String>,
+    /// Encoded [`Recorded`] events that the receiver lacks. They stay encoded, so that unknown fields are passed on.
+    #[n(1)]
+    pub events: Vec<ByteVec>,
 }

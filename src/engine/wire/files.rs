@@ -6,6 +6,7 @@
 use minicbor::{Decode, Encode};
 
 use crate::social::model::files::{FileHash, FileRef};
+use crate::wire::events::EventExchange;
 use gaggle_base::id::VersionVector;
 
 /// The ALPN of connections that carry files.
@@ -60,6 +61,18 @@ pub struct Consent {
     pub held: VersionVector,
 }
 
+/// The state of a host's store, for a host whose own is damaged.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Replica {
+    /// The entries that it holds.
+    #[n(0)]
+    pub held: VersionVector,
+    /// Whether it has no known damage, and is not being filled.
+    #[n(1)]
+    pub is_intact: bool,
+}
+
 /// What one process asks of another.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -79,6 +92,12 @@ pub enum FileRequest {
     /// From a process of the same host: fetch this file from another host, and store it.
     #[n(4)]
     Pull(#[n(0)] Content),
+    /// Store these events, and send those that the sender lacks. A process before version 10 responds with `Failed`.
+    #[n(130)]
+    Events(#[n(0)] EventExchange),
+    /// Describe the host's store. A process before version 10 responds with `Failed`.
+    #[n(131)]
+    Replica,
 }
 
 /// The response to a [`FileRequest`].
@@ -103,6 +122,12 @@ pub enum FileResponse {
     /// No reachable host has the file to pull.
     #[n(5)]
     Unavailable,
+    /// The events that the sender of the request lacks.
+    #[n(130)]
+    Events(#[n(0)] EventExchange),
+    /// The state of the host's store.
+    #[n(131)]
+    Replica(#[n(0)] Replica),
 }
 
 impl From<&FileRef> for Content {

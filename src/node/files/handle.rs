@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tempfile::TempDir;
@@ -31,6 +31,8 @@ pub struct Files(pub(super) Arc<Inner>);
 pub(super) struct Inner {
     pub(super) config: MediaConfig,
     pub(super) host: HostId,
+    /// Its data folder.
+    pub(super) folder: PathBuf,
     /// All hosts, this one included.
     pub(super) hosts: BTreeSet<HostId>,
     pub(super) role: Role,
@@ -59,6 +61,7 @@ impl Files {
         Some(Self(Arc::new(Inner {
             config: settings.media,
             host: own.host,
+            folder: base.join(&topology.data).join(own.host.to_string()),
             hosts: topology.hosts.iter().map(|host| host.id).collect(),
             role: own.role,
             storage: Storage::new(topology, base, own.host, settings.bucket.as_ref()),

@@ -9,12 +9,15 @@
 //! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
 //! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
+//! | [`events`], [`gossip`] | the cluster's history, which is also kept in files and uses the same protocol |
 //!
 //! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
 
 mod bucket;
 pub mod disk;
 mod error;
+mod events;
+mod gossip;
 mod handle;
 pub mod http_client;
 mod maintenance;
@@ -28,10 +31,12 @@ mod tests;
 mod transfer;
 
 pub use error::FileError;
+pub use events::{EventFolder, parse_event};
 pub use handle::Files;
 pub use peers::Peers;
 pub(crate) use server::FileServer;
 pub use storage::Storage;
 pub(crate) use transfer::block_on_transfer_thread;
 
+pub use gaggle_engine::wire::events::Recorded;
 pub use gaggle_engine::wire::files::Content;

@@ -3,7 +3,7 @@
 //! Each operation connects anew and takes the hosts in the order in which they respond, so it needs no view of the cluster
 //! and never waits for a dead host while a live one will do.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -49,6 +49,12 @@ impl Peer {
         Ok((out, input))
     }
 
+    /// Sends a request that needs no file, and returns the response.
+    pub(super) async fn call(&self, request: &FileRequest) -> io::Result<FileResponse> {
+        let (_out, mut input) = self.request(request).await?;
+        transfer::receive(&mut input).await
+    }
+
     /// Returns when the host has synced the file.
     async fn put(&self, file: &Arc<File>, content: Content) -> io::Result<()> {
         let (mut out, mut input) = self.request(&FileRequest::Put(content)).await?;
@@ -75,8 +81,7 @@ impl Peer {
 
     /// The proposed files to whose deletion the host consents.
     pub(super) async fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
-        let (_out, mut input) = self.request(&FileRequest::Collect(proposal.clone())).await?;
-        let response = transfer::receive(&mut input).await?;
+        let response = self.call(&FileRequest::Collect(proposal.clone())).await?;
         if let FileResponse::Consent(consent) = response { Ok(consent) } else { Err(unexpected(response)) }
     }
 }
@@ -155,6 +160,21 @@ impl Peers {
             }
         }
         None
+    }
+
+    /// Works with all hosts at once, except those in `skipped`. Returns the results of those where it succeeds.
+    pub(super) async fn with_each<T, F: Future<Output = io::Result<T>>>(
+        &self,
+        skipped: &BTreeSet<HostId>,
+        work: impl Fn(Peer) -> F,
+    ) -> BTreeMap<HostId, T> {
+        let (work, mut attempts) = (&work, Vec::new());
+        for host in &self.hosts {
+            if !skipped.contains(&host.id) {
+                attempts.push(async move { Some((host.id, work(self.try_dial(host).await?).await.ok()?)) });
+            }
+        }
+        futures_util::future::join_all(attempts).await.into_iter().flatten().collect()
     }
 
     /// Has one of these processes do a transfer. `None` if none responds quickly, or if it fails on the way.

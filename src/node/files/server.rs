@@ -9,10 +9,11 @@ use super::error::FileError;
 use super::handle::Files;
 use super::transfer::{self, blocking};
 use super::{disk, plan};
-use crate::store::Store;
+use crate::store::{DataFolder, Store};
 use gaggle_base::limits;
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal};
+use gaggle_engine::service::commit;
+use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal, Replica};
 use gaggle_net::{Link, RecvStream, SendStream};
 
 /// A host's files together with its tables.
@@ -65,6 +66,16 @@ impl FileServer {
                 let server = self.clone();
                 FileResponse::Consent(blocking(move || server.consent(&proposal)).await?)
             }
+            FileRequest::Events(theirs) => {
+                let folder = self.files.events();
+                FileResponse::Events(
+                    blocking(move || folder.add(&theirs.events).map(|()| folder.beyond(&theirs.names))).await?,
+                )
+            }
+            FileRequest::Replica => {
+                let server = self.clone();
+                FileResponse::Replica(blocking(move || server.replica()).await?)
+            }
             FileRequest::Push(content) => FileResponse::Pushed(self.files.push(content).await?),
             FileRequest::Pull(content) => match self.files.pull(content).await {
                 Err(FileError::Unavailable) => FileResponse::Unavailable,
@@ -72,6 +83,13 @@ impl FileServer {
             },
         };
         transfer::send(out, &response).await
+    }
+
+    /// The state of this host's store. Blocks.
+    fn replica(&self) -> io::Result<Replica> {
+        let (state, folder) = (read(&*self.store, commit::store_state)?, DataFolder(self.files.0.folder.clone()));
+        let is_whole = state.snapshot.is_none() && folder.finding().is_none() && !folder.is_refilling();
+        Ok(Replica { held: state.vector, is_intact: is_whole && self.store.check().is_ok() })
     }
 
     /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one. Blocks.

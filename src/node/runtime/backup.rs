@@ -22,7 +22,9 @@ use tokio_util::sync::CancellationToken;
 use super::clock::Clock;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
+use crate::files::EventFolder;
 use crate::files::{Content, Storage};
+use crate::store::DataFolder;
 use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
     disk_bytes, restore_rows, write_backup_with_files,
@@ -31,6 +33,7 @@ use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::core::node::too_old;
 use gaggle_engine::wire::VERSION;
+use gaggle_engine::wire::events::{Event, EventKind};
 use media::MediaSource;
 
 /// Bytes read or written at once.
@@ -159,6 +162,7 @@ pub fn create(
         false => failed(error.error),
     })?;
     sync_folder(&parent(path)).map_err(failed)?;
+    record(place, "a backup was requested", format!("wrote {} rows to {}", contents.summary.rows, path.display()));
     Ok(contents)
 }
 
@@ -314,13 +318,20 @@ pub fn restore(
     }
     // A process that was started meanwhile has created a store. Then the rename fails.
     check_stopped(place)?;
+    DataFolder(folder.clone()).abandon_repairs().map_err(|error| failed(&error))?;
     let moved = fs::rename(draft.path().join(SUBFOLDER), folder.join(SUBFOLDER));
     moved.map_err(|error| match error.kind() == ErrorKind::DirectoryNotEmpty {
         true => has_store(&folder),
         false => failed(&error),
     })?;
     sync_folder(&folder).and_then(|()| sync_folder(&parent(&folder))).map_err(|error| failed(&error))?;
+    record(place, "a restore was requested", format!("read {} rows from {}", contents.summary.rows, path.display()));
     Ok(contents)
+}
+
+/// Adds an event to the host's history. Its primary passes it on.
+fn record(place: &HostPlace, found: &str, done: String) {
+    EventFolder::new(&place.folder(), place.host).record(&Event::new(EventKind::Backup, found, done), None);
 }
 
 /// A running process would lose its writes, or find another store than the one it has open.

@@ -7,7 +7,8 @@
 //! - one for each peer that this process connects to ([`links`]), and for each that connects to it ([`inbound`]);
 //! - one for each client and each live feed ([`clients`]);
 //! - one that watches the other processes of the host ([`siblings`]), one for signals, and one that starts this process again
-//!   ([`restart`]).
+//!   ([`restart`]);
+//! - those that check the store and replace it if it is damaged ([`repair`]).
 //!
 //! Every channel is bounded by [`gaggle_base::limits`]. Nothing here decides anything about the domain, so the tests are
 //! about what only a real process has: threads, pids, signals and connections.
@@ -31,6 +32,7 @@ mod place;
 mod pool;
 mod process;
 mod reader;
+mod repair;
 mod restart;
 mod shared;
 mod siblings;
@@ -47,6 +49,8 @@ pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]
 pub use process::run_node_with;
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
+#[doc(hidden)]
+pub use repair::crash::exit_on_crash;
 pub use restart::{LocalNode, OPEN_DOOR};
 
 /// The header of a backup.

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -10,9 +11,9 @@ use futures_util::FutureExt;
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::clock::Clock;
 use super::driver::Outcome;
@@ -20,6 +21,11 @@ use super::event::Event;
 use super::monitoring;
 use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
+use super::repair::crash::own_command;
+use super::repair::host::{RETRY, Repair};
+use super::repair::refill::Refiller;
+use super::repair::upkeep::Checks;
+use super::repair::watchdog;
 use super::restart::{self, Restart, Successor};
 use super::supervise::{ChildMessage, PARENT};
 use super::tasks::{self, Tasks};
@@ -29,11 +35,12 @@ use crate::store::{LmdbStore, OpenError, Store};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
+use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{NodeConfig, too_old};
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
-use gaggle_net::{CloseCode, Identity, IdentityError, Keyring, NodeEndpoint, bind, certs, random_bytes};
+use gaggle_net::{CloseCode, Identity, IdentityError, Keyring, LocalStatus, NodeEndpoint, bind, certs, random_bytes};
 
 /// How long queued messages have to leave at a clean shutdown.
 const FLUSH_WAIT: Duration = Duration::from_millis(60);
@@ -57,8 +64,10 @@ pub struct NodeOptions {
 }
 
 impl NodeOptions {
-    fn file_server(&self, settings: &Settings, store: &Arc<dyn Store>) -> Option<FileServer> {
-        Files::new(&self.topology, &self.base, self.id, settings).map(|files| FileServer::new(files, store))
+    fn repair(&self, settings: &Settings, program: &Path) -> Result<Repair, RunError> {
+        let files =
+            Files::new(&self.topology, &self.base, self.id, settings).ok_or(RunError::UnknownProcess(self.id))?;
+        Repair::new(self.id, self.place()?, files, program.to_owned()).map_err(start_error)
     }
 
     fn place(&self) -> Result<HostPlace, RunError> {
@@ -115,6 +124,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     runtime.shutdown_background();
     match result? {
         Some(Successor::Itself(turn)) => Err(start_error(restart::become_successor(&program, turn))),
+        Some(Successor::AfterDamage) => Err(start_error(own_command(&program).exec())),
         Some(Successor::None) => {
             tracing::warn!(id = %options.id, "this process was removed from the topology");
             tell_removed(options.id);
@@ -217,7 +227,11 @@ async fn run(
     // Before a key is made: a process that was started on a wrong machine must leave none there.
     let socket = bind(settings.listen(&process.spec)).map_err(start_error)?;
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
-    let store: Arc<dyn Store> = Arc::new(usable(options.place()?.open())?);
+    let repair = options.repair(&settings, &program)?;
+    let (history, _recorder) = start_history(&repair, options.id);
+    let lmdb = repair.open(|place| usable(place.open()), RunError::Start).await?;
+    let lmdb = Arc::new(lmdb.with_limit(settings.store_limit));
+    let store: Arc<dyn Store> = Arc::<LmdbStore>::clone(&lmdb);
     let store_in_use = Arc::downgrade(&store);
     let endpoint = NodeEndpoint::over(socket, identity).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
@@ -230,14 +244,15 @@ async fn run(
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
-        files: options.file_server(&settings, &store),
+        files: Some(FileServer::new(repair.files.clone(), &store)),
         store,
         keyring,
         clock,
         writer: RunIn::Thread,
     };
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
-    let tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
+    let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
+    start_upkeep(&mut tasks, process, &repair, lmdb, history).map_err(start_error)?;
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
@@ -257,7 +272,47 @@ async fn run(
     }
     shut_down(&outcome, &endpoint, &tracker, &cancel).await;
     tracing::info!(id = %options.id, ?outcome, starts_again, "stopped");
-    let is_free = outcome != Outcome::ShutDown || successor.is_none() || is_closed(&store_in_use).await;
+    if matches!(&outcome, Outcome::Failed(reason) if repair.needs_restart(reason)) {
+        tokio::join!(is_closed(&store_in_use), tokio::time::sleep(RETRY));
+        return Ok((!ends.have_come()).then_some(Successor::AfterDamage));
+    }
+    conclude(process, outcome, successor, &store_in_use, &mut ends).await
+}
+
+/// Starts recording events, until the handle is dropped. Notifying has the history merged with other hosts'.
+fn start_history(repair: &Repair, me: ProcessId) -> (Arc<Notify>, AbortOnDropHandle<()>) {
+    let due = Arc::new(Notify::new());
+    let work = repair.files.clone().keep_history(me, LocalStatus::get().attach_history(), Arc::clone(&due));
+    (due, AbortOnDropHandle::new(tokio::runtime::Handle::current().spawn(work)))
+}
+
+/// Starts everything that checks and repairs the open store.
+fn start_upkeep(
+    Tasks { first, events, tracker, cancel, .. }: &mut Tasks,
+    process: &LocalProcess,
+    repair: &Repair,
+    store: Arc<LmdbStore>,
+    history: Arc<Notify>,
+) -> std::io::Result<()> {
+    let siblings = process.host.processes.iter().filter(|other| other.id != process.spec.id);
+    watchdog::start(&store, siblings.map(|other| pids::pid_path(&process.data, other.host, other.id)).collect())?;
+    first.extend(repair.folder.is_refilling().then_some(Input::Upkeep(Upkeep::Refilling)));
+    let checks = Checks::new(repair.clone(), Arc::clone(&store), history);
+    let refiller = Refiller { repair: repair.clone(), store: Arc::clone(&store), node: events.clone() };
+    let all = futures_util::future::join3(checks.run(events.clone()), refiller.run(), repair.clone().watch(store));
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(all));
+    Ok(())
+}
+
+/// What comes after a process whose tasks have ended.
+async fn conclude(
+    process: &LocalProcess,
+    outcome: Outcome,
+    successor: Option<Successor>,
+    store: &Weak<dyn Store>,
+    ends: &mut Signals,
+) -> Result<Option<Successor>, RunError> {
+    let is_free = outcome != Outcome::ShutDown || successor.is_none() || is_closed(store).await;
     match outcome {
         // Also one that came just now: the successor would not know of it.
         Outcome::ShutDown if ends.have_come() => {
@@ -389,7 +444,8 @@ pub fn check_node(options: &NodeOptions) -> Result<(), RunError> {
         return Ok(());
     }
     LocalProcess::find(options)?.keys(Identity::load)?;
-    usable(place.open_existing()).map(drop)
+    // A process that has restarted after a crash has the same pid, so it cannot free its own former reader slots.
+    usable(place.open_existing()).map(|store| store.clear_dead_readers())
 }
 
 /// Reads all rows of a host, even while its processes run, and counts them. None: it has no data yet.

@@ -50,6 +50,8 @@ const PROGRAM_WAIT: Duration = Duration::from_secs(5);
 pub(super) enum Successor {
     /// The same process, which gets the lock.
     Itself(File),
+    /// The same process, which repairs its store or opens the replacement. It does not wait for its turn.
+    AfterDamage,
     /// None: the topology does not have this process any more.
     None,
 }
@@ -300,7 +302,7 @@ fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
 
 /// Tries whether a program could start in this one's place: it may be for another system, or too old for the data. The present one may
 /// have a door for browsers and apps here.
-async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), String> {
+pub(super) async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), String> {
     let cannot = |reason: &dyn Display| Err(format!("{} cannot start: {reason}", program.display()));
     let mut command = tokio::process::Command::new(program);
     command.envs(door.map(|door| (OPEN_DOOR, door.to_string())));

@@ -8,10 +8,12 @@
 //! simulator has a disk of its own, which loses and fails.
 
 mod backup;
+mod damage;
 mod early;
 mod interface;
 mod lmdb;
 mod memory;
+mod scrub;
 #[cfg(test)]
 mod suite;
 
@@ -19,7 +21,9 @@ pub(crate) use backup::write_backup_with_files;
 pub use backup::{
     BackupHead, BackupReader, CreateError, InvalidBackup, Progress, RestoreError, restore_rows, write_backup,
 };
+pub(crate) use damage::{DataFolder, SUBFOLDER, SetAside, StoreId, finding_in};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
-pub(crate) use lmdb::SUBFOLDER;
 pub use lmdb::{LmdbStore, StoreIdentity};
+pub(crate) use lmdb::{carve_log, on_crash};
 pub use memory::MemoryStore;
+pub(crate) use scrub::Scrub;

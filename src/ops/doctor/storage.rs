@@ -4,15 +4,16 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use super::finding::{Finding, bad, good};
 use crate::clock::now;
 use crate::topology_file::{SYSTEM_HOME, TopologyFile};
-use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::topology::HostSpec;
-use gaggle_node::runtime::{check_data, disk_bytes};
+use gaggle_node::runtime::disk_bytes;
+use gaggle_node::store::LmdbStore;
 
 /// How many test writes are timed. The median is reported.
 const WRITES: usize = 15;
@@ -39,7 +40,7 @@ pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Vec<Finding> {
     let existing = folder.ancestors().find(|folder| folder.exists()).unwrap_or(&folder);
     let mut findings = Vec::from(check_disk(&existing.canonicalize().unwrap_or_else(|_| existing.to_owned())));
     findings.extend(rustix::fs::statfs(existing).ok().and_then(|found| check_file_system(existing, found.f_type)));
-    findings.extend(check_rows(file, host.id));
+    findings.extend(LmdbStore::exists(&folder).then(|| check_rows(file, host)));
     let (key, certs) = (file.private_key(host.processes[0].id), file.certs());
     // Root may own `certs`, or may have copied the keys there.
     let is_not_roots = |path: &&PathBuf| fs::metadata(path).is_ok_and(|found| found.uid() != 0);
@@ -60,12 +61,24 @@ fn check_file_system(folder: &Path, kind: impl Into<i128>) -> Option<Finding> {
     Some(bad("disk", format!("{} is on {what}", folder.display()), hint))
 }
 
-/// Reads every row, because damage goes unnoticed until a row is read.
-fn check_rows(file: &TopologyFile, host: HostId) -> Option<Finding> {
-    match check_data(&file.place(host)) {
-        Ok(None) => None,
-        Ok(Some(count)) => Some(good("data", format!("all {count} rows of {host} are intact"))),
-        Err(error) => Some(bad("data", format!("{host}: {error}"), "then run `gaggle doctor` again")),
+/// Reads every row in a child process, because a damaged page can crash its reader.
+fn check_rows(file: &TopologyFile, host: &HostSpec) -> Finding {
+    let failed = |reason: &str| bad("data", format!("{}: {reason}", host.id), "then run `gaggle doctor` again");
+    let arguments = ["node", &host.processes[0].id.to_string(), "--verify", "--json", "--topology"];
+    let child =
+        std::env::current_exe().and_then(|program| Command::new(program).args(arguments).arg(&file.path).output());
+    let ended = match child {
+        Ok(ended) => ended,
+        Err(error) => return failed(&format!("cannot start a process to read its store: {error}")),
+    };
+    let result: serde_json::Value = serde_json::from_slice(&ended.stdout).unwrap_or_default();
+    match (result["rows"].as_u64(), result["problem"].as_str()) {
+        (Some(count), _) => good("data", format!("all {count} rows of {} are intact", host.id)),
+        (None, Some(problem)) => failed(problem),
+        (None, None) => {
+            let errors = String::from_utf8_lossy(&ended.stderr);
+            failed(&format!("reading its store ended with {}, so it may be damaged. {}", ended.status, errors.trim()))
+        }
     }
 }
 

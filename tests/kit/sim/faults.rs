@@ -19,7 +19,7 @@ use super::drains::{self, End};
 use super::people::Memory;
 use super::rollbacks::{self, Accident};
 use super::world::{Event, State, World, micros};
-use super::{Mutant, Options, Scenario, upgrades};
+use super::{Mutant, Options, Scenario, damage, upgrades};
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,6 +73,8 @@ pub(crate) enum Kind {
     DrainTwo,
     /// An operator restarts this process with the current release ([`upgrades`]).
     Upgrade(usize),
+    /// A host's store is damaged ([`damage`]).
+    Damage,
 }
 
 /// All but the drains and upgrades, which are drawn apart: one more of these changes what every seed draws.
@@ -115,6 +117,7 @@ pub(crate) enum Undo {
     ReadFast { host: usize },
     Room { host: usize },
     Return { proc: usize },
+    Repair,
     Drained { proc: usize, life: u32, end: End },
 }
 
@@ -180,6 +183,7 @@ impl Faults {
         let (drains, drained) = drains::draw(options);
         plan.extend(drained);
         plan.extend(rollbacks::draw(options, hosts));
+        plan.extend(damage::draw(options));
         plan.extend(upgrades::draw(options, topology.hosts.iter().map(|host| host.processes.len()).sum()));
         plan.sort_by_key(|fault| (fault.at, fault.index));
         Self {
@@ -296,6 +300,7 @@ impl World {
                 }
             }
             Kind::DrainTwo => self.drain_two(host, dice),
+            Kind::Damage => self.damage_store(dice),
             Kind::Upgrade(proc) => self.upgrade(proc, dice),
         }
     }
@@ -399,6 +404,7 @@ impl World {
             Undo::Fast { host } => self.disks[*host].slowness = 1,
             Undo::ReadFast { host } => self.disks[*host].read_slowness = 1,
             Undo::Room { host } => self.disks[*host].full = false,
+            Undo::Repair => self.continue_repair(),
             Undo::Return { proc } => self.bring_back(*proc),
             Undo::Drained { proc, life, end } => self.end_drained(*proc, *life, *end),
         }

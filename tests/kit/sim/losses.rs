@@ -95,6 +95,7 @@ impl World {
     pub(crate) fn replace_disk(&mut self, host: usize, new: Disk, facts: Facts) {
         let (before, kept) = (self.disks[host].vector(), new.vector());
         self.note(|| format!("host {host} is put back from {before:?} to {kept:?}"));
+        self.damage = None;
         let old = std::mem::replace(&mut self.disks[host], new);
         let new = &mut self.disks[host];
         (new.full, new.slowness, new.read_slowness) = (old.full, old.slowness, old.read_slowness);

@@ -14,6 +14,7 @@ mod answers;
 mod check;
 mod clock;
 mod compaction;
+mod damage;
 mod dice;
 mod disk;
 mod drains;
@@ -213,7 +214,7 @@ fn settle(world: &mut World) -> u64 {
         if world.failure.is_some() {
             return 0;
         }
-        match world.is_whole() {
+        match world.is_whole().and_then(|()| world.check_salvage()) {
             Ok(()) => return world.clock - begun,
             Err(Violation { promise, what }) if world.clock >= deadline => {
                 let what = format!("{} after the faults: {what}", seconds(WHOLE_WITHIN));

@@ -76,12 +76,14 @@ pub enum Mutant {
     /// A snapshot omits the cutoffs of compaction, so a restored host keeps what they removed (P5). It implies the scenario
     /// `compaction`.
     OmitsCutoffs,
+    /// What only a damaged store had is not committed to its replacement (P13).
+    NoSalvage,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
 }
 
 impl Mutant {
-    pub const ALL: [Self; 34] = [
+    pub const ALL: [Self; 35] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -104,6 +106,7 @@ impl Mutant {
         Self::TrustsItsDisk,
         Self::BlindRepair,
         Self::OneWayRepair,
+        Self::NoSalvage,
         Self::Leak(Leak::StreamIgnoresAudience),
         Self::Leak(Leak::IgnoresBlocks),
         Self::Leak(Leak::IgnoresLocks),
@@ -143,6 +146,7 @@ impl Mutant {
             Self::BlindRepair => "blind-repair",
             Self::OneWayRepair => "one-way-repair",
             Self::OmitsCutoffs => "omits-cutoffs",
+            Self::NoSalvage => "no-salvage",
             Self::Leak(leak) => leak.name(),
         }
     }
@@ -162,6 +166,7 @@ impl Mutant {
             }
             Self::LocalRequestIds
             | Self::LastClaimWins
+            | Self::NoSalvage
             | Self::ForgetsTheTrim
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],

@@ -46,6 +46,7 @@ impl World {
         for sibling in self.siblings(proc) {
             self.on_notice(proc, life, sibling);
         }
+        self.announce_refill(proc);
         self.tell_siblings(proc, (100, 50_000));
         self.rearm(proc);
     }

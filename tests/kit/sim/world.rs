@@ -5,6 +5,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::damage::Damage;
 use gaggle_base::id::{FeedId, ProcessId};
 use gaggle_base::time::{ClockBounds, Now, Wall};
 use gaggle_base::topology::Topology;
@@ -217,6 +218,7 @@ pub(crate) struct World {
     pub(crate) stream_indexes: super::streams::Indexes,
     pub(crate) history: History,
     pub(crate) backup: Option<Backup>,
+    pub(crate) damage: Option<Damage>,
     pub(crate) faults: Faults,
     pub(crate) load: Load,
     /// When people stop to begin calls.
@@ -270,6 +272,7 @@ impl World {
             stream_indexes: BTreeMap::new(),
             history: History { hosts, first_version, ..History::default() },
             backup: None,
+            damage: None,
             faults,
             load,
             calls_until,

@@ -110,7 +110,7 @@ fn a_host_with_damaged_data_is_told_what_to_do() {
     };
     let view = ClusterView { topology: &topology, hosts: vec![], director: None };
     let alarms = alarms(&view, &[status("b", HostHealth::default())], [(host("b"), host("b"), upto)]);
-    only(&alarms, "the data of b is damaged: if other hosts have its data, stop its processes");
+    only(&alarms, "the data of b is damaged: it is replaced automatically");
     assert!(alarms[0].contains("backup restore"), "without other hosts, an empty folder would lose everything");
 }
 

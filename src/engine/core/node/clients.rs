@@ -76,6 +76,7 @@ impl Node {
         mut request: Request,
         out: &mut Outputs,
     ) -> Result<(), Refusal> {
+        self.check_refilled()?;
         check_length(&request.token.vector)?;
         if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
         | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
@@ -231,7 +232,7 @@ impl Node {
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
-        let checked = check_length(&token.vector).and_then(|()| check_length(&since));
+        let checked = check_length(&token.vector).and_then(|()| check_length(&since)).and(self.check_refilled());
         let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
         let refusal = match (speaker, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {

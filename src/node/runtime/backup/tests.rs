@@ -157,6 +157,6 @@ fn a_restore_refuses_what_would_do_harm_and_then_succeeds() {
     // An empty folder is no store.
     fs::create_dir(place.folder().join(SUBFOLDER)).unwrap();
     assert_eq!(restore().unwrap(), made);
-    assert_eq!(names(&place.folder()), ["run", "store"]);
+    assert_eq!(names(&place.folder()), ["events", "run", "store"]);
     assert!(LmdbStore::open_existing(&place.folder(), &place.identity()).is_ok());
 }

@@ -18,7 +18,9 @@ use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
 use super::journal::{JOURNAL, Journal, SYNCED};
 use super::tables::{Db, Dbs, FORMAT_PACKED, KEY_FORMAT};
-use crate::store::interface::OpenError;
+use super::trap::InStore;
+use crate::store::damage::SUBFOLDER;
+use crate::store::interface::{OpenError, disk_bytes};
 use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
@@ -30,10 +32,10 @@ pub(in crate::store) const FORMAT: u32 = 1;
 const READERS_MAX: u32 = 4_096;
 /// The slots, and a page for the header. LMDB uses as many slots as the file has room for.
 const LOCK_FILE_BYTES: usize = 64 * (READERS_MAX as usize) + 4_096;
+/// The widest map, and so the highest effective size limit.
+const MAP_BYTES_MAX: usize = 1 << 42;
 /// Named databases. There are fewer now, so that a later format can add some.
 const DATABASES_MAX: u32 = 32;
-/// The environment's folder below the data folder.
-pub(crate) const SUBFOLDER: &str = "store";
 
 const IDENTITY: &str = "identity";
 const KEY_CLUSTER: &[u8] = b"cluster";
@@ -74,7 +76,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    const DATA: &str = "data.mdb";
+    pub(super) const DATA: &str = "data.mdb";
     const LOCK: &str = "lock.mdb";
     const ALL: [&str; 3] = [Self::DATA, Self::LOCK, JOURNAL];
 
@@ -123,12 +125,16 @@ pub(super) struct Opened {
     pub(super) files: Files,
 }
 
+/// Whether an error means that a page is not what the tree expects.
+pub(super) fn is_damaged_page(error: &heed::Error) -> bool {
+    use MdbError::{BadDbi, Corrupted, CursorFull, Incompatible, PageFull, PageNotFound};
+    matches!(error, heed::Error::Mdb(BadDbi | Corrupted | PageNotFound | CursorFull | PageFull | Incompatible))
+}
+
 /// The message for an LMDB error, with advice if it means that the data is damaged.
 pub(super) fn explain(error: &heed::Error) -> String {
-    let is_damage = matches!(
-        error,
-        heed::Error::Mdb(MdbError::Corrupted | MdbError::Invalid | MdbError::PageNotFound | MdbError::VersionMismatch)
-    );
+    let is_damage =
+        is_damaged_page(error) || matches!(error, heed::Error::Mdb(MdbError::Invalid | MdbError::VersionMismatch));
     if is_damage { format!("{error}: {REPLACE_DATA}") } else { error.to_string() }
 }
 
@@ -221,6 +227,7 @@ pub(super) fn open(
     options: Options,
     if_missing: IfMissing,
 ) -> Result<Found, OpenError> {
+    let _in_store = InStore::enter();
     let opener = Opener { folder, identity, journal_bytes: options.journal, if_missing };
     let place = folder.join(SUBFOLDER);
     // LMDB would begin anew.
@@ -236,7 +243,7 @@ pub(super) fn open(
         IfMissing::Fail if !exists(folder) => return Err(opener.unusable("it has no store")),
         IfMissing::Fail => {}
     }
-    let env = open_environment(&place, options.map).map_err(|error| opener.unusable(explain(&error)))?;
+    let env = open_widest(&place, options.map).map_err(|error| opener.unusable(explain(&error)))?;
     if is_cut_short(&env).map_err(|error| opener.unusable(error))? {
         return Err(opener.unusable(format!("{} is truncated: {REPLACE_DATA}", Files::DATA)));
     }
@@ -273,6 +280,15 @@ fn allocate_lock_file(place: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
+/// Extends the default map to the size of the disk, if the address space allows. Every command can then open or restore a
+/// store, whatever its configured limit.
+fn open_widest(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
+    let disk = disk_bytes(place).ok().and_then(|(_, size)| usize::try_from(size).ok()?.checked_next_power_of_two());
+    let wider = disk.filter(|disk| map_bytes == limits::STORE_BYTES_MAX && *disk > map_bytes);
+    let opened = wider.and_then(|bytes| open_environment(place, bytes.min(MAP_BYTES_MAX)).ok());
+    opened.map_or_else(|| open_environment(place, map_bytes), Ok)
+}
+
 /// Opens the environment. Every commit is synced, and the map is read-only.
 #[expect(unsafe_code, reason = "LMDB maps a file that only its own locks protect")]
 fn open_environment(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
@@ -307,6 +323,8 @@ impl Opener<'_> {
 
     /// Opens the databases. Only a new folder needs a write transaction, which creates them. None: the early layout.
     fn databases(&self, env: &StoreEnv) -> Result<Option<Dbs>, DatabaseError> {
+        // Before the transaction, because another process may be creating the store.
+        let has_commits = self.folder.join(SUBFOLDER).join(SYNCED).metadata().is_ok_and(|file| file.len() > 0);
         let found = env.open_databases_and_commit(env.read_txn()?, |opener, txn| {
             let Some(identity) = opener.open_database::<Bytes, Bytes>(txn, Some(IDENTITY))? else {
                 return Ok(CommitOrAbort::Abort(()));
@@ -321,6 +339,8 @@ impl Opener<'_> {
         match found {
             CommitOrAbort::Commit((plain, identity)) => Ok(Some(Dbs { plain, identity })),
             CommitOrAbort::Abort(()) if early_tables(env)?.is_some() => Ok(None),
+            // Creating the tables would turn a damaged store into an empty one.
+            CommitOrAbort::Abort(()) if has_commits => Err(self.missing(Table::Meta)),
             CommitOrAbort::Abort(()) => match self.if_missing {
                 IfMissing::Create => self.create(env).map(Some),
                 IfMissing::Fail => Err(DatabaseError::Refused(
@@ -344,7 +364,7 @@ impl Opener<'_> {
     }
 
     fn missing(&self, table: Table) -> DatabaseError {
-        DatabaseError::Refused(self.unusable(format!("the table {} is missing", name(table))))
+        DatabaseError::Refused(self.unusable(format!("the table {} is missing: {REPLACE_DATA}", name(table))))
     }
 
     /// Creates the databases. Another process may have done so meanwhile, so the identity is checked again.
@@ -381,7 +401,9 @@ impl Opener<'_> {
         };
         let format = db.get(txn, KEY_FORMAT)?.unwrap_or_default();
         let Ok(format) = format.try_into().map(u32::from_be_bytes) else {
-            return Err(DatabaseError::Refused(self.unusable("its disk format number is invalid")));
+            return Err(DatabaseError::Refused(
+                self.unusable(format!("its disk format number is invalid: {REPLACE_DATA}")),
+            ));
         };
         if format > FORMAT_PACKED {
             return Err(DatabaseError::Refused(OpenError::Newer {

@@ -8,11 +8,13 @@ use std::time::Instant;
 use heed::MdbError;
 use rustix::io::Errno;
 
-use super::env::{self, Files, Options, SUBFOLDER, StoreEnv, explain};
+use super::env::{self, Files, Options, StoreEnv, explain, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
-use super::tables::Dbs;
+use super::tables::{Dbs, KEY_FORMAT, open_value};
+use super::trap::InStore;
+use crate::store::damage::{self, DataFolder};
 use crate::store::interface::{Store, StoreError, disk_bytes};
 use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::Epoch;
@@ -28,9 +30,6 @@ use gaggle_engine::service::rows::{Rows, RowsMut, RowsVersion, Table, Walk};
 /// damaged.
 const READ_ATTEMPTS_MAX: usize = 1_000;
 
-/// The file in the environment's folder that says which row was found damaged first. It goes with the folder.
-const DAMAGED: &str = "damaged";
-
 /// A process's handle on its host's store. A process can open a folder only once, and shares the handle.
 pub struct LmdbStore {
     pub(super) env: StoreEnv,
@@ -43,6 +42,10 @@ pub struct LmdbStore {
     failed: OnceLock<String>,
     /// The size of the store when dead readers were last cleared.
     cleared_at: AtomicU64,
+    /// The configured size limit in bytes.
+    limit: u64,
+    /// The reads that have asked for the reader lock, and those that have passed it.
+    reads: [AtomicU64; 2],
 }
 
 impl std::fmt::Debug for LmdbStore {
@@ -59,7 +62,7 @@ impl LmdbStore {
 
     /// Whether any process, be it a backup, ever found a damaged row in this data folder.
     pub fn is_damaged(folder: &Path) -> bool {
-        folder.join(SUBFOLDER).join(DAMAGED).exists()
+        DataFolder(folder.to_owned()).finding().is_some()
     }
 
     /// Reads all rows, and counts them. Their checksums do not show that one is missing: the digest does.
@@ -81,7 +84,70 @@ impl LmdbStore {
 
     pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
         let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
-        Self { env, dbs, journal, history, options, files, failed, cleared_at }
+        let (limit, reads) = (options.map as u64, Default::default());
+        Self { env, dbs, journal, history, options, files, failed, cleared_at, limit, reads }
+    }
+
+    /// The same store with another size limit, if one is given.
+    pub(crate) fn with_limit(self, limit: Option<u64>) -> Self {
+        Self { limit: limit.unwrap_or(self.limit), ..self }
+    }
+
+    /// The size in bytes at which the store is full.
+    pub(crate) fn limit(&self) -> u64 {
+        let _in_store = InStore::enter();
+        self.limit.min(self.env.info().map_size as u64)
+    }
+
+    /// If a read is waiting for the reader lock, the number of reads that have passed it.
+    pub(crate) fn waiting_read(&self) -> Option<u64> {
+        let [asked, passed] = self.reads.each_ref().map(|count| count.load(Ordering::Relaxed));
+        (asked > passed).then_some(passed)
+    }
+
+    /// Fails if a table that has rows yields no intact first row. LMDB can take a page of garbage for one without the key, so a
+    /// lookup in such a table reports no error.
+    pub(crate) fn check_roots(&self) -> Result<(), StoreError> {
+        let _in_store = InStore::enter();
+        let txn = self.read_txn()?;
+        self.check_catalogue(&txn)?;
+        for (table, db) in Table::ALL.into_iter().zip(&self.dbs.plain) {
+            let is_intact = db.first(&txn).and_then(|first| match first {
+                Some((key, stored)) => Ok(open_value(table, key, stored).is_some()),
+                None => db.is_empty(&txn),
+            });
+            if !is_intact.unwrap_or(false) {
+                return Err(self.damaged(format!("the table {table:?} cannot be read: {REPLACE_DATA}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a row that every store has is not found. With LMDB's list of databases overwritten, all tables look empty.
+    fn check_catalogue(&self, txn: &heed::RoTxn<'_>) -> Result<(), StoreError> {
+        match self.dbs.identity.get(txn, KEY_FORMAT) {
+            Ok(Some(_)) => Ok(()),
+            // Nothing can be served, so the process must not continue.
+            Ok(None) | Err(_) => {
+                Err(StoreError::Failed(self.damaged(format!("its tables cannot be found: {REPLACE_DATA}")).to_string()))
+            }
+        }
+    }
+
+    /// Whether the journal's file has lost commits. Processes keep them in memory, so only the next start would notice.
+    pub(crate) fn is_journal_damaged(&self) -> bool {
+        let _in_store = InStore::enter();
+        let Ok((txn, place)) = self.begin_read() else { return false };
+        // The journal starts over after each transaction of LMDB.
+        !self.journal.reaches(&place) && self.read_txn().is_ok_and(|later| later.id() == txn.id())
+    }
+
+    /// Writes the journal's rows from memory into the tables, after which its file is not needed.
+    pub(crate) fn rewrite_journal(&self) -> Result<(), StoreError> {
+        let _in_store = InStore::enter();
+        let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
+        let last = self.journal.last(txn.id() - 1).map_err(|_| self.damaged(journal::damaged().to_string()))?;
+        self.fill_tables(txn, &last.newer).inspect_err(|error| self.remember(error))
     }
 
     /// Runs a batch in a write transaction, and returns its result with what the store has of its disk.
@@ -112,10 +178,12 @@ impl LmdbStore {
         journal_end: u64,
         batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
+        let _in_store = InStore::enter();
         // The write lock, which no other process gets before the end.
         let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
         // Inside the transaction, because the files may have been replaced while this process waited for the lock.
         self.files.check().map_err(StoreError::Failed)?;
+        self.check_catalogue(&txn)?;
         let mut last = self.journal.last(txn.id() - 1).map_err(failed)?;
         let error = FirstError::default();
         // As the tables have it: that is all that an older program would see.
@@ -202,12 +270,9 @@ impl LmdbStore {
 
     /// Notes damage for all processes.
     fn damaged(&self, what: String) -> StoreError {
-        let note = self.files.folder().join(DAMAGED);
-        if !note.exists() {
-            tracing::error!("{what}");
-            if let Err(error) = std::fs::write(note, &what) {
-                tracing::warn!(%error, "cannot record the damage, so `gaggle status` will not report it");
-            }
+        // The path may already lead to its replacement.
+        if self.files.check().is_ok() {
+            damage::note(self.files.folder(), &what);
         }
         StoreError::Damaged(what)
     }
@@ -215,7 +280,7 @@ impl LmdbStore {
     /// Tells a full disk from a damaged and from a failed one.
     fn classify(&self, error: heed::Error) -> StoreError {
         let full = match &error {
-            heed::Error::Mdb(MdbError::Corrupted | MdbError::PageNotFound) => return self.damaged(explain(&error)),
+            error if is_damaged_page(error) => return self.damaged(explain(error)),
             heed::Error::Mdb(error) => *error == MdbError::MapFull,
             heed::Error::Io(error) => match error.raw_os_error().map(Errno::from_raw_os_error) {
                 Some(Errno::NOSPC | Errno::DQUOT) => true,
@@ -234,7 +299,7 @@ impl LmdbStore {
     /// By how much the rows can still grow. The file never shrinks: what is removed leaves free pages in it, which are counted
     /// only when it matters.
     fn room(&self, bytes: u64) -> u64 {
-        let map = (self.env.info().map_size as u64).saturating_sub(bytes);
+        let map = self.limit().saturating_sub(bytes);
         let grows = self.free_bytes().unwrap_or(u64::MAX).min(map);
         let is_short = grows < limits::DISK_RESERVE * 2;
         let taken = if is_short { self.taken().unwrap_or(bytes) } else { bytes };
@@ -242,7 +307,8 @@ impl LmdbStore {
     }
 
     /// Bytes of the pages that have rows.
-    pub(in crate::store) fn taken(&self) -> Result<u64, StoreError> {
+    pub(crate) fn taken(&self) -> Result<u64, StoreError> {
+        let _in_store = InStore::enter();
         let txn = self.read_txn()?;
         let mut bytes = 0;
         for db in self.dbs.all() {
@@ -260,7 +326,9 @@ impl LmdbStore {
 
     /// Runs a read transaction, and returns the first row error without recording it as damage.
     pub(super) fn inspect(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<Option<RowError>, StoreError> {
+        let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
+        self.check_catalogue(&txn)?;
         let (dbs, version, history, error) = (&self.dbs, place.version(), &self.history, FirstError::default());
         reader(&View { dbs, txn: &txn, newer: place.newer, version, history, error: &error });
         Ok(error.take())
@@ -280,6 +348,8 @@ impl LmdbStore {
 
     /// Begins a read transaction. If dead processes hold all reader slots, it frees those first.
     fn read_txn(&self) -> Result<heed::RoTxn<'_, heed::WithoutTls>, StoreError> {
+        let [asked, passed] = &self.reads;
+        asked.fetch_add(1, Ordering::Relaxed);
         let begun = self.env.read_txn().or_else(|error| {
             if !matches!(error, heed::Error::Mdb(MdbError::ReadersFull)) {
                 return Err(error);
@@ -287,17 +357,20 @@ impl LmdbStore {
             self.env.clear_stale_readers()?;
             self.env.read_txn()
         });
+        passed.fetch_add(1, Ordering::Relaxed);
         begun.map_err(|error| self.classify(error)).inspect_err(|error| self.remember(error))
     }
 }
 
 /// A failure after which nobody knows what is on the disk.
 fn failed(error: std::io::Error) -> StoreError {
-    StoreError::Failed(error.to_string())
+    let is_truncated = error.kind() == std::io::ErrorKind::UnexpectedEof;
+    StoreError::Failed(if is_truncated { journal::damaged() } else { error }.to_string())
 }
 
 impl Store for LmdbStore {
     fn take_epoch(&self, writer: &WriterMark) -> Result<StoreState, StoreError> {
+        let _in_store = InStore::enter();
         // A stopped process may hold the lock that each read needs for a moment. Here it is waited for as the write lock is, and who holds
         // it is ended.
         drop(self.read_txn()?);
@@ -340,6 +413,10 @@ impl Store for LmdbStore {
     }
 
     fn check(&self) -> Result<(), StoreError> {
+        // A read in the background may have found that the whole store is unusable.
+        if let Some(reason) = self.failed.get().filter(|reason| damage::finding_in(reason).is_some()) {
+            return Err(StoreError::Failed(reason.clone()));
+        }
         self.files.check().map(drop).map_err(StoreError::Failed)
     }
 }
@@ -349,9 +426,7 @@ impl Store for LmdbStore {
 impl LmdbStore {
     /// Takes the journal into the tables.
     pub(in crate::store) fn flush(&self) {
-        let txn = self.env.write_txn().unwrap();
-        let last = self.journal.last(txn.id() - 1).unwrap();
-        self.fill_tables(txn, &last.newer).unwrap();
+        self.rewrite_journal().unwrap();
     }
 
     /// Writes a row without its checksum.
@@ -397,13 +472,13 @@ impl LmdbStore {
     pub(in crate::store) fn set_format(&self, format: u32) {
         self.flush();
         let mut txn = self.env.write_txn().unwrap();
-        self.dbs.identity.put(&mut txn, super::tables::KEY_FORMAT, &format.to_be_bytes()).unwrap();
+        self.dbs.identity.put(&mut txn, KEY_FORMAT, &format.to_be_bytes()).unwrap();
         txn.commit().unwrap();
     }
 
     pub(in crate::store) fn format(&self) -> u32 {
         let txn = self.env.read_txn().unwrap();
-        u32::from_be_bytes(self.dbs.identity.get(&txn, super::tables::KEY_FORMAT).unwrap().unwrap().try_into().unwrap())
+        u32::from_be_bytes(self.dbs.identity.get(&txn, KEY_FORMAT).unwrap().unwrap().try_into().unwrap())
     }
 
     pub(in crate::store) fn plain_rows(&self, table: Table) -> u64 {

@@ -79,6 +79,22 @@ pub(super) fn damaged() -> io::Error {
     io::Error::new(ErrorKind::InvalidData, format!("the journal is damaged: {REPLACE_DATA}"))
 }
 
+/// Visits the records of a damaged store's journal whose checksums match, also those after a damaged one.
+pub(super) fn each_intact_record(folder: &Path, mut visit: impl FnMut(&[u8])) {
+    let read = |name| std::fs::read(folder.join(name)).unwrap_or_default();
+    let (bytes, txn) = (read(JOURNAL), read(SYNCED).first_chunk().map_or(0, |txn| u64::from_le_bytes(*txn)));
+    let (mut rest, mut place) = (&bytes[..], Place::after(txn));
+    while let Some((sum, after)) = rest.split_first_chunk()
+        && let Some((length, after)) = after.split_first_chunk()
+        && let Some((rows, after)) = after.split_at_checked(to_usize(u32::from_le_bytes(*length)))
+    {
+        if !rows.is_empty() && place.then(rows, Newer::default()).sum == *sum {
+            visit(rows);
+        }
+        (rest, place.sum) = (after, *sum);
+    }
+}
+
 /// The journal of a store.
 #[derive(Debug)]
 pub(super) struct Journal {
@@ -141,7 +157,11 @@ impl Journal {
         if synced_txn == txn && known.end < end {
             self.catch_up(&mut known, end)?;
             if known.end < end {
-                return Ok(None);
+                // If the file is damaged, the process that wrote it still has the rows.
+                let Some(written) = self.written().clone().filter(|last| (last.txn, last.end) == (txn, end)) else {
+                    return Ok(None);
+                };
+                *known = written;
             }
         }
         Ok(Some(known.clone()))
@@ -168,6 +188,12 @@ impl Journal {
             self.publish(&known)?;
         }
         Ok(known)
+    }
+
+    /// Whether the file still has all records up to a place.
+    pub(super) fn reaches(&self, place: &Place) -> bool {
+        let mut read = Place::after(place.txn);
+        self.catch_up(&mut read, place.end).is_ok() && read.sum == place.sum
     }
 
     /// Keeps the end of the journal for the next commit, which would otherwise read up to there again.

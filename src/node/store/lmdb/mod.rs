@@ -7,6 +7,7 @@
 //! this handle writes nothing more: once a sync has failed, a later one that succeeds proves nothing.
 
 mod block;
+mod carve;
 mod env;
 mod handle;
 mod history;
@@ -15,10 +16,12 @@ mod open;
 mod packed;
 mod rows;
 mod tables;
+mod trap;
 
+pub(crate) use carve::carve_log;
 pub(super) use env::FORMAT;
-pub(crate) use env::SUBFOLDER;
 pub use env::StoreIdentity;
 #[cfg(test)]
 pub(super) use env::{Options, create_early};
 pub use handle::LmdbStore;
+pub(crate) use trap::on_crash;

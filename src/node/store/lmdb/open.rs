@@ -13,10 +13,11 @@ use std::path::Path;
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
-use super::env::{self, Found, IfMissing, Options, SUBFOLDER, StoreEnv, StoreIdentity};
+use super::env::{self, Found, IfMissing, Options, StoreEnv, StoreIdentity};
 use super::handle::LmdbStore;
 use super::history::History;
 use super::rows::{FirstError, Newer, RowError, View};
+use crate::store::damage::SUBFOLDER;
 use crate::store::early;
 use crate::store::interface::OpenError;
 use gaggle_engine::service::rows::{Rows, RowsVersion};

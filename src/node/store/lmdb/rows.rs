@@ -71,6 +71,11 @@ impl Newer {
         Arc::make_mut(&mut self.0[table as usize]).insert(key.into(), value.map(Into::into));
     }
 
+    /// The values of a table's rows.
+    pub(super) fn values(&self, table: Table) -> impl Iterator<Item = &[u8]> {
+        self.0[table as usize].values().filter_map(Option::as_deref)
+    }
+
     /// Adds the rows of a record.
     pub(super) fn add(&mut self, record: &[u8]) -> Result<(), String> {
         each_row(record, |table, key, value| self.set(table, key, value))

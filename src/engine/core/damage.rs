@@ -1,0 +1,188 @@
+//! What a host does about its damaged store: when it sets the store aside, and when the replacement may serve.
+//!
+//! These are functions rather than a part of the node, because a store that does not open has no node. The runtime and
+//! the simulator call them until the repair is done.
+
+use std::time::Duration;
+
+use crate::service::commit::Write;
+use crate::service::salvage::Salvage;
+use crate::wire::files::Replica;
+use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
+
+/// What the runtime's upkeep of the store reports to the node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Upkeep {
+    /// The probe of the disk is overdue, or has failed.
+    ProbeLate,
+    /// The probe has succeeded.
+    ProbeDone,
+    /// The store replaces a damaged one, and must serve nobody yet.
+    Refilling,
+    /// It may serve.
+    Refilled,
+    /// The primary should commit these writes. They are repeated until their entries are held.
+    Salvaged(Vec<Write>),
+}
+
+/// How usable a damaged store is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Condition {
+    /// It serves and replicates what it can, and an intact peer has been reachable for this long.
+    Readable(Duration),
+    /// It does not open.
+    Unreadable,
+}
+
+/// What is known about a damaged store.
+#[derive(Debug, Clone)]
+pub struct DamagedStore {
+    /// How usable it is.
+    pub condition: Condition,
+    /// The entries that it was last known to hold.
+    pub held: VersionVector,
+    /// The size of its files.
+    pub bytes: u64,
+    /// The free space on its disk.
+    pub free_bytes: u64,
+    /// The stores that its host has set aside before, and still has.
+    pub earlier: usize,
+}
+
+/// The decision to set a store aside.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refill {
+    /// What the best peer holds.
+    pub target: VersionVector,
+    /// The number of entries that neither this peer nor the readable part of the log has.
+    pub missing: u64,
+}
+
+/// Why a damaged store stays in place for now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Obstacle {
+    /// Nobody could refill it.
+    #[error("no reachable host has an intact replica")]
+    NoPeer,
+    /// Replication may still deliver what only this host holds.
+    #[error("the other hosts are still fetching its entries")]
+    PeerLags,
+    /// Too much would be lost.
+    #[error("{0} of its entries are neither readable nor on a reachable host")]
+    WouldLose(u64),
+    /// The damaged files are never deleted.
+    #[error("its disk has no space for a second store")]
+    NoSpace,
+    /// The disk is probably failing.
+    #[error("it already has {0} damaged-* folders, so its disk may be failing")]
+    TooOften(usize),
+}
+
+fn entries(vector: &VersionVector) -> u64 {
+    vector.iter().fold(0, |sum, (_, seq)| sum.saturating_add(seq.0))
+}
+
+fn sources(peers: &[Replica]) -> impl Iterator<Item = &VersionVector> {
+    peers.iter().filter(|peer| peer.is_intact && !peer.held.is_empty()).map(|peer| &peer.held)
+}
+
+/// Decides whether to set a store aside, given the peers that respond. `salvage` reads the entries beyond a vector from the
+/// damaged files, and is called only if the decision depends on them.
+pub fn decide(
+    store: &DamagedStore,
+    peers: &[Replica],
+    salvage: impl FnOnce(&VersionVector) -> Salvage,
+) -> Result<Refill, Obstacle> {
+    let best = sources(peers).max_by_key(|held| (entries(&held.common(&store.held)), entries(held)));
+    let target = best.ok_or(Obstacle::NoPeer)?.clone();
+    if store.earlier >= limits::SET_ASIDE_STORES_MAX {
+        return Err(Obstacle::TooOften(store.earlier));
+    }
+    if store.free_bytes < store.bytes.saturating_add(2 * limits::DISK_RESERVE) {
+        return Err(Obstacle::NoSpace);
+    }
+    if !store.held.is_empty() && target.covers(&store.held) {
+        return Ok(Refill { target, missing: 0 });
+    }
+    let loss_max = match store.condition {
+        Condition::Readable(waited) if waited < limits::SET_ASIDE_PATIENCE => return Err(Obstacle::PeerLags),
+        Condition::Readable(_) => limits::SET_ASIDE_LOSS_MAX,
+        Condition::Unreadable => u64::MAX,
+    };
+    let salvage = salvage(&target);
+    let mut held = salvage.vector();
+    held.merge(&store.held);
+    let kept = entries(&held.common(&target)) + salvage.count();
+    let missing = entries(&held).saturating_sub(kept);
+    // A peer that lacks most of the data is a new or emptied host, not a replica.
+    if missing > loss_max.min(kept) { Err(Obstacle::WouldLose(missing)) } else { Ok(Refill { target, missing }) }
+}
+
+/// Whether a replacement store may serve. If the source of `target` is gone, another peer with most of it will do.
+pub fn is_refilled(held: &VersionVector, target: &VersionVector, peers: &[Replica]) -> bool {
+    let best = sources(peers).map(|peer| peer.common(target)).max_by_key(entries);
+    held.covers(target) || best.is_some_and(|best| held.covers(&best) && entries(&best) > entries(target) / 2)
+}
+
+/// What the other hosts hold together, if all `count` of them have responded and are intact.
+pub fn held_elsewhere(peers: &[Replica], count: usize) -> Option<VersionVector> {
+    let mut all = VersionVector::new();
+    peers.iter().for_each(|peer| all.merge(&peer.held));
+    (peers.len() == count && peers.iter().all(|peer| peer.is_intact)).then_some(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_base::id::{Origin, Seq};
+
+    fn upto(seq: u64) -> VersionVector {
+        [(Origin { host: "a".parse().unwrap(), incarnation: 1 }, Seq(seq))].into_iter().collect()
+    }
+
+    fn peer(seq: u64) -> Replica {
+        Replica { held: upto(seq), is_intact: true }
+    }
+
+    fn store(condition: Condition) -> DamagedStore {
+        DamagedStore { condition, held: upto(1_000), bytes: 1 << 30, free_bytes: 2 << 30, earlier: 0 }
+    }
+
+    fn missing(store: &DamagedStore, peers: &[Replica]) -> Result<u64, Obstacle> {
+        decide(store, peers, Salvage::beyond).map(|refill| refill.missing)
+    }
+
+    #[test]
+    fn a_store_stays_unless_a_peer_has_its_data() {
+        let store = store(Condition::Unreadable);
+        assert_eq!(missing(&store, &[]), Err(Obstacle::NoPeer));
+        assert_eq!(missing(&store, &[peer(0), Replica { is_intact: false, ..peer(1_000) }]), Err(Obstacle::NoPeer));
+        assert_eq!(missing(&store, &[peer(3)]), Err(Obstacle::WouldLose(997)));
+        assert_eq!(missing(&store, &[peer(900), peer(3)]), Ok(100));
+    }
+
+    #[test]
+    fn a_readable_store_first_replicates_what_it_can() {
+        let [early, late] = [Duration::ZERO, limits::SET_ASIDE_PATIENCE].map(Condition::Readable).map(store);
+        assert_eq!(missing(&early, &[peer(1_000)]), Ok(0));
+        assert_eq!(missing(&early, &[peer(999)]), Err(Obstacle::PeerLags));
+        assert_eq!(missing(&late, &[peer(999)]), Ok(1));
+        assert_eq!(missing(&late, &[peer(900)]), Err(Obstacle::WouldLose(100)));
+    }
+
+    #[test]
+    fn damaged_stores_do_not_fill_the_disk() {
+        let (store, peers) = (store(Condition::Unreadable), [peer(1_000)]);
+        assert_eq!(missing(&DamagedStore { free_bytes: 1 << 30, ..store.clone() }, &peers), Err(Obstacle::NoSpace));
+        assert_eq!(missing(&DamagedStore { earlier: 3, ..store }, &peers), Err(Obstacle::TooOften(3)));
+    }
+
+    #[test]
+    fn a_replacement_serves_once_it_has_what_is_available() {
+        let is_done = |held, peers: &[Replica]| is_refilled(&upto(held), &upto(1_000), peers);
+        assert!(is_done(1_000, &[]) && is_done(990, &[peer(990)]));
+        assert!(!is_done(990, &[]) && !is_done(990, &[peer(990), peer(1_000)]) && !is_done(3, &[peer(3)]));
+    }
+}

@@ -1,0 +1,40 @@
+//! The node's part in the upkeep of its store: free space, the probe of the disk, and the refill after damage.
+
+use super::Node;
+use crate::core::damage::Upkeep;
+use crate::core::io::Outputs;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::time::Now;
+
+impl Node {
+    pub(super) fn on_disk_space(&mut self, free: u64, size: u64, out: &mut Outputs) {
+        self.monitor.on_disk(free, size);
+        if let Some(primary) = self.serving.primary_mut() {
+            primary.on_disk(free, out);
+        }
+    }
+
+    pub(super) fn on_upkeep(&mut self, now: Now, upkeep: Upkeep, out: &mut Outputs) {
+        match upkeep {
+            Upkeep::ProbeLate => self.monitor.on_probe_late(now.mono),
+            Upkeep::ProbeDone => self.monitor.on_probe_done(),
+            Upkeep::Refilling | Upkeep::Refilled => {
+                self.serving.is_refilling = upkeep == Upkeep::Refilling;
+                self.serving.compare_with_others(&self.members);
+            }
+            Upkeep::Salvaged(writes) => {
+                if let Some(primary) = self.serving.open_primary() {
+                    primary.commit_salvage(writes, out);
+                }
+            }
+        }
+    }
+
+    /// A store that is being refilled serves nobody, even as the last host: names would be free, and blocks unknown.
+    pub(super) fn check_refilled(&self) -> Result<(), Refusal> {
+        if !self.serving.is_refilling {
+            return Ok(());
+        }
+        Err(Refusal::new(ErrorCode::Behind, format!("{} is replacing its damaged data: try another host", self.host)))
+    }
+}

@@ -1,0 +1,59 @@
+//! Turns changes of duties and of liveness into events for the cluster's history.
+//!
+//! A process reports its own duties. Only the relay reports other hosts and its siblings, so a host records each change once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::core::io::{Output, Outputs};
+use crate::core::membership::Membership;
+use crate::wire::events::{Event, EventKind};
+use crate::wire::heartbeat::{Duty, Life};
+use gaggle_base::id::{HostId, ProcessId};
+
+/// The state at the last comparison.
+#[derive(Debug, Default)]
+pub(crate) struct Transitions {
+    duties: Vec<Duty>,
+    /// Whether each host is up, from the first time that it was.
+    hosts: BTreeMap<HostId, bool>,
+    running: BTreeSet<ProcessId>,
+}
+
+impl Transitions {
+    /// Records what has changed. `duties` are those that this process holds now.
+    pub(crate) fn record(&mut self, me: ProcessId, duties: Vec<Duty>, members: &Membership, out: &mut Outputs) {
+        for duty in duties.iter().filter(|duty| !self.duties.contains(duty)) {
+            let title = match duty {
+                Duty::Serve => "primary",
+                Duty::Relay => "relay",
+                Duty::Direct => "director",
+            };
+            let event = Event::new(EventKind::Election, format!("a {title} was needed"), format!("{me} was elected"));
+            out.push(Output::Record(event));
+        }
+        self.duties = duties;
+        let mut outage = |found: String, done: &str| {
+            if self.duties.contains(&Duty::Relay) {
+                out.push(Output::Record(Event::new(EventKind::Outage, found, done)));
+            }
+        };
+        for view in members.views() {
+            let host = view.record.host;
+            if !view.up && !self.hosts.contains_key(&host) {
+                continue;
+            }
+            match (self.hosts.insert(host, view.up), view.up) {
+                (Some(true), false) => outage(format!("{host} is down or unreachable"), "continued without it"),
+                (Some(false), true) => outage(format!("{host} is reachable again"), "resumed replication"),
+                (_, _) => {}
+            }
+        }
+        for (process, life) in members.siblings() {
+            if matches!(life, Life::Up | Life::Stopped) {
+                self.running.insert(process);
+            } else if self.running.remove(&process) && life == Life::Dead {
+                outage(format!("{process} died"), "continued without it");
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Salvage: the log entries that were found in a damaged store, and the writes that add them to its replacement.
+//!
+//! They keep their ids and timestamps, so they merge as if their host had returned from an outage.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::replica::entry;
+use crate::replica::log::EntryBatch;
+use crate::replica::memory_tables::Tables;
+use crate::replica::snapshot::Part;
+use crate::service::read::read_chunk;
+use crate::service::write::Write;
+use crate::social::model::payload::Payload;
+use gaggle_base::id::{EntryId, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+#[derive(Debug, Clone)]
+struct Salvaged {
+    hlc: Hlc,
+    /// The entries that must be held before it.
+    needs: VersionVector,
+    bytes: Vec<u8>,
+}
+
+/// The oldest salvaged entries that a replica lacks, up to `SALVAGE_BYTES_MAX`.
+#[derive(Debug, Clone, Default)]
+pub struct Salvage {
+    held: VersionVector,
+    entries: BTreeMap<EntryId, Salvaged>,
+    /// The same entries in causal order.
+    order: BTreeSet<(Hlc, EntryId)>,
+    bytes: usize,
+    /// Entries from this timestamp on did not fit.
+    cutoff: Option<Hlc>,
+}
+
+impl Salvage {
+    /// An empty set, which ignores the entries in `held`.
+    pub fn beyond(held: &VersionVector) -> Self {
+        Self { held: held.clone(), ..Self::default() }
+    }
+
+    /// Adds a row of the log. Rows may come in any order, and repeatedly.
+    pub fn add(&mut self, bytes: &[u8]) {
+        let Ok(entry) = entry::decode::<Payload>(bytes) else { return };
+        let (id, hlc, mut needs) = (entry.id, entry.hlc, entry.after);
+        // A commit that a crash interrupted can leave an entry whose id was used again. The later one counts.
+        let is_known = self.held.holds(id) || self.entries.get(&id).is_some_and(|known| known.hlc >= hlc);
+        if is_known || self.cutoff.is_some_and(|cutoff| hlc >= cutoff) {
+            return;
+        }
+        self.remove(id);
+        needs.set(id.origin, Seq(id.seq.0.saturating_sub(1)));
+        self.bytes += bytes.len();
+        self.order.insert((hlc, id));
+        self.entries.insert(id, Salvaged { hlc, needs, bytes: bytes.to_vec() });
+        while self.bytes > limits::SALVAGE_BYTES_MAX
+            && let Some((hlc, id)) = self.order.last().copied()
+        {
+            self.cutoff = Some(hlc);
+            self.remove(id);
+        }
+    }
+
+    fn remove(&mut self, id: EntryId) {
+        if let Some(removed) = self.entries.remove(&id) {
+            self.order.remove(&(removed.hlc, id));
+            self.bytes -= removed.bytes.len();
+        }
+    }
+
+    /// The number of entries.
+    pub fn count(&self) -> u64 {
+        self.entries.len() as u64
+    }
+
+    /// Whether all entries fitted.
+    pub fn is_complete(&self) -> bool {
+        self.cutoff.is_none()
+    }
+
+    /// The last entry of each origin.
+    pub fn vector(&self) -> VersionVector {
+        let mut vector = VersionVector::new();
+        self.entries.keys().for_each(|id| vector.raise(id.origin, id.seq));
+        vector
+    }
+
+    /// The next writes for a replica that holds `held`. `elsewhere` is what the other hosts hold, if all of them are known.
+    /// Only then is an entry that nobody has skipped, so that it does not take all later ones with it.
+    pub fn writes(&self, held: &VersionVector, elsewhere: Option<&VersionVector>) -> Vec<Write> {
+        let (mut held, mut writes, mut total) = (held.clone(), Vec::new(), 0);
+        for (_, id) in &self.order {
+            let Salvaged { needs, bytes, .. } = &self.entries[id];
+            if held.holds(*id) {
+                continue;
+            }
+            if !held.covers(needs) {
+                if !elsewhere.is_some_and(|elsewhere| held.covers(&elsewhere.common(needs))) {
+                    break;
+                }
+                writes.push(skip_to(needs));
+                held.merge(needs);
+            }
+            if let Some(Write::Batch(batch)) = writes.last_mut()
+                && batch.origin == id.origin
+            {
+                batch.entries.push(bytes.clone());
+            } else {
+                writes.push(Write::Batch(EntryBatch { origin: id.origin, from: id.seq, entries: vec![bytes.clone()] }));
+            }
+            held.raise(id.origin, id.seq);
+            total += bytes.len();
+            if total >= limits::BATCH_BYTES_MAX || writes.len() >= limits::BATCH_PARTS_MAX {
+                break;
+            }
+        }
+        writes
+    }
+}
+
+/// An empty snapshot, after which these entries count as held and have no effect.
+fn skip_to(vector: &VersionVector) -> Write {
+    let bytes = read_chunk(&Tables::default(), &[], 0).bytes;
+    Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: vector.clone() })
+}

@@ -1,0 +1,60 @@
+//! What a process does when reading its store crashes it.
+
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::runtime::place::HostPlace;
+use crate::store::{DataFolder, StoreId, on_crash};
+use gaggle_base::error::REPLACE_DATA;
+
+/// The store that this process has opened last. A crash in it says nothing about a store that has replaced it since.
+#[derive(Debug, Clone, Default)]
+pub(in crate::runtime) struct OpenedStore(Arc<Mutex<Option<StoreId>>>);
+
+impl OpenedStore {
+    pub(super) fn set(&self, id: Option<StoreId>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = id;
+    }
+
+    pub(super) fn get(&self) -> Option<StoreId> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn message(signal: &str) -> String {
+    format!("reading data.mdb raised {signal}: {REPLACE_DATA}")
+}
+
+fn note(folder: &DataFolder, opened: Option<StoreId>, signal: &str) -> io::Result<()> {
+    if folder.store_id() == opened { folder.note_crash(&message(signal)) } else { Ok(()) }
+}
+
+/// This process's command line.
+pub(in crate::runtime) fn own_command(program: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.args(std::env::args_os().skip(1));
+    command
+}
+
+/// After a crash in the store, records the damage and restarts in place, so that the repair needs no supervisor.
+pub(super) fn restart_on_crash(folder: DataFolder, opened: OpenedStore, program: PathBuf) -> io::Result<()> {
+    on_crash(move |signal| {
+        // Without the record, the next start would crash at once.
+        let error = note(&folder, opened.get(), signal).err().unwrap_or_else(|| own_command(&program).exec());
+        tracing::error!(%error, "cannot restart after a crash in the store");
+    })
+}
+
+/// For commands: after a crash in a host's store, records the damage, passes a message to `report` and exits with status 1.
+pub fn exit_on_crash(place: &HostPlace, report: impl FnOnce(String) + Send + 'static) -> io::Result<()> {
+    let folder = DataFolder(place.folder());
+    let opened = folder.store_id();
+    on_crash(move |signal| {
+        // The report matters more, and the host's own processes will find the damage too.
+        let _ = note(&folder, opened, signal);
+        report(message(signal));
+    })
+}

@@ -1,0 +1,192 @@
+//! Sets a damaged store aside once a peer can replace it. Any process of the host may be the one that does.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+
+use super::crash::{OpenedStore, restart_on_crash};
+use crate::files::Files;
+use crate::runtime::clock::sleep_until_beat;
+use crate::runtime::place::HostPlace;
+use crate::runtime::restart::try_program;
+use crate::store::{DataFolder, LmdbStore, Scrub, Store, carve_log, disk_bytes, finding_in};
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_base::id::{ProcessId, VersionVector};
+use gaggle_base::limits;
+use gaggle_engine::core::damage::{self, Condition, DamagedStore, Obstacle, Refill};
+use gaggle_engine::service::commit;
+use gaggle_engine::service::salvage::Salvage;
+use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_net::LocalStatus;
+
+/// The pause between two attempts, which also paces a process that crashes again and again.
+pub(in crate::runtime) const RETRY: Duration = Duration::from_secs(1);
+/// After an attempt that has read the damaged files in vain, the pause is this many times as long as the attempt.
+const SALVAGE_BACKOFF: u32 = 10;
+
+/// Why a store was not set aside.
+#[derive(Debug, thiserror::Error)]
+enum Kept {
+    #[error(transparent)]
+    Obstacle(#[from] Obstacle),
+    #[error("its folder cannot be renamed ({0})")]
+    Io(#[from] io::Error),
+}
+
+/// The entries beyond a vector in the files of a damaged store. Blocks.
+pub(super) fn salvage(store: &Path, held: &VersionVector) -> Salvage {
+    let mut salvage = Salvage::beyond(held);
+    carve_log(store, &mut |entry| salvage.add(entry));
+    salvage
+}
+
+/// What a store holds, if that can be read. Blocks.
+pub(super) fn held_by(store: &LmdbStore) -> Option<VersionVector> {
+    let mut held = None;
+    store.read(&mut |rows| held = Some(commit::store_state(rows).vector)).ok().and(held)
+}
+
+/// Whether this process has taken the store's newest epoch. It then does the work that one process does for its host. Blocks.
+pub(super) fn is_writer(store: &LmdbStore) -> bool {
+    let mut writer = None;
+    store.read(&mut |rows| writer = commit::writer(rows)).is_ok()
+        && writer.is_some_and(|writer| writer.pid == std::process::id())
+}
+
+/// One process's means to repair its host.
+#[derive(Clone)]
+pub(in crate::runtime) struct Repair {
+    pub(super) me: ProcessId,
+    pub(super) place: Arc<HostPlace>,
+    pub(in crate::runtime) folder: DataFolder,
+    pub(in crate::runtime) files: Files,
+    pub(super) program: PathBuf,
+    opened: OpenedStore,
+}
+
+impl Repair {
+    /// From now on, a crash in the store restarts this process.
+    pub(in crate::runtime) fn new(me: ProcessId, place: HostPlace, files: Files, program: PathBuf) -> io::Result<Self> {
+        let (folder, opened) = (DataFolder(place.folder()), OpenedStore::default());
+        restart_on_crash(folder.clone(), opened.clone(), program.clone())?;
+        Ok(Self { me, place: Arc::new(place), folder, files, program, opened })
+    }
+
+    /// Opens the store with `open`. If it is too damaged for that, waits until it can be replaced. A cluster of one host has
+    /// nothing to wait for, and fails with `failed`.
+    pub(in crate::runtime) async fn open<E: std::fmt::Display>(
+        &self,
+        open: impl Fn(&HostPlace) -> Result<LmdbStore, E>,
+        failed: impl Fn(String) -> E,
+    ) -> Result<LmdbStore, E> {
+        let mut reported = String::new();
+        loop {
+            self.opened.set(self.folder.store_id());
+            let finding = match self.folder.finding().filter(|_| self.folder.has_crashed()) {
+                // A child process finds out whether opening it crashes too.
+                Some(finding) if try_program(&self.program, None).await.is_err() => finding,
+                // It may crash again before the running process could decide.
+                Some(finding)
+                    if self
+                        .attempt(&finding, Condition::Readable(Duration::MAX), None, &mut reported)
+                        .await
+                        .is_ok() =>
+                {
+                    continue;
+                }
+                Some(_) | None => match open(&self.place) {
+                    Ok(store) => {
+                        // If a sibling has just replaced it, the earlier id is the right one.
+                        let id = self.folder.store_id();
+                        self.opened.set(if store.check().is_ok() { id } else { self.opened.get() });
+                        return Ok(store);
+                    }
+                    Err(error) => finding_in(&error.to_string()).map(str::to_owned).ok_or(error)?,
+                },
+            };
+            if self.place.topology.hosts.len() == 1 {
+                return Err(failed(format!("{finding}: {REPLACE_DATA}")));
+            }
+            // Either way, the next round opens whatever is there.
+            let _ = self.attempt(&finding, Condition::Unreadable, None, &mut reported).await;
+        }
+    }
+
+    /// Whether a process that has failed for this reason should start again in place, to repair or reopen the store.
+    pub(in crate::runtime) fn needs_restart(&self, reason: &str) -> bool {
+        finding_in(reason).is_some() || self.opened.get().is_some_and(|id| self.folder.was_set_aside(id))
+    }
+
+    /// Waits until the open store is found damaged and is set aside. Each process then notices that its files are gone.
+    pub(in crate::runtime) async fn watch(self, store: Arc<LmdbStore>) {
+        let (mut reported, mut peer_since) = (String::new(), None::<Instant>);
+        loop {
+            sleep_until_beat(limits::DISK_LOOK_INTERVAL).await;
+            let (folder, store) = (self.folder.clone(), Arc::clone(&store));
+            let look = spawn_blocking(move || folder.finding().map(|finding| (finding, held_by(&store))));
+            let Ok(Some((finding, held))) = look.await else {
+                continue;
+            };
+            let condition = Condition::Readable(peer_since.map_or(Duration::ZERO, |since| since.elapsed()));
+            peer_since = match self.attempt(&finding, condition, held, &mut reported).await {
+                Ok(()) => return,
+                Err(Kept::Obstacle(Obstacle::NoPeer)) => None,
+                Err(_) => peer_since.or_else(|| Some(Instant::now())),
+            };
+        }
+    }
+
+    /// Tries to set the store aside. Otherwise reports why not, unless that was `reported` last, and pauses.
+    async fn attempt(
+        &self,
+        finding: &str,
+        condition: Condition,
+        held: Option<VersionVector>,
+        reported: &mut String,
+    ) -> Result<(), Kept> {
+        let (host, peers) = (self.place.host, self.files.peer_replicas().await);
+        let found = format!("the store of {host} is damaged ({finding})");
+        let (this, what, begun) = (self.clone(), found.clone(), Instant::now());
+        let work = spawn_blocking(move || {
+            let store = this.describe(condition, held)?;
+            let refill = damage::decide(&store, &peers, |held| salvage(&this.folder.store(), held))?;
+            Ok(this.set_aside(what, &refill)?)
+        });
+        let Err(kept) = work.await.unwrap_or_else(|error| Err(Kept::Io(error.into()))) else { return Ok(()) };
+        let done = format!("it stays in place, because {kept}");
+        if *reported != done && !matches!(kept, Kept::Obstacle(Obstacle::PeerLags)) {
+            tracing::error!("{found}: {done}");
+            LocalStatus::get().record(Event::new(EventKind::Damage, found, &done));
+            *reported = done;
+        }
+        sleep(RETRY.max(begun.elapsed() * SALVAGE_BACKOFF)).await;
+        Err(kept)
+    }
+
+    fn describe(&self, condition: Condition, held: Option<VersionVector>) -> io::Result<DamagedStore> {
+        Ok(DamagedStore {
+            condition,
+            held: held.unwrap_or_else(|| Scrub::load(&self.folder.store()).held),
+            bytes: self.folder.store_bytes(),
+            free_bytes: disk_bytes(&self.folder.0)?.0,
+            earlier: self.folder.set_aside_stores().len(),
+        })
+    }
+
+    fn set_aside(&self, found: String, Refill { target, missing }: &Refill) -> io::Result<()> {
+        let Some(id) = self.opened.get() else { return Ok(()) };
+        let Some(aside) = self.folder.set_aside(id, target)? else { return Ok(()) };
+        let mut done = format!("moved it to {}, and began to refill from the other hosts", aside.name());
+        if *missing > 0 {
+            done += &format!("; {missing} entries are neither readable nor on a reachable host");
+        }
+        tracing::warn!("{found}: {done}");
+        // Not through the queue, because this process is about to restart.
+        self.files.events().record(&Event::new(EventKind::Damage, found, done), Some(self.me));
+        Ok(())
+    }
+}

@@ -1,0 +1,17 @@
+//! Finds damage in the host's store, and replaces the store from its peers. [`gaggle_engine::core::damage`] decides.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`upkeep`] | the scrub, the probe write and the size alarm |
+//! | [`crash`] | survives a crash inside LMDB |
+//! | [`host`] | sets a damaged store aside, at the start or while it serves |
+//! | [`refill`] | follows the refill, and commits what only the damaged files had |
+//! | [`watchdog`] | frees the store from a stopped process that blocks its readers |
+//!
+//! `tests/it/damage.rs` damages the files of real processes.
+
+pub(super) mod crash;
+pub(super) mod host;
+pub(super) mod refill;
+pub(super) mod upkeep;
+pub(super) mod watchdog;

@@ -1,0 +1,149 @@
+//! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write and the size.
+
+use std::io::{self, ErrorKind};
+use std::process::Stdio;
+use std::sync::Arc;
+
+use tokio::sync::{Notify, mpsc};
+use tokio::task::spawn_blocking;
+
+use super::crash::own_command;
+use super::host::{Repair, held_by, is_writer};
+use crate::runtime::clock::{Clock, sleep_until_beat};
+use crate::runtime::event;
+use crate::store::{LmdbStore, Scrub, Store};
+use gaggle_base::limits;
+use gaggle_base::time::{DAY, micros};
+use gaggle_engine::core::damage::Upkeep;
+use gaggle_engine::core::io::Input;
+use gaggle_engine::service::rows::Walk;
+use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_engine::wire::health::Alarm;
+use gaggle_net::LocalStatus;
+
+/// Rounds between two passes of the scrub, and between two checks of the size and the history.
+const SLOW_ROUNDS: u64 = 5;
+/// The share of its size limit from which a store raises an alarm, and below which the alarm ends.
+const ALARM_PERCENT: (u64, u64) = (75, 70);
+
+/// The state of the checks.
+pub(in crate::runtime) struct Checks {
+    repair: Repair,
+    store: Arc<LmdbStore>,
+    /// Has the history merged with other hosts'.
+    history: Arc<Notify>,
+    /// `None` while another process is the writer.
+    scrub: Option<Scrub>,
+    round: u64,
+    next_pass: u64,
+    is_nearly_full: bool,
+    /// The last child that compared all rows with the digest.
+    verifier: Option<tokio::process::Child>,
+}
+
+impl Checks {
+    pub(in crate::runtime) fn new(repair: Repair, store: Arc<LmdbStore>, history: Arc<Notify>) -> Self {
+        Self { repair, store, history, scrub: None, round: 0, next_pass: 0, is_nearly_full: false, verifier: None }
+    }
+
+    /// Runs the rounds on another thread, and reports to the node while one is overdue or the last one has failed.
+    pub(in crate::runtime) async fn run(mut self, node: mpsc::Sender<event::Event>) -> Option<()> {
+        let send = |upkeep| node.send(event::Event::Input(Input::Upkeep(upkeep)));
+        let mut is_late = false;
+        loop {
+            sleep_until_beat(limits::DISK_LOOK_INTERVAL).await;
+            let mut round = spawn_blocking(move || (self.check(), self));
+            let ended = match tokio::time::timeout(limits::DISK_LOOK_INTERVAL, &mut round).await {
+                Ok(ended) => ended,
+                Err(_) => {
+                    is_late = true;
+                    send(Upkeep::ProbeLate).await.ok()?;
+                    round.await
+                }
+            };
+            let result;
+            (result, self) = ended.ok()?;
+            match (std::mem::replace(&mut is_late, result.is_err()), result) {
+                (true, Ok(())) => send(Upkeep::ProbeDone).await.ok()?,
+                (false, Err(error)) => {
+                    tracing::error!(%error, "the probe write has failed");
+                    send(Upkeep::ProbeLate).await.ok()?;
+                }
+                (true, Err(_)) | (false, Ok(())) => {}
+            }
+        }
+    }
+
+    /// One round. A failed one is repeated. Blocks.
+    fn check(&mut self) -> io::Result<()> {
+        self.verifier.take_if(|child| !matches!(child.try_wait(), Ok(None)));
+        // Known damage needs no second finding, which could be a crash. The store itself records what it finds.
+        let is_intact = self.repair.folder.finding().is_none() && self.store.check_roots().is_ok();
+        if !is_writer(&self.store) || self.store.check().is_err() {
+            (self.scrub, self.round, self.next_pass, self.is_nearly_full) = (None, 0, 0, false);
+            LocalStatus::get().set_alarms("store", Vec::new());
+            return Ok(());
+        }
+        let folder = self.repair.folder.store();
+        let mut scrub = self.scrub.take().unwrap_or_else(|| Scrub::load(&folder));
+        if self.round.is_multiple_of(limits::PROBE_INTERVAL.as_secs()) {
+            scrub.held = held_by(&self.store).unwrap_or(scrub.held);
+            scrub.save(&folder).or_else(|error| if is_disk_failure(&error) { Err(error) } else { Ok(()) })?;
+        }
+        if self.round >= self.next_pass && is_intact {
+            let mut walk = Walk::On;
+            let _ = self.store.read(&mut |rows| walk = scrub.step(rows, limits::SCRUB_STEP_BYTES));
+            if walk == Walk::Stop {
+                self.next_pass = self.round + SLOW_ROUNDS;
+                self.verify_daily(&mut scrub);
+            }
+        }
+        self.check_journal();
+        if self.round.is_multiple_of(SLOW_ROUNDS) {
+            self.check_size();
+            self.history.notify_one();
+        }
+        (self.scrub, self.round) = (Some(scrub), self.round + 1);
+        Ok(())
+    }
+
+    /// Checksums do not show that a row is missing or outdated. The digest does, but needs one long transaction. A child
+    /// process runs that, so that it never delays a restart, and records damage as any reader does.
+    fn verify_daily(&mut self, scrub: &mut Scrub) {
+        let now = Clock::start().now().wall;
+        if scrub.verified.get_or_insert(now).0.abs_diff(now.0) >= micros(DAY) {
+            scrub.verified = Some(now);
+            let mut command = tokio::process::Command::from(own_command(&self.repair.program));
+            let child = command.arg("--verify").stdin(Stdio::null()).stdout(Stdio::null()).kill_on_drop(true).spawn();
+            self.verifier = child.inspect_err(|error| tracing::warn!(%error, "cannot verify the store")).ok();
+        }
+    }
+
+    fn check_journal(&self) {
+        if self.store.is_journal_damaged() && self.store.rewrite_journal().is_ok() {
+            let found = format!("the journal of {} was damaged", self.repair.place.host);
+            tracing::warn!("{found}");
+            LocalStatus::get().record(Event::new(EventKind::Repair, found, "wrote its rows again from memory"));
+        }
+    }
+
+    fn check_size(&mut self) {
+        let (Ok(taken), limit) = (self.store.taken(), self.store.limit()) else { return };
+        // The reserve counts as used, because posts cannot have it.
+        let percent = (taken + 2 * limits::DISK_RESERVE) * 100 / limit;
+        let threshold = if self.is_nearly_full { ALARM_PERCENT.1 } else { ALARM_PERCENT.0 };
+        let was_nearly_full = std::mem::replace(&mut self.is_nearly_full, percent >= threshold);
+        let (host, megabytes) = (self.repair.place.host, limit / 1_000_000);
+        let problem = format!("the store of {host} has reached {} % of its limit of {megabytes} MB", percent.min(100));
+        if self.is_nearly_full && !was_nearly_full {
+            LocalStatus::get().record(Event::new(EventKind::Storage, &problem, "raised an alarm"));
+        }
+        let alarm = Alarm::new("store_nearly_full", problem, "raise `max_size` under [store], or keep fewer posts");
+        LocalStatus::get().set_alarms("store", self.is_nearly_full.then_some(alarm).into_iter().collect());
+    }
+}
+
+/// Whether the disk is at fault. A full one has its own alarm, and still serves reads.
+fn is_disk_failure(error: &io::Error) -> bool {
+    error.kind() == ErrorKind::ReadOnlyFilesystem || error.raw_os_error() == Some(libc::EIO)
+}

@@ -1,0 +1,168 @@
+//! The files that record damage and the progress of its repair. All processes of a host share them.
+//!
+//! | path in the data folder | means |
+//! |---|---|
+//! | `store/damaged` | what was found first |
+//! | `store/crashed` | reading the store has crashed a process |
+//! | `damaged-N/` | a store that was set aside; only an operator deletes it |
+//! | `damaged-N/refill` | the new store may serve once it holds these entries |
+//! | `damaged-N/salvage` | the entries that only this folder has are not committed yet |
+//!
+//! The last two are written before the folder is renamed, so one atomic step starts the repair, and it survives crashes.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use gaggle_base::convert;
+use gaggle_base::error::REPLACE_DATA;
+use gaggle_base::id::VersionVector;
+
+/// The store's folder below the data folder.
+pub(crate) const SUBFOLDER: &str = "store";
+const DAMAGED: &str = "damaged";
+const CRASHED: &str = "crashed";
+const SET_ASIDE: &str = "damaged-";
+const REFILL: &str = "refill";
+const SALVAGE: &str = "salvage";
+
+/// What an error says was damaged, if it is about damage. The released errors carry only text, which then ends with advice.
+pub(crate) fn finding_in(error: &str) -> Option<&str> {
+    error.strip_suffix(REPLACE_DATA).map(|finding| finding.trim_end_matches([':', ' ']))
+}
+
+/// Records the first damage that is found in a store's folder.
+pub(super) fn note(store: &Path, what: &str) {
+    let path = store.join(DAMAGED);
+    if !path.exists() {
+        tracing::error!("{what}");
+        if let Err(error) = fs::write(path, what) {
+            tracing::warn!(%error, "cannot record the damage, so it is neither reported nor repaired");
+        }
+    }
+}
+
+/// Identifies a store's folder across its renaming.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct StoreId(u64);
+
+fn id_of(folder: &Path) -> Option<StoreId> {
+    folder.metadata().ok().map(|found| StoreId(found.ino()))
+}
+
+/// A host's data folder. All calls block.
+#[derive(Debug, Clone)]
+pub(crate) struct DataFolder(pub(crate) PathBuf);
+
+impl DataFolder {
+    /// The folder of the current store.
+    pub(crate) fn store(&self) -> PathBuf {
+        self.0.join(SUBFOLDER)
+    }
+
+    pub(crate) fn store_id(&self) -> Option<StoreId> {
+        id_of(&self.store())
+    }
+
+    /// The size of the current store's files.
+    pub(crate) fn store_bytes(&self) -> u64 {
+        let files = fs::read_dir(self.store()).into_iter().flatten().flatten();
+        files.filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum()
+    }
+
+    /// The damage that was found in the current store.
+    pub(crate) fn finding(&self) -> Option<String> {
+        let path = self.store().join(DAMAGED);
+        let text = path.exists().then(|| fs::read_to_string(path).unwrap_or_default())?;
+        Some(finding_in(&text).unwrap_or(&text).to_owned())
+    }
+
+    /// Records that reading the current store has crashed a process.
+    pub(crate) fn note_crash(&self, what: &str) -> io::Result<()> {
+        note(&self.store(), what);
+        File::create(self.store().join(CRASHED)).map(drop)
+    }
+
+    pub(crate) fn has_crashed(&self) -> bool {
+        self.store().join(CRASHED).exists()
+    }
+
+    /// The stores that were set aside.
+    pub(crate) fn set_aside_stores(&self) -> Vec<SetAside> {
+        let all = fs::read_dir(&self.0).into_iter().flatten().flatten();
+        let ours = all.filter(|found| found.file_name().to_string_lossy().starts_with(SET_ASIDE));
+        ours.map(|found| SetAside(found.path())).collect()
+    }
+
+    pub(crate) fn was_set_aside(&self, store: StoreId) -> bool {
+        self.set_aside_stores().iter().any(|aside| id_of(&aside.0) == Some(store))
+    }
+
+    /// Whether the current store must not serve yet.
+    pub(crate) fn is_refilling(&self) -> bool {
+        self.set_aside_stores().iter().any(|aside| aside.refill_target().is_some())
+    }
+
+    /// Sets a store aside, unless another process has done so. Its writer acknowledges nothing afterwards, because each
+    /// commit checks the paths of its files.
+    pub(crate) fn set_aside(&self, store: StoreId, target: &VersionVector) -> io::Result<Option<SetAside>> {
+        // Processes hold a shared lock on the folder while they open the store.
+        let folder = File::open(&self.0)?;
+        folder.lock()?;
+        if self.store_id() != Some(store) {
+            return Ok(None);
+        }
+        for (name, bytes) in [(REFILL, convert::encode(target)), (SALVAGE, Vec::new())] {
+            let mut file = File::create(self.store().join(name))?;
+            file.write_all(&bytes)?;
+            file.sync_all()?;
+        }
+        File::open(self.store())?.sync_all()?;
+        let mut names = (1..u32::MAX).map(|number| self.0.join(format!("{SET_ASIDE}{number}")));
+        let path = names.find(|path| !path.exists()).ok_or(io::ErrorKind::AlreadyExists)?;
+        fs::rename(self.store(), &path)?;
+        folder.sync_all()?;
+        Ok(Some(SetAside(path)))
+    }
+
+    /// Abandons all repairs, so that a restore returns to its backup and nothing else.
+    pub(crate) fn abandon_repairs(&self) -> io::Result<()> {
+        self.set_aside_stores().iter().try_for_each(|aside| aside.end_refill().and_then(|()| aside.end_salvage()))
+    }
+}
+
+/// The folder of a store that was set aside.
+#[derive(Debug, Clone)]
+pub(crate) struct SetAside(pub(crate) PathBuf);
+
+impl SetAside {
+    /// Its name in the data folder.
+    pub(crate) fn name(&self) -> impl std::fmt::Display {
+        self.0.file_name().unwrap_or_default().display()
+    }
+
+    /// What its replacement must hold, while that is being refilled.
+    pub(crate) fn refill_target(&self) -> Option<VersionVector> {
+        convert::decode(&fs::read(self.0.join(REFILL)).ok()?).ok()
+    }
+
+    pub(crate) fn is_salvage_due(&self) -> bool {
+        self.0.join(SALVAGE).exists()
+    }
+
+    pub(crate) fn end_refill(&self) -> io::Result<()> {
+        self.remove(REFILL)
+    }
+
+    pub(crate) fn end_salvage(&self) -> io::Result<()> {
+        self.remove(SALVAGE)
+    }
+
+    fn remove(&self, name: &str) -> io::Result<()> {
+        match fs::remove_file(self.0.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.and_then(|()| File::open(&self.0)?.sync_all()),
+        }
+    }
+}

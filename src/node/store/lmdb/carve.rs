@@ -1,0 +1,74 @@
+//! Finds the log entries in the files of a damaged store, without LMDB.
+//!
+//! Every page is tried as a leaf, so this needs neither the tree nor the header of the file, and cannot crash. A row's
+//! checksum covers its table, and so proves that it is an intact entry. Entries never change, so free pages count too.
+//!
+//! | part of LMDB's layout | fields, with their bytes |
+//! |---|---|
+//! | page | number (8), padding (2), flags (2), end of the offsets (2), start of the nodes (2), offset of each node (2) |
+//! | node | size of the value (4), flags (2), size of the key (2), key, the value or the number of its first page |
+
+use std::borrow::Cow;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use super::env::Files;
+use super::journal;
+use super::rows::Newer;
+use super::tables::open_value;
+use gaggle_base::convert::to_usize;
+use gaggle_base::limits;
+use gaggle_engine::service::rows::Table;
+
+const PAGE_HEADER_BYTES: usize = 16;
+/// LMDB uses the system's page size, up to this.
+const PAGE_BYTES_MAX: usize = 32 << 10;
+/// The flag of a node whose value has pages of its own.
+const BIG_VALUE: u16 = 1;
+/// Bytes of a key of the log: an origin and a sequence number.
+const LOG_KEY_BYTES: usize = 28;
+
+/// Visits every intact entry in a store's folder, in any order and possibly several times. Skips what cannot be read.
+pub(crate) fn carve_log(folder: &Path, visit: &mut dyn FnMut(&[u8])) {
+    journal::each_intact_record(folder, |record| {
+        // A record can add an entry and withdraw it again.
+        let mut rows = Newer::default();
+        if rows.add(record).is_ok() {
+            rows.values(Table::Log).for_each(&mut *visit);
+        }
+    });
+    let Ok(file) = File::open(folder.join(Files::DATA)) else { return };
+    let mut page = vec![0; rustix::param::page_size().min(PAGE_BYTES_MAX)];
+    for start in (0..file.metadata().map_or(0, |found| found.len())).step_by(page.len()) {
+        if file.read_exact_at(&mut page, start).is_err() {
+            continue;
+        }
+        let end = usize::from(u16::from_ne_bytes([page[12], page[13]]));
+        for offset in page.get(PAGE_HEADER_BYTES..end).unwrap_or_default().as_chunks().0 {
+            if let Some((key, stored)) = log_node(&file, &page, u16::from_ne_bytes(*offset).into())
+                && let Some(entry) = open_value(Table::Log, key, &stored)
+            {
+                visit(entry);
+            }
+        }
+    }
+}
+
+/// The key and the stored value of a node, if they have the sizes of a row of the log.
+fn log_node<'p>(file: &File, page: &'p [u8], offset: usize) -> Option<(&'p [u8], Cow<'p, [u8]>)> {
+    let (size, rest) = page.get(offset..)?.split_first_chunk()?;
+    let (flags, rest) = rest.split_first_chunk()?;
+    let (key_size, rest) = rest.split_first_chunk()?;
+    let (key, rest) = rest.split_at_checked(u16::from_ne_bytes(*key_size).into())?;
+    let size = to_usize(u32::from_ne_bytes(*size));
+    if key.len() != LOG_KEY_BYTES || size > 2 * limits::ENTRY_BYTES_MAX {
+        return None;
+    }
+    if u16::from_ne_bytes(*flags) != BIG_VALUE {
+        return Some((key, rest.get(..size)?.into()));
+    }
+    let (start, mut stored) = (u64::from_ne_bytes(*rest.first_chunk()?).checked_mul(page.len() as u64)?, vec![0; size]);
+    file.read_exact_at(&mut stored, start + PAGE_HEADER_BYTES as u64).ok()?;
+    Some((key, stored.into()))
+}

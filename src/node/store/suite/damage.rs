@@ -1,0 +1,70 @@
+//! Tests of the scrub, of salvage from the files, and of the size limit.
+
+use std::collections::BTreeSet;
+
+use super::{LmdbStore, RowStore, Store, Table, begin, identity, lmdb, requests, with_journal, writer};
+use crate::store::{DataFolder, Scrub, carve_log, finding_in};
+use gaggle_base::id::VersionVector;
+use gaggle_base::time::Wall;
+use gaggle_engine::service::rows::Walk;
+
+#[test]
+fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    store.put(Table::Users, &[(b"a", b"1"), (b"b", b"2"), (b"c", b"3")]).unwrap();
+    let step = || {
+        let (mut scrub, mut walk) = (Scrub::load(folder.path()), Walk::On);
+        let read = store.read(&mut |rows| walk = scrub.step(rows, 1));
+        scrub.save(folder.path()).unwrap();
+        read.ok().map(|()| walk)
+    };
+    assert_eq!([step(), step(), step()], [Walk::On, Walk::On, Walk::Stop].map(Some));
+    store.put_raw(Table::SettingsBySubject, b"z", b"no checksum");
+    assert_eq!([step(), step(), step()], [Some(Walk::On), Some(Walk::On), None]);
+    assert!(LmdbStore::is_damaged(folder.path()));
+}
+
+#[test]
+fn a_store_that_is_set_aside_commits_nothing_and_yields_its_log() {
+    for journal in super::JOURNALS {
+        let folder = tempfile::tempdir().unwrap();
+        let (store, data) = (with_journal(folder.path(), journal), DataFolder(folder.path().to_owned()));
+        let epoch = store.take_epoch(&writer("W1", 1)).unwrap().epoch;
+        store.commit(epoch, Wall(1), [begin(1), requests()].concat()).unwrap();
+        let log: BTreeSet<_> = store.all(Table::Log).into_iter().map(|(_, entry)| entry).collect();
+        let id = data.store_id().unwrap();
+        let aside = data.set_aside(id, &VersionVector::new()).unwrap().unwrap();
+        assert!(store.commit(epoch, Wall(2), begin(2)).is_err());
+        drop(store);
+        let mut found = BTreeSet::new();
+        carve_log(&aside.0, &mut |entry| found.extend([entry.to_vec()]));
+        assert_eq!((found.len(), found), (26, log));
+
+        drop(lmdb(folder.path()));
+        assert!(data.set_aside(id, &VersionVector::new()).unwrap().is_none(), "a late sibling leaves the new store");
+        assert!(data.is_refilling() && aside.is_salvage_due());
+        data.abandon_repairs().unwrap();
+        assert!(!data.is_refilling() && !aside.is_salvage_due() && data.was_set_aside(id));
+    }
+}
+
+#[test]
+fn a_store_that_has_lost_the_names_of_its_tables_is_not_created_again() {
+    let folder = tempfile::tempdir().unwrap();
+    lmdb(folder.path()).put(Table::Users, &[(b"a", b"1")]).unwrap();
+    let path = folder.path().join("store/data.mdb");
+    let mut bytes = std::fs::read(&path).unwrap();
+    while let Some(at) = bytes.windows(8).position(|name| name == b"identity") {
+        bytes[at + 7] ^= 1;
+    }
+    std::fs::write(path, bytes).unwrap();
+    assert!(finding_in(&LmdbStore::open(folder.path(), &identity()).unwrap_err().to_string()).is_some());
+}
+
+#[test]
+fn the_free_space_of_a_store_ends_at_its_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = LmdbStore::open(folder.path(), &identity()).unwrap().with_limit(Some(1_000_000));
+    assert!((900_000..1_000_000).contains(&store.take_epoch(&writer("W1", 1)).unwrap().disk.free));
+}

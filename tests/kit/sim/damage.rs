@@ -1,0 +1,139 @@
+//! Damaged stores: the simulator plays the runtime's part of the repair, with the engine's decisions.
+//!
+//! The damage crashes the host, and may make the newest entries of its log unreadable. Every readable entry must be on all
+//! hosts in the end (P13). Like a lost disk, it hits only one host of a cluster ([`super::losses`]).
+
+use gaggle_base::id::VersionVector;
+use gaggle_engine::core::damage::{self, Condition, DamagedStore, Upkeep};
+use gaggle_engine::core::io::Input;
+use gaggle_engine::service::log;
+use gaggle_engine::service::salvage::Salvage;
+use gaggle_engine::wire::files::Replica;
+
+use super::dice::SeededRng;
+use super::faults::{Fault, Kind, Undo};
+use super::history::{Guarantee, Verdict, Violation};
+use super::world::{State, World};
+use super::{Mutant, Options, Scenario};
+
+/// The part of a seed's randomness that plans the damage, and the number of its fault.
+const DAMAGE: u64 = 1 << 43;
+const INDEX: usize = 13_000;
+/// The pause between two steps of a repair, in microseconds.
+const STEP: u64 = 50_000;
+
+/// The state of a repair.
+#[derive(Debug)]
+pub(crate) enum Damage {
+    /// The store is in place, and this many of its newest entries cannot be read.
+    Found { unreadable: usize },
+    /// It was set aside. `target` is what the new store must hold before it serves.
+    SetAside { target: Option<VersionVector>, salvage: Salvage },
+}
+
+/// Draws the damage of a run. One in five has some.
+pub(crate) fn draw(options: &Options) -> Option<Fault> {
+    let mut dice = SeededRng::of(options.seed, DAMAGE);
+    let at = dice.between(1_500_000, 7_000_000);
+    let is_drawn = options.mutant.map_or_else(|| dice.chance(200), |mutant| mutant == Mutant::NoSalvage);
+    let is_wanted = options.faults.as_ref().is_none_or(|only| only.contains(&INDEX)) && at < options.faults_until;
+    (is_drawn && is_wanted && options.scenario == Scenario::Drawn).then_some(Fault {
+        index: INDEX,
+        at,
+        kind: Kind::Damage,
+    })
+}
+
+impl World {
+    pub(crate) fn damage_store(&mut self, dice: &mut SeededRng) {
+        self.damage = Some(Damage::Found { unreadable: if dice.chance(300) { dice.index(5) } else { 0 } });
+        self.kill_host(self.history.losses.host);
+        self.continue_repair();
+    }
+
+    /// One step of the repair.
+    pub(crate) fn continue_repair(&mut self) {
+        let host = self.history.losses.host;
+        let (held, peers) = (self.disks[host].vector(), self.replicas_seen_by(host));
+        let upkeep = match &mut self.damage {
+            None => return self.tell_host(host, &Upkeep::Refilled),
+            Some(Damage::Found { unreadable }) => {
+                let unreadable = *unreadable;
+                self.try_set_aside(host, unreadable, &peers);
+                None
+            }
+            Some(Damage::SetAside { target: target @ Some(_), .. }) => {
+                target.take_if(|target| damage::is_refilled(&held, target, &peers)).map(|_| Upkeep::Refilled)
+            }
+            Some(Damage::SetAside { salvage, .. }) if held.covers(&salvage.vector()) => return,
+            Some(Damage::SetAside { salvage, .. }) => {
+                Some(Upkeep::Salvaged(salvage.writes(&held, None))).filter(|_| !self.is(Mutant::NoSalvage))
+            }
+        };
+        upkeep.iter().for_each(|upkeep| self.tell_host(host, upkeep));
+        self.undo_after(STEP, Undo::Repair);
+    }
+
+    fn try_set_aside(&mut self, host: usize, unreadable: usize, peers: &[Replica]) {
+        let (condition, held) = (Condition::Unreadable, self.disks[host].vector());
+        let store = DamagedStore { condition, held, bytes: 0, free_bytes: u64::MAX, earlier: 0 };
+        let decision = damage::decide(&store, peers, |held| self.salvage(host, held, unreadable));
+        // The checker takes the cluster for sound once the faults have ended.
+        let Some(refill) = decision.ok().filter(|_| self.faults.active) else { return };
+        // A commit may end with the host.
+        self.kill_host(host);
+        let salvage = self.salvage(host, &refill.target, unreadable);
+        self.note(|| format!("host {host} sets its store aside: {refill:?}, salvaged {:?}", salvage.vector()));
+        self.lose_disk();
+        self.damage = Some(Damage::SetAside { target: Some(refill.target), salvage });
+    }
+
+    /// The readable entries of a host beyond a vector; none if its log no longer reaches back that far.
+    fn salvage(&self, host: usize, held: &VersionVector, unreadable: usize) -> Salvage {
+        let after: Vec<_> = self.disks[host].vector().iter().map(|(origin, _)| (origin, held.get(origin))).collect();
+        let (read, mut salvage) = (log::read_log(&self.disks[host].tables, &after, usize::MAX), Salvage::beyond(held));
+        let entries = read.batches.iter().filter(|_| read.cut.is_empty()).flat_map(|batch| &batch.entries);
+        entries.rev().skip(unreadable).for_each(|entry| salvage.add(entry));
+        salvage
+    }
+
+    fn replicas_seen_by(&self, host: usize) -> Vec<Replica> {
+        let responds = |other: &usize| {
+            let is_cut = self.faults.cut.contains(&(host, *other)) || self.faults.cut.contains(&(*other, host));
+            *other != host
+                && !is_cut
+                && self.procs.iter().any(|proc| proc.host == *other && proc.state == State::Running)
+        };
+        let states = (0..self.disks.len()).filter(responds).filter_map(|other| self.disks[other].store_state.as_ref());
+        states.map(|state| Replica { held: state.vector.clone(), is_intact: state.snapshot.is_none() }).collect()
+    }
+
+    fn tell_host(&mut self, host: usize, upkeep: &Upkeep) {
+        for proc in 0..self.procs.len() {
+            if self.procs[proc].host == host {
+                self.reach(proc, self.procs[proc].life, Input::Upkeep(upkeep.clone()));
+            }
+        }
+    }
+
+    /// A process that starts finds out whether its store is being refilled.
+    pub(crate) fn announce_refill(&mut self, proc: usize) {
+        let is_refilling = matches!(self.damage, Some(Damage::SetAside { target: Some(_), .. }));
+        if is_refilling && self.procs[proc].host == self.history.losses.host {
+            self.reach(proc, self.procs[proc].life, Input::Upkeep(Upkeep::Refilling));
+        }
+    }
+
+    /// P13: every host holds what could be read from the damaged store.
+    pub(crate) fn check_salvage(&self) -> Verdict {
+        let Some(Damage::SetAside { salvage, .. }) = &self.damage else { return Ok(()) };
+        let readable = salvage.vector();
+        match self.disks.iter().position(|disk| !disk.vector().covers(&readable)) {
+            Some(host) => {
+                let what = format!("host {host} lacks {readable:?}, which a damaged store still had");
+                Err(Violation { promise: Guarantee::P13, what })
+            }
+            None => Ok(()),
+        }
+    }
+}
