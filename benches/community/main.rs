@@ -1,5 +1,5 @@
 //! Measures whether cost follows the page or the size of the community:
-//! `cargo run --profile dist -p gaggle-community -- target/dist/gaggle` (`--help` for options).
+//! `cargo build --profile dist --workspace && target/dist/community target/dist/gaggle` (`--help` for options).
 //!
 //! It writes a store directly, copies it to three hosts on loopback, and sends all load through their gateways.
 
@@ -41,7 +41,7 @@ struct Options {
     /// The approximate mean of likes per account.
     #[arg(long, default_value_t = 5, value_parser = value_parser!(u64).range(1..=500))]
     likes: u64,
-    /// The duration of each measurement [default: 15, or 2 with --quick].
+    /// The duration of each measurement [default: 15, or 1 with --quick].
     #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: Option<u64>,
     /// The seed of the community and of the requests.

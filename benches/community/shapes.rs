@@ -18,6 +18,8 @@ const CROWD: u64 = 3 * READERS;
 const PAGE: u64 = 20;
 /// One for each gateway. More would hide the cost of each commit by sharing it.
 const CLIENTS: usize = 3;
+/// The sizes take turns, and the least cost of each counts, because other load only adds to it.
+const TURNS: usize = 2;
 /// While writes arrive, one of so many requests is a write.
 const WRITE_EVERY: u64 = 20;
 /// The reads of an overwritten record, which only its owner can send. They are within the rate limit's burst.
@@ -30,7 +32,7 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     let (likes, follows) = ([10, scaled(1_200), scaled(12_000)], [20, scaled(600), scaled(2_000)]);
     let accounts = CROWD + likes[2];
     let cluster = Cluster::start(options, ("shapes", accounts), |seeder| fill(seeder, likes, follows)).await?;
-    let meter = Meter { cluster, duration: Duration::from_secs(options.seconds.unwrap_or(2)), seed: options.seed };
+    let meter = Meter { cluster, duration: Duration::from_secs(options.seconds.unwrap_or(1)), seed: options.seed };
 
     let page = |random: &mut Random, group| {
         Request::get(random.below(READERS), &format!("/api/v1/accounts/{}/statuses?limit={PAGE}", account_id(group)))
@@ -48,10 +50,14 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     meter.compare("  while those accounts post", follows, mixed(home, post)).await?;
 
     let unrelated = |random: &mut Random| Request::publish(random.below(READERS));
-    let alone = meter.cost(unrelated).await?;
-    let streams = Streams::open(&meter.cluster, CROWD..CROWD + scaled(2_000)).await?;
-    report("a post, by unrelated streams", &[(0, alone), (streams.count(), meter.cost(unrelated).await?)]);
-    drop((streams, meter));
+    let (mut alone, mut beside) = (f64::MAX, f64::MAX);
+    for _ in 0..TURNS {
+        alone = alone.min(meter.cost(unrelated).await?);
+        let _streams = Streams::open(&meter.cluster, CROWD..CROWD + scaled(2_000)).await?;
+        beside = beside.min(meter.cost(unrelated).await?);
+    }
+    report("a post, by unrelated streams", &[(0, alone), (scaled(2_000), beside)]);
+    drop(meter);
     overwrites(options, scaled(100_000)).await
 }
 
@@ -86,9 +92,10 @@ struct Meter {
 
 impl Meter {
     async fn compare(&self, name: &str, sizes: [u64; 3], workload: impl Workload) -> Result<()> {
-        let mut costs = Vec::new();
-        for (group, size) in (0..).zip(sizes) {
-            costs.push((size, self.cost(move |random| workload(random, group)).await?));
+        let mut costs = sizes.map(|size| (size, f64::MAX));
+        for group in (0..3_u64).cycle().take(3 * TURNS) {
+            let least = &mut costs[group as usize].1;
+            *least = least.min(self.cost(move |random| workload(random, group)).await?);
         }
         report(name, &costs);
         Ok(())
@@ -142,7 +149,7 @@ async fn overwrites(options: &Options, times: u64) -> Result<()> {
         let mut costs = Vec::new();
         for (account, size) in (first..).zip([1, times]) {
             let (before, start, mut count) = (cluster.cpu_seconds(), Instant::now(), 0);
-            while count < OWN_READS && start.elapsed().as_secs() < options.seconds.unwrap_or(2) {
+            while count < OWN_READS && start.elapsed().as_secs() < options.seconds.unwrap_or(1) {
                 if connection.call(&Request::get(account, path)).await? != 200 {
                     return Err(format!("{path}: {}", String::from_utf8_lossy(&connection.body)).into());
                 }
