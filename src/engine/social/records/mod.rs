@@ -143,8 +143,7 @@ fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usiz
     let (view, (_, done)) = (cx.view(), record.collection.schema().verb);
     let keys_max = max * limits::UNCOMPACTED_KEYS_FACTOR;
     let keys = counts::stored_records(view, cx.user, record.collection, keys_max);
-    let live = || list::all(view, cx.user, record.collection).take(max).count();
-    if keys >= max && record.value != Value::Off && live() >= max {
+    if keys >= max && record.value != Value::Off && counts::has_live_records(view, cx.user, record.collection, max) {
         return Err(bad_request(format!("you have {done} {max}, which is the limit: remove one first")));
     }
     // An export has the tombstones of a longer time than a store does.

@@ -213,7 +213,7 @@ impl<'a> View<'a> {
         found
     }
 
-    /// The number of keys that an owner has ever written in a collection, up to `max`. All other writes wait meanwhile,
+    /// The number of an owner's keys in a collection, with tombstones, up to `max`. All other writes wait meanwhile,
     /// so this decodes no values and skips long histories.
     pub(crate) fn count_keys(&self, owner: UserId, collection: Collection, max: usize) -> usize {
         let prefix = records::collection_prefix(owner, collection);
