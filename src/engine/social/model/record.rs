@@ -3,7 +3,6 @@
 //! Their positional encoding extends that of the version 1 `Set`, so every stored `Set` is a record.
 
 use std::fmt;
-use std::sync::LazyLock;
 
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -30,8 +29,7 @@ pub fn operator_key() -> PublicKey {
 
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub fn operator_id() -> UserId {
-    static ID: LazyLock<UserId> = LazyLock::new(|| UserId::of(&operator_key()));
-    *ID
+    UserId::of(&operator_key())
 }
 
 /// The key of an [`OperatorRecord`] that is known by a name.
