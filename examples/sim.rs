@@ -46,7 +46,7 @@ struct Arguments {
     /// Put every known bug back in turn, and print which seed finds it.
     #[arg(long)]
     mutants: bool,
-    /// What happens: `drawn` faults, `put-back-alone`, `compaction`, or a `week` of operation.
+    /// What happens: `drawn` faults, `put-back-alone`, `accidents`, `compaction`, or a `week` of operation.
     #[arg(long, default_value = "drawn")]
     scenario: Scenario,
     /// Simulate clusters of this shape only (a wrong name lists them).

@@ -18,8 +18,10 @@
 //! | `Restore` | an operator puts a backup back, with the command that says so: a new incarnation is due |
 //! | `RollBack` | a disk is put back to an older state by hand, or as a snapshot of a virtual machine: nothing says so |
 //!
-//! A host that was rolled back settles only when all others have answered: whatever may happen otherwise is not promised
-//! (`docs/how-to/back-up.md`). A `Batch` stays in flight until its receiver's process ends: so in some run it is lost, late, overtaken
+//! A host that was rolled back settles only when all others have answered. Without all responses the code begins a
+//! new incarnation, which the model leaves to the simulator.
+//!
+//! A `Batch` stays in flight until its receiver's process ends: so in some run it is lost, late, overtaken
 //! or taken twice. An answer (`Held`, `Answered`) is one step, since an older one says less of the same. Inside a host,
 //! processes are one: the fence is the other model's. A write is acknowledged, as in the code, in the same step that finds its
 //! copies.

@@ -16,8 +16,8 @@ pub const REPAIR_WAIT_MAX: Duration = Duration::from_secs(600);
 pub const REPAIR_ROUTINE_DELAY: Duration = Duration::from_secs(3_600);
 /// A host with so many origins continues a retired one. More would make a collision rarer, and every vector longer.
 pub const HOST_ORIGINS_MAX: usize = 8;
-/// With so many origins in the cluster, even a host that has lost its disk continues a retired one.
-pub const CROWDED_ORIGINS: usize = super::TOKEN_ORIGINS_MAX / 2;
+/// Half of what a token holds. With so many origins, even a host that has lost its disk continues a retired one.
+pub const CROWDED_ORIGINS: usize = 128;
 /// A new primary keeps the logs of retired origins this long: jobs and streams from before a restart still read them.
 pub const RETIRED_LOG_KEPT: Duration = Duration::from_secs(600);
 /// Two starts of one process that are both heard for this long run on two machines. No packet is that late.

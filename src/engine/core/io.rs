@@ -4,12 +4,12 @@ use std::net::IpAddr;
 
 use crate::core::damage::Upkeep;
 use crate::core::share::Share;
-use crate::replica::repair::{Finding, RepairRequest};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
 use crate::service::feed::{FeedStep, LiveRead, StreamStep, StreamSubscription, Subscription};
 use crate::service::log_digest::{Compared, LogDigest};
 use crate::service::query::{Query, QueryResult};
+use crate::service::repair::{Finding, RepairRequest};
 use crate::service::snapshot::Chunk;
 use crate::social::model::query::StreamKind;
 use crate::social::model::response::QueryResponse;

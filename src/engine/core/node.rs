@@ -298,7 +298,7 @@ impl Node {
                     out.push(Output::Send { to: asker, message: PeerMessage::VectorResponse { vector } });
                 }
             }
-            Input::RepairRead { asker, id, finding } => repairs::respond(asker, id, finding, out),
+            Input::RepairRead { asker, id, finding } => Self::on_repair_read(asker, id, finding, out),
             Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read, out),
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),

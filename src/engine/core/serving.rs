@@ -327,7 +327,7 @@ impl Serving {
         let heard = doubt.map(|(_, heard)| heard).unwrap_or_default();
         let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
         if is_put_back {
-            origins::record_rollback(self.settings.host, out);
+            Leadership::record_rollback(self.settings.host, out);
             // It may have reused sequence numbers already.
             let hints = heard.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
             out.extend(hints.map(|message| Output::Send { to: self.me, message }));

@@ -13,7 +13,7 @@ use crate::replica::entry::{self, Entry};
 use crate::replica::payload::{Action, Cause, Effect, KnownRevision, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::replica::{keys, request_age};
+use crate::replica::{collision, keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -67,7 +67,7 @@ pub(crate) fn merge<P: Payload>(
         None => other,
     };
     let mut new = new.without_gone(trim);
-    super::fork::avoid_collision(rows, user, id, &mut new);
+    collision::avoid(rows, user, id, &mut new);
     if old.as_ref() != Some(&new) {
         replace(rows, user, id, old.as_ref(), new);
     }

@@ -108,6 +108,13 @@ pub mod register {
     pub use crate::social::model::account::{Login, Register};
 }
 
+/// Repair between replicas.
+#[doc(hidden)]
+pub mod repair {
+    pub use crate::replica::log::missing_entries;
+    pub use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span};
+}
+
 /// Version 1 edits and deletes.
 pub mod revision {
     pub use crate::wire::v1::write::Revision;

@@ -27,3 +27,13 @@ pub fn first_unmerged<'a>(mut rows: Tables, entries: impl IntoIterator<Item = &'
         (digested.after(digest) != digest).then(|| format!("{entry:?}"))
     })
 }
+
+/// The texts of all stored posts.
+#[cfg(test)]
+pub(crate) fn post_texts(rows: &Tables) -> Vec<String> {
+    use crate::replica::payload::Payload as _;
+    let posts = rows.range(Table::Posts, &[], &[]).filter_map(|(_, row)| Payload::from_row(Payload::EXPIRING, row));
+    posts
+        .filter_map(|post| if let Payload::Post(post) = post { Some(post.text.as_str().to_owned()) } else { None })
+        .collect()
+}

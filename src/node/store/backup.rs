@@ -32,6 +32,7 @@ use gaggle_base::convert::{self, to_usize};
 use gaggle_base::id::{Digest, HostId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_engine::replica::log::missing_entries;
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::service::rows::{Table, Walk};
 use gaggle_engine::service::tables::Tables;
@@ -207,6 +208,11 @@ pub(crate) fn write_backup_with_files<W: Write>(
             let store_state = commit::store_state(rows);
             if store_state.snapshot.is_some() {
                 return Err(CreateError::Unfinished);
+            }
+            if missing_entries(rows) > 0 {
+                return Err(
+                    StoreError::Damaged("entries are missing from the log: run `gaggle doctor`".to_owned()).into()
+                );
             }
             let head = BackupHead::of(identity, made, &store_state);
             if open.is_some() {

@@ -27,7 +27,8 @@ fn entry(seq: u64, text: &str) -> Entry {
         id: EntryId { origin: origin(), seq: Seq(seq) },
         hlc: Hlc::at(Wall(1_780_000_000_000_000 + seq)),
         user: UserId::of(&key),
-        request: format!("r{seq:08}").parse().unwrap(),
+        // Another text at the same place is another request.
+        request: format!("r{seq:08}-{}", text.bytes().map(u64::from).sum::<u64>()).parse().unwrap(),
         after: VersionVector::new(),
         payload,
     }

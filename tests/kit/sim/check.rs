@@ -116,7 +116,7 @@ impl World {
     }
 
     /// P5: every host's stored counts and indexes equal a recount and a rebuild.
-    fn recount(&self) -> Verdict {
+    pub(crate) fn recount(&self) -> Verdict {
         for host in 0..self.disks.len() {
             if let Some(difference) = counts::verify(&self.seen_rows(host)).unwrap_or_default().first() {
                 let what = format!("the derived rows of host {host} are wrong: {difference}");

@@ -55,6 +55,8 @@ pub enum Scenario {
     Drawn,
     /// A host's disk is rolled back while all other hosts are down ([`losses`]).
     PutBackAlone,
+    /// The drawn faults, with rollbacks, clones or lost rows in nearly every run ([`rollbacks`]).
+    Accidents,
     /// What operators live through in a week, one case after the other ([`week`]).
     Week,
     /// Drawn faults, after which overwritten records are removed and an older backup is restored ([`compaction`]).
@@ -62,12 +64,13 @@ pub enum Scenario {
 }
 
 impl Scenario {
-    const ALL: [Self; 4] = [Self::Drawn, Self::PutBackAlone, Self::Week, Self::Compaction];
+    const ALL: [Self; 5] = [Self::Drawn, Self::PutBackAlone, Self::Accidents, Self::Week, Self::Compaction];
 
     pub fn name(self) -> &'static str {
         match self {
             Self::Drawn => "drawn",
             Self::PutBackAlone => "put-back-alone",
+            Self::Accidents => "accidents",
             Self::Week => "week",
             Self::Compaction => "compaction",
         }

@@ -62,9 +62,11 @@ pub(crate) fn draw(options: &Options, hosts: usize) -> Vec<Fault> {
     let mut dice = SeededRng::of(options.seed, ACCIDENTS);
     let mut kinds =
         [Accident::Rollback, Accident::Revert, Accident::Clone, Accident::LostRows].map(Kind::Accident).to_vec();
-    let has_any = dice.chance(300);
+    let has_any = dice.chance(300) || options.scenario == Scenario::Accidents;
     kinds.retain(|kind| options.mutant.map_or(has_any && dice.chance(500), |mutant| mutant.needs().contains(kind)));
-    if hosts == 1 || options.scenario != Scenario::Drawn || shape::first_version(options) < gaggle_engine::wire::VERSION
+    if hosts == 1
+        || !matches!(options.scenario, Scenario::Drawn | Scenario::Accidents)
+        || shape::first_version(options) < gaggle_engine::wire::VERSION
     {
         return Vec::new();
     }
@@ -159,7 +161,7 @@ impl World {
         }
     }
 
-    /// P13: the equal digests are those of the rows, and no write that still had a copy is lost.
+    /// P13: digests and counts are those of the rows, and no write that still had a copy is lost.
     pub(crate) fn check_survivors(&mut self) {
         if !self.rollbacks.is_forked {
             return;
@@ -169,6 +171,7 @@ impl World {
         {
             self.judge(unhealed(format!("the digest of host {host} is not that of its rows")));
         }
+        self.judge(self.recount().or_else(|breach| unhealed(breach.what)));
         let logged: BTreeSet<_> = self.disks.iter().flat_map(|disk| &disk.logged).collect();
         if let Some(entry) = faults::first_unmerged(self.disks[0].tables.clone(), logged) {
             self.judge(unhealed(format!("all hosts have lost {entry}")));

@@ -131,7 +131,8 @@ const WIRES: u64 = u64::MAX - 1;
 /// The version in which the cluster of a run began.
 pub(crate) fn first_version(options: &Options) -> u16 {
     let mut dice = SeededRng::of(options.seed, WIRES);
-    let is_upgraded = dice.chance(300) && options.scenario != Scenario::Compaction;
+    let is_upgraded =
+        dice.chance(300) && options.scenario != Scenario::Compaction && options.scenario != Scenario::Accidents;
     if is_upgraded && members(options) > 0 && dice.chance(500) {
         return AUDIENCES_SINCE - 1;
     }

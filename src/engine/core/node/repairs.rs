@@ -3,19 +3,19 @@
 use super::Node;
 use crate::core::io::{Output, Outputs};
 use crate::core::repair::Pairing;
-use crate::replica::repair::Finding;
+use crate::service::repair::Finding;
 use crate::wire::heartbeat::Duty;
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::Instant;
 
-/// Returns the result of a read to the primary that asked for it.
-pub(super) fn respond(asker: ProcessId, id: u64, finding: Finding, out: &mut Outputs) {
-    out.push(Output::Send { to: asker, message: PeerMessage::Repair(RepairMessage::Response(id, finding)) });
-}
-
 impl Node {
+    /// Returns the result of a read to the primary that asked for it.
+    pub(super) fn on_repair_read(asker: ProcessId, id: u64, finding: Finding, out: &mut Outputs) {
+        out.push(Output::Send { to: asker, message: PeerMessage::Repair(RepairMessage::Response(id, finding)) });
+    }
+
     pub(super) fn on_repair(&mut self, now: Instant, from: ProcessId, message: RepairMessage, out: &mut Outputs) {
         match (message, self.serving.primary_mut()) {
             (RepairMessage::Request(request), _) => out.push(Output::ReadRepair { asker: from, request }),

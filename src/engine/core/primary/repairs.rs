@@ -3,7 +3,7 @@
 use super::Primary;
 use crate::core::io::Outputs;
 use crate::core::repair::{Finished, Pairing};
-use crate::replica::repair::Finding;
+use crate::service::repair::Finding;
 use gaggle_base::id::{HostId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;

@@ -1,6 +1,6 @@
 //! One pass over the table of requests: a depth-first search for the spans in which two replicas differ.
 
-use crate::replica::repair::{Finding, RepairQuery, Span};
+use crate::service::repair::{Finding, RepairQuery, Span};
 use gaggle_base::limits;
 
 /// What is to be done with a span.

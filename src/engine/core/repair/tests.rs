@@ -2,21 +2,19 @@
 
 use super::*;
 use crate::core::testing::{at, id};
-use crate::replica::log::missing_entries;
-use crate::replica::payload::Payload as _;
-use crate::replica::rows::{Rows, RowsMut, Table, Walk};
-use crate::replica::{keys, rows};
 use crate::service::commit::{self, EntryBatch, StoreState, WriterMark};
 use crate::service::entry::Entry;
 use crate::service::kind::Payload;
 use crate::service::log::read_log;
 use crate::service::post::{Post, PostId};
+use crate::service::repair::missing_entries;
 use crate::service::revision::Revision;
+use crate::service::rows::{Rows, RowsMut, Table, Walk};
 use crate::service::snapshot::{Part, read_chunk};
 use crate::service::tables::Tables;
 use crate::service::trim::Trim;
 use crate::service::{digest_of, faults};
-use crate::social::model::payload::Payload as Model;
+use gaggle_base::convert;
 use gaggle_base::id::{Origin, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
@@ -71,13 +69,17 @@ impl Replica {
         );
     }
 
-    fn texts(&self) -> Vec<String> {
-        let mut texts = Vec::new();
-        self.0.ascend(Table::Posts, &[], &[], &mut |_, value| {
-            let Some(Model::Post(post)) = Model::from_row(Model::EXPIRING, value) else { panic!("not a post") };
-            texts.push(post.text.as_str().to_owned());
+    fn keys(&self, table: Table) -> Vec<Vec<u8>> {
+        let mut keys = Vec::new();
+        self.0.ascend(table, &[], &[], &mut |key, _| {
+            keys.push(key.to_vec());
             Walk::On
         });
+        keys
+    }
+
+    fn texts(&self) -> Vec<String> {
+        let mut texts = faults::post_texts(&self.0);
         texts.sort();
         texts
     }
@@ -93,8 +95,8 @@ impl Replica {
                 let finding = request.evaluate(if *to == id("W1") { &self.0 } else { &other.0 });
                 let response = PeerMessage::Repair(RepairMessage::Response(request.id, finding.clone()));
                 for message in [message, &response].into_iter().filter(|_| *to == id("W2")) {
-                    let sent = rows::encode(message);
-                    assert_eq!(rows::decode::<PeerMessage>(&sent).as_ref(), Some(message));
+                    let sent = convert::encode(message);
+                    assert_eq!(convert::decode::<PeerMessage>(&sent).as_ref(), Ok(message));
                     bytes += sent.len();
                 }
                 repairs.on_response(now, (request.id, finding), &mut writer, &mut out);
@@ -193,7 +195,8 @@ fn an_entry_that_the_disk_dropped_is_counted_and_replaced_by_a_snapshot() {
     replica.apply("a", [post(10, "a"), post(20, "b"), post(30, "c")]);
     replica.write(Write::Truncate([(origin("a"), Seq(1))].into_iter().collect()));
     assert_eq!(missing_entries(&replica.0), 0);
-    replica.0.delete(Table::Log, &keys::log(EntryId { origin: origin("a"), seq: Seq(2) }));
+    let second = replica.keys(Table::Log).remove(0);
+    replica.0.delete(Table::Log, &second);
     assert_eq!(missing_entries(&replica.0), 1);
     let read = read_log(&replica.0, &[(origin("a"), Seq(1))], usize::MAX);
     assert_eq!((read.cut, read.store_state.cut.get(origin("a"))), (vec![origin("a")], Seq(2)));
@@ -211,8 +214,7 @@ fn a_repair_transfers_a_small_part_of_the_store() {
     let chunk = |at: &[u8]| read_chunk(&one.0, at, limits::SNAPSHOT_BYTES_MAX);
     let chunks = std::iter::successors(Some(chunk(&[])), |last| last.next.as_deref().map(chunk));
     let snapshot: usize = chunks.map(|chunk| chunk.bytes.len()).sum();
-    for lost in 0..size / 10_000 {
-        let key = keys::request(AUTHOR, &request(lost * 10_000 + 5_000).parse().unwrap());
+    for (lost, key) in one.keys(Table::Requests).into_iter().skip(5_000).step_by(10_000).enumerate() {
         faults::lose_request(if lost % 2 == 0 { &mut one.0 } else { &mut other.0 }, &key);
     }
     let (there, back) = (one.pull(&other), other.pull(&one));

@@ -97,15 +97,15 @@ impl Leadership {
         }
         if own.vector.iter().any(|(origin, seq)| origin.host == host && seq > at_start.get(origin)) {
             self.held_at_start = None;
-            record_rollback(host, out);
+            Self::record_rollback(host, out);
         }
     }
-}
 
-pub(super) fn record_rollback(host: HostId, out: &mut Outputs) {
-    let found = format!("{host} lacked entries that it had made, as after a rollback of its disk");
-    let done = "continued under another incarnation, and fetched them from the other hosts";
-    out.push(Output::Record(Event::new(EventKind::Repair, found, done)));
+    pub(super) fn record_rollback(host: HostId, out: &mut Outputs) {
+        let found = format!("{host} lacked entries that it had made, as after a rollback of its disk");
+        let done = "continued under another incarnation, and fetched them from the other hosts";
+        out.push(Output::Record(Event::new(EventKind::Repair, found, done)));
+    }
 }
 
 /// The lane for the origin of the host at this place. The other hosts keep theirs when the topology changes, so one that

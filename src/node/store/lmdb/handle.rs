@@ -20,6 +20,7 @@ use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_engine::replica::log::missing_entries;
 use gaggle_engine::service::DigestSum;
 use gaggle_engine::service::commit::{
     self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
@@ -77,7 +78,7 @@ impl LmdbStore {
                     Walk::On
                 });
             }
-            is_whole = sum.digest() == commit::store_state(rows).digest;
+            is_whole = sum.digest() == commit::store_state(rows).digest && missing_entries(rows) == 0;
         })?;
         if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or outdated: {REPLACE_DATA}"))) }
     }

@@ -190,6 +190,25 @@ fn rows_that_do_not_match_the_digest_are_damage() {
     assert!(matches!(store.verify(), Err(StoreError::Damaged(_))) && LmdbStore::is_damaged(folder.path()));
 }
 
+/// No digest covers the log.
+#[test]
+fn a_gap_in_the_log_is_damage_and_fails_a_backup() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    let epoch = store.take_epoch(&writer("W1", 1)).unwrap().epoch;
+    store.commit(epoch, Wall(1), [begin(1), requests()].concat()).unwrap();
+    let (key, _) = store.all(Table::Log).swap_remove(0);
+    let lose = &mut |rows: &mut dyn RowsMut| {
+        rows.delete(Table::Log, &key);
+        Ok(())
+    };
+    store.change(lose).unwrap();
+    let backup =
+        crate::store::backup::write_backup(&store, &super::formats::identity(), Wall(2), Vec::new(), &|| false);
+    assert!(backup.unwrap_err().to_string().contains("missing from the log"));
+    assert!(matches!(store.verify(), Err(StoreError::Damaged(_))));
+}
+
 /// The index for searches reads all posts. Each process that tried it ended.
 #[test]
 fn a_host_with_a_damaged_post_goes_on_without_an_index() {

@@ -1,0 +1,31 @@
+//! Two requests of one account with the same timestamp, whose effects would overwrite each other.
+
+use crate::replica::meta;
+use crate::replica::payload::{Carrier, Cause, Payload};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows};
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// Moves a request's effect to an earlier timestamp while the effect of another request has its key.
+///
+/// Both branches of a fork can draw the same timestamp if the hybrid clock is ahead of the machine's. The move is one
+/// more carrier, so it merges like a retry, and repairs bring it to the other replicas. Imports choose their own times.
+pub(super) fn avoid<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, row: &mut RequestRow<P>) {
+    let is_taken = |row: &RequestRow<P>| {
+        let Some((table, key)) = row.first_effect(user).map(|effect| P::locate(&effect)) else { return false };
+        let cause = rows.get(table, &key).and_then(|value| rows::decode_first::<Cause>(&value));
+        cause.is_some_and(|cause| cause.request != *id)
+    };
+    // Two replicas may each move the other's request. With equal steps, those would collide again for ever.
+    let step = |from: Hlc| 1 + u64::from(blake3::hash(&rows::encode(&(id, from))).as_bytes()[0] % 7);
+    while is_taken(row)
+        && meta::version(rows) >= limits::VERSION_10
+        && row.payload.as_ref().and_then(P::backdated).is_none()
+        && let Some(first) = row.entries.first().filter(|first| !first.is_backdated)
+        && let Some(earlier) = first.hlc.0.checked_sub(step(first.hlc))
+    {
+        row.entries.insert(0, Carrier { hlc: Hlc(earlier), ..first.clone() });
+    }
+}
