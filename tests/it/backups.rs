@@ -21,7 +21,9 @@ async fn refused(cluster: &Cluster, file: &str, host: &str, status: i32) -> Stri
 /// The names in a folder.
 fn names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).unwrap();
-    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+    let mut names: Vec<String> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -58,7 +60,7 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     assert!(!data.exists());
     let restored = cluster.gaggle(&["backup", "restore", "file", "--host", HOST, "--json"]).await.json();
     assert_eq!(restored["digest"], made["digest"]);
-    assert_eq!(names(&data), ["store"]);
+    assert_eq!(names(&data), ["events", "store"]);
 
     cluster.start_host(HOST);
     cluster.wait("back", |status| status.is_healthy()).await;
