@@ -44,6 +44,9 @@ struct Options {
     /// The duration of each measurement [default: 15, or 1 with --quick].
     #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: Option<u64>,
+    /// How long the last rows of --quick wait for compaction, which begins ten minutes after a cluster's start.
+    #[arg(long, default_value_t = 780)]
+    compaction_seconds: u64,
     /// The seed of the community and of the requests.
     #[arg(long, default_value_t = 1)]
     seed: u64,

@@ -24,8 +24,6 @@ const TURNS: usize = 2;
 const WRITE_EVERY: u64 = 20;
 /// The reads of an overwritten record, which only its owner can send. They are within the rate limit's burst.
 const OWN_READS: u32 = 1_500;
-/// How long the cluster gets to collect overwritten records.
-const COMPACTION_WAIT: Duration = Duration::from_secs(60);
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
     let scaled = |size: u64| size * options.accounts.min(100_000) / 100_000;
@@ -132,8 +130,9 @@ async fn overwrites(options: &Options, times: u64) -> Result<()> {
         Ok(())
     };
     let (cluster, start) = (Cluster::start(options, (&format!("overwrites-{times}"), 4), fill).await?, Instant::now());
-    eprintln!("waiting up to {COMPACTION_WAIT:?} for compaction");
-    while cluster.record_rows()? > PAGE && start.elapsed() < COMPACTION_WAIT {
+    let wait = Duration::from_secs(options.compaction_seconds);
+    eprintln!("waiting up to {wait:?} for compaction");
+    while cluster.record_rows()? > PAGE && start.elapsed() < wait {
         sleep(Duration::from_secs(1)).await;
     }
     println!(
