@@ -12,7 +12,7 @@ pub const COMPACTION_PAUSE: Duration = Duration::from_millis(100);
 /// rarely do the same work.
 pub const COMPACTION_DELAY: Duration = Duration::from_secs(600);
 /// The time between two passes over all records.
-pub const COMPACTION_INTERVAL: Duration = super::DAY;
+pub const COMPACTION_INTERVAL: Duration = Duration::from_hours(24);
 /// How many times its limit an account's collection may hold, with the removed records that await compaction. Reads scan
 /// those too. A further key is rejected.
 pub const UNCOMPACTED_KEYS_FACTOR: usize = 4;

@@ -12,10 +12,11 @@
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::replica::forgotten::each_forgotten;
 use crate::replica::payload::{Cause, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Walk};
-use crate::replica::{keys, merge, request_age};
+use crate::replica::{keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -83,7 +84,7 @@ pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &Req
         Scope::Forgettable => {
             let Some(trim) = last_trim_keeping(cutoff) else { return found };
             for form in RequestId::FORMS {
-                merge::each_forgotten::<P>(rows, form, trim..Hlc(trim.0 + 1), &mut |user, id, _, _| {
+                each_forgotten::<P>(rows, form, trim..Hlc(trim.0 + 1), &mut |user, id, _, _| {
                     if !is_reached(&id) {
                         return Walk::Stop;
                     }

@@ -5,11 +5,10 @@
 //! Revisions are a union too, and everything else derives from the effects. Applying an entry and merging a row of a
 //! snapshot are the same function. The property tests are in `service/tests/merge.rs`.
 
-use uuid::Uuid;
-
 use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry};
+use crate::replica::forgotten::each_forgotten;
 use crate::replica::payload::{Action, Cause, Effect, KnownRevision, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
@@ -154,28 +153,4 @@ pub(crate) fn raise_trim<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, to
     for (user, id, row) in forgotten {
         remove(rows, user, &id, &row);
     }
-}
-
-/// Visits the requests with ids of this form that a trim to `trims.end` forgets and one to `trims.start` did not, each
-/// with the smallest trim that forgets it. Their ids start with their times, so they are one range.
-pub(crate) fn each_forgotten<P: Payload>(
-    rows: &dyn Rows,
-    form: fn(Uuid) -> RequestId,
-    trims: std::ops::Range<Hlc>,
-    visit: &mut dyn FnMut(UserId, RequestId, RequestRow<P>, Hlc) -> Walk,
-) {
-    let millis = |trim: Hlc| request_age::horizon(trim.wall()).0 / 1_000;
-    // A UUIDv7 starts with its millisecond.
-    let first_of = |millis: u64| form(Uuid::from_u128(u128::from(millis) << 80));
-    let (first, end) = (first_of(millis(trims.start)), first_of(millis(trims.end) + 1));
-    rows.ascend(Table::Requests, first.as_str().as_bytes(), end.as_str().as_bytes(), &mut |key, value| {
-        let row = rows::decode::<RequestRow<P>>(value).filter(RequestRow::is_forgettable);
-        if let Some(((user, id), row)) = keys::parse_request(key).zip(row)
-            && id.as_str().len() == first.as_str().len()
-            && let Some(at) = request_age::forgotten_at(&id).filter(|at| *at > trims.start && *at <= trims.end)
-        {
-            return visit(user, id, row, at);
-        }
-        Walk::On
-    });
 }

@@ -10,6 +10,7 @@ pub mod cutoff;
 pub(crate) mod dependencies;
 pub(crate) mod digest;
 pub mod entry;
+mod forgotten;
 mod fork;
 pub mod keys;
 pub mod log;

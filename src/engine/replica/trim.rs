@@ -13,9 +13,10 @@
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::replica::forgotten::each_forgotten;
+use crate::replica::keys;
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, Walk};
-use crate::replica::{keys, merge};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
@@ -66,7 +67,7 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
     for form in RequestId::FORMS {
         // They come in the order of their times, so no later one can belong to this trim.
         let most = times.len() + limits::TRIM_ROWS_MAX;
-        merge::each_forgotten::<P>(rows, form, trim..cutoff, &mut |_, _, _, at| {
+        each_forgotten::<P>(rows, form, trim..cutoff, &mut |_, _, _, at| {
             times.push(Hlc(at.0.saturating_sub(1)));
             if times.len() < most { Walk::On } else { Walk::Stop }
         });
@@ -84,7 +85,7 @@ pub(crate) fn partial<P: Payload>(rows: &dyn Rows, before: Hlc) -> Option<Uuid> 
     let mut ids = Vec::new();
     for form in RequestId::FORMS {
         let most = ids.len() + limits::TRIM_ROWS_MAX;
-        merge::each_forgotten::<P>(rows, form, Hlc(before.0.saturating_sub(1))..before, &mut |_, id, _, _| {
+        each_forgotten::<P>(rows, form, Hlc(before.0.saturating_sub(1))..before, &mut |_, id, _, _| {
             ids.extend(id.uuid());
             if ids.len() <= most { Walk::On } else { Walk::Stop }
         });

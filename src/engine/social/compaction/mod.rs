@@ -10,7 +10,7 @@ use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{entry, keys};
-use crate::social::model::collection::{Access, Collection};
+use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::Value;
 use crate::social::tables::records::RecordRow;
@@ -66,7 +66,7 @@ impl CompactionStep {
             if work >= limits::COMPACTION_WRITES_MAX {
                 return Some(prefix);
             }
-            let history = History::load(&commit.rows, &prefix, self);
+            let history = History::load(&commit.rows, &prefix, self.now, &self.stable);
             work += history.len();
             let Some(plan) = history.plan(&commit.rows, owner, collection) else { continue };
             let scope = Scope::Writes(owner, prefix[keys::USER..].to_vec());
@@ -89,7 +89,7 @@ impl CompactionStep {
         commit.rows.ascend(Table::Log, from, &[], &mut |key, bytes| {
             scanned += 1;
             secret = entry::parse(bytes).ok().filter(|entry| {
-                matches!(&entry.payload, Payload::Record(record) if is_erased(record.collection)
+                matches!(&entry.payload, Payload::Record(record) if plan::is_erased(record.collection)
                     && self.stable.holds(entry.id)
                     && record.scope(entry.user).has_passed::<Payload>(&commit.rows, &entry.request))
             });
@@ -102,11 +102,6 @@ impl CompactionStep {
         }
         next
     }
-}
-
-/// Whether a collection's old values must leave the store, even if that saves no space.
-fn is_erased(collection: Collection) -> bool {
-    collection.schema().access == Access::Secret || collection == Collection::SignUp
 }
 
 /// A record that may have writes to remove: the prefix of their keys, its owner and its collection.

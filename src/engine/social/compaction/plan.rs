@@ -2,17 +2,16 @@
 
 use uuid::Uuid;
 
-use super::CompactionStep;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{keys, request_age};
 use crate::social::auth::invites;
-use crate::social::model::collection::{Collection, Writers};
+use crate::social::model::collection::{Access, Collection, Writers};
 use crate::social::model::record::Value;
 use crate::social::moderation;
 use crate::social::tables::records::RecordRow;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// Whether a collection's overwritten values still decide something, such as which follows needed approval.
 pub(super) fn keeps_history(collection: Collection) -> bool {
@@ -28,6 +27,11 @@ pub(super) fn drops_tombstones(collection: Collection) -> bool {
 /// Whether a lockout or the deletion of the account ends a collection's values without overwriting them.
 pub(super) fn is_revocable(collection: Collection) -> bool {
     matches!(collection, Collection::Totp | Collection::EmailAddress)
+}
+
+/// Whether a collection's old values must leave the store, even if that saves no space.
+pub(super) fn is_erased(collection: Collection) -> bool {
+    collection.schema().access == Access::Secret || collection == Collection::SignUp
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,14 +65,14 @@ pub(super) struct History {
 }
 
 impl History {
-    /// Reads the writes whose keys have this prefix.
-    pub(super) fn load(rows: &dyn Rows, prefix: &[u8], step: &CompactionStep) -> Self {
+    /// Reads the writes whose keys have this prefix. Every host holds `stable`.
+    pub(super) fn load(rows: &dyn Rows, prefix: &[u8], now: Wall, stable: &VersionVector) -> Self {
         let (mut writes, mut settled) = (Vec::new(), 0);
-        let horizon = Hlc::at(request_age::horizon(step.now));
+        let horizon = Hlc::at(request_age::horizon(now));
         rows.ascend(Table::Settings, prefix, &keys::end(prefix), &mut |key, row| {
             let Some((at, RecordRow { cause, record })) = RecordRow::parse(key, row) else { return Walk::On };
-            let is_retryable = !request_age::forgotten(&cause.request, Hlc::at(step.now));
-            let is_settled = (at.hlc < horizon || !is_retryable) && cause.entries.any_in(&step.stable, at.origin);
+            let is_retryable = !request_age::forgotten(&cause.request, Hlc::at(now));
+            let is_settled = (at.hlc < horizon || !is_retryable) && cause.entries.any_in(stable, at.origin);
             settled += usize::from(is_settled && settled == writes.len());
             let state = match record.value {
                 Value::On => State::On,
@@ -100,7 +104,7 @@ impl History {
             State::Off if collection == Collection::Boost => self.before(current.checked_sub(1)?),
             State::Off | State::Value => self.before(current),
         };
-        plan.filter(|plan| plan.removed > 1 || plan.removed == self.len() || super::is_erased(collection))
+        plan.filter(|plan| plan.removed > 1 || plan.removed == self.len() || is_erased(collection))
     }
 
     /// Removes the writes up to a tombstone. The tombstone goes last, or an earlier write would count again.
