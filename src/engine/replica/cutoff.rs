@@ -9,25 +9,16 @@
 //! Which cutoffs are harmless is decided by the host that creates them, and is no part of the merge. The tests are in
 //! `service/tests/compaction`.
 
-use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::replica::forgotten::each_forgotten;
+pub use crate::replica::payload::Scope;
 use crate::replica::payload::{Cause, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Walk};
 use crate::replica::{keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
-
-/// The requests that a cutoff applies to. Entries hold its encoding.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Scope {
-    /// A user's [overwriting](Payload::OVERWRITING) requests with one subject.
-    Writes(UserId, #[serde(with = "serde_bytes")] Vec<u8>),
-    /// The requests that trims forget. A trim cannot stop within one millisecond of ids, however many there are.
-    Forgettable,
-}
 
 impl Scope {
     /// The user in whose name its cutoffs are written. The hash is keyed, so no account has this id.

@@ -9,7 +9,6 @@ use std::fmt::Debug;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Table};
@@ -91,6 +90,15 @@ pub enum Action<'a, C> {
     Revise(UserId, &'a RequestId, &'a C),
     /// It removes the expiring effects before this timestamp.
     Trim(Hlc),
+}
+
+/// The requests that a cutoff applies to. Entries hold its encoding.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Scope {
+    /// A user's [overwriting](Payload::OVERWRITING) requests with one subject.
+    Writes(UserId, #[serde(with = "serde_bytes")] Vec<u8>),
+    /// The requests that trims forget. A trim cannot stop within one millisecond of ids, however many there are.
+    Forgettable,
 }
 
 /// How long the row of a request is kept, from the shortest to the longest.
