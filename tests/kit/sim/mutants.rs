@@ -56,6 +56,8 @@ pub enum Mutant {
     ResumesOneLate,
     /// A host does not remember what it was trimmed to: posts that come late are kept (P5).
     ForgetsTheTrim,
+    /// The weekly counts restart at every change. They are outside the digest, so only the recount finds it (P5).
+    ForgetsCounts,
     /// A host does not remember that it deleted a post: one that comes again stays (P5).
     ForgetsTheDelete,
     /// An edit that comes after the delete of its post brings the post back (P5).
@@ -83,7 +85,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    pub const ALL: [Self; 35] = [
+    pub const ALL: [Self; 36] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -98,6 +100,7 @@ impl Mutant {
         Self::ResumeSkipsAKey,
         Self::ResumesOneLate,
         Self::ForgetsTheTrim,
+        Self::ForgetsCounts,
         Self::ForgetsTheDelete,
         Self::EditUndoesDelete,
         Self::OtherBytes,
@@ -137,6 +140,7 @@ impl Mutant {
             Self::ResumeSkipsAKey => "resume-skips-a-key",
             Self::ResumesOneLate => "resumes-one-late",
             Self::ForgetsTheTrim => "forgets-the-trim",
+            Self::ForgetsCounts => "forgets-counts",
             Self::ForgetsTheDelete => "forgets-the-delete",
             Self::EditUndoesDelete => "edit-undoes-delete",
             Self::OtherBytes => "other-bytes",
@@ -168,6 +172,7 @@ impl Mutant {
             | Self::LastClaimWins
             | Self::NoSalvage
             | Self::ForgetsTheTrim
+            | Self::ForgetsCounts
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],
             Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],
@@ -345,6 +350,9 @@ impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
         let value = self.rows.get(table, &self.turned(table, key))?;
         let forgetful = self.mutant == Some(Mutant::LocalRequestIds) && table == Table::Requests;
+        if self.mutant == Some(Mutant::ForgetsCounts) && table == Table::Meta && key.starts_with(b"x\x04") {
+            return None;
+        }
         if self.mutant == Some(Mutant::ForgetsTheTrim) && table == Table::Meta && key == b"trim" {
             return None;
         }

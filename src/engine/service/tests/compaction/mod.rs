@@ -13,6 +13,7 @@ use crate::service::write::{AdmissionResult, Write, WriteOutcome};
 use crate::service::{digest_of, snapshot};
 use crate::social::admission::OperationRequest;
 use crate::social::compaction::CompactionStep;
+use crate::social::counts;
 use crate::social::model::access::Totp;
 use crate::social::model::collection::Collection;
 use crate::social::model::export::ExportCursor;
@@ -72,7 +73,7 @@ fn mark(collection: Collection, value: Value) -> Operation {
 /// Hosts that hold two accounts and a post.
 fn cluster() -> [Host; 3] {
     let mut hosts = ["a", "b", "c"].map(|name| Host::new(name, NOW));
-    hosts.iter_mut().for_each(|host| drop(host.write(Write::RaiseVersion(limits::VERSION_10))));
+    hosts.iter_mut().for_each(|host| drop(host.commit(vec![Write::RaiseVersion(limits::VERSION_10), Write::Index])));
     hosts[0].register(ANN, "ann");
     hosts[0].register(BOB, "bob");
     request(&mut hosts[0], ANN, &"post".parse().unwrap(), post()).unwrap();
@@ -84,6 +85,7 @@ fn cluster() -> [Host; 3] {
 /// Runs a pass some days later. Returns the most requests that one step removed.
 fn compact_after(host: &mut Host, days: u64) -> u64 {
     host.wall.0 += days * DAY;
+    let has_counts = counts::verify(&host.rows).is_some();
     let mut outcome = WriteOutcome::Compacting(CompactionStep::first(host.wall, host.store_state().vector));
     let mut most = 0;
     while let WriteOutcome::Compacting(step) = outcome {
@@ -92,6 +94,7 @@ fn compact_after(host: &mut Host, days: u64) -> u64 {
         most = most.max(before - host.rows.count(Table::Requests));
     }
     assert_eq!(outcome, WriteOutcome::Done);
+    assert_eq!(counts::verify(&host.rows), has_counts.then(Vec::new));
     most
 }
 
