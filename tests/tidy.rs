@@ -216,7 +216,8 @@ fn holds_word(line: &str, word: &str) -> bool {
 fn check_viewer(path: &str, code: &str) -> Vec<String> {
     let is_checked = path.starts_with("src/engine/social/")
         && !["src/engine/social/viewer/render.rs", "src/engine/social/model/response.rs"].contains(&path);
-    let is_literal = |line: &str| holds_word(line, "PostView {") && !line.contains("-> PostView {");
+    let is_literal =
+        |line: &str| holds_word(line, "PostView {") && !line.contains("-> PostView {") && !line.starts_with("impl ");
     let lines = code.lines().enumerate().filter(|(_, line)| is_checked && is_literal(line));
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }

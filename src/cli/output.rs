@@ -409,8 +409,7 @@ fn versioned(mut value: Value) -> String {
 
 /// When a post was made, or boosted if that is why it is shown. Its timestamp may say when it was bookmarked.
 fn time_of(post: &PostView) -> Wall {
-    let details = &post.details;
-    if details.boosted_by.is_some() { post.timestamp.hlc.wall() } else { details.created.wall() }
+    if post.details.boosted_by.is_some() { post.listed_at() } else { post.created_at() }
 }
 
 /// A post in `--json`.
@@ -427,7 +426,7 @@ pub(crate) fn post_json(post: &PostView) -> Value {
         "likes": details.likes,
         "boosts": details.boosts,
         "replies": details.replies,
-        "edited": details.edited.map(|edited| rfc3339(edited.wall())),
+        "edited": post.edited_at().map(rfc3339),
     });
     with_audience_and_warning(value, post)
 }

@@ -4,6 +4,7 @@
 mod commands;
 mod find;
 mod mentions;
+mod renamed;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -85,6 +86,8 @@ struct Inner {
 pub(crate) struct Acknowledged {
     /// The server's answer.
     pub(crate) written: Written,
+    /// When it was written.
+    pub(crate) date: Wall,
     /// What this session has seen, this write included.
     pub(crate) token: SessionToken,
     /// The hosts of the cluster.
@@ -295,7 +298,7 @@ impl Session {
     pub(crate) async fn login_as_device(&self, name: &str, op: Operation) -> Result<Account, Failure> {
         // An earlier attempt may have succeeded without an answer. Its code is used up.
         if let Ok(account) = self.who_am_i().await
-            && account.name.eq_ignore_ascii_case(name)
+            && account.name.split('~').take(1).chain([&*account.name]).any(|own| own.eq_ignore_ascii_case(name))
         {
             let message = "you are already logged in on this machine: the password or code was not checked";
             self.0.output.notice("logged-in", message);
@@ -306,6 +309,7 @@ impl Session {
     }
 
     fn account(&self, name: String, user: UserId) -> Account {
+        self.explain_suffix(&name);
         Account { name, user, served_by: self.served_by() }
     }
 
@@ -351,12 +355,18 @@ impl Session {
             None
         };
         // A command also ends the post's uploads.
-        let result = if deleted.is_some() || matches!(&op, Operation::Post(post) if post.attachments.is_some()) {
+        let mut result = if deleted.is_some() || matches!(&op, Operation::Post(post) if post.attachments.is_some()) {
             self.change(retry, id.clone(), Action::Write(vec![op]), ack).await
         } else {
             let call = self.0.client.write(op).id(id.clone()).ack(ack).into_future();
             self.track(retry, &id, call).await.map(|written| self.acknowledged(written))
         };
+        if let Ok(answer) = &mut result {
+            answer.date = self.0.client.recent_date(answer.written.accepted.hlc).await;
+            if is_post {
+                self.explain_suffix(&answer.written.accepted.name);
+            }
+        }
         if is_post {
             self.0.has_post_failed.store(result.is_err(), Ordering::Relaxed);
         }

@@ -182,13 +182,13 @@ impl StreamEvent {
 #[doc(hidden)]
 impl Notification {
     pub fn from_parts(kind: NotificationKind, by: String, timestamp: Timestamp) -> Self {
-        Self { kind, by, timestamp, post: None }
+        Self { kind, by, timestamp, post: None, date: None }
     }
 }
 
 #[doc(hidden)]
 impl Dated {
     pub fn from_parts(at: Hlc, write: DatedWrite) -> Self {
-        Self { at, write }
+        Self { at, write, post_created: None }
     }
 }

@@ -142,8 +142,14 @@ impl Importer<'_> {
             _ => "fix the line and import the file again",
         };
         let line = Line::parse(text).or_else(|error| Line::parse(&respelled(text).ok_or(error)?));
-        let request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
+        let mut request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
         self.check_name(&request, names).await?;
+        // A cluster that is too old for a calendar would reject this field.
+        if let Some(dated) = request.dated.as_mut().filter(|dated| dated.post_created.is_some())
+            && self.client.try_calendar().await?.is_none()
+        {
+            dated.post_created = None;
+        }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {
                 Pushed::Replicated => {}

@@ -49,10 +49,12 @@ pub(crate) fn timestamp(id: &str) -> Option<Hlc> {
 
 /// [`timestamp`] for an id that is already a number.
 pub(crate) fn timestamp_of(id: u64) -> Hlc {
-    match id {
-        date @ 0x0100_0000_0000_0000..0x1000_0000_0000_0000 => Hlc::at(Wall((date >> 16) * 1_000)),
-        timestamp => Hlc(timestamp),
-    }
+    date_in(id).map_or(Hlc(id), Hlc::at)
+}
+
+/// The date from which a client has built an id, if it has.
+pub(crate) fn date_in(id: u64) -> Option<Wall> {
+    (0x0100_0000_0000_0000..0x1000_0000_0000_0000).contains(&id).then(|| Wall((id >> 16) * 1_000))
 }
 
 /// The post or boost that a status id names.

@@ -240,12 +240,17 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
     let id = uuid::Uuid::now_v7();
     cluster.gaggle(&["post", "one", "--id", &id.to_string(), "--json"]).await.json();
     cluster.gaggle(&["post", "its twin", "--id", &id.simple().to_string(), "--json"]).await.json();
+    let third = gaggle::client::RequestId::from(id).to_string();
+    cluster.gaggle(&["post", "a deleted twin", "--id", &third, "--json"]).await.json();
+    cluster.gaggle(&["delete", &format!("mal/{third}"), "--json"]).await.json();
     cluster.gaggle(&["post", "two", "--ack", "all", "--json"]).await.json();
     cluster.wait("healthy", Status::is_healthy).await;
     std::fs::write(other.path("all.jsonl"), cluster.gaggle(&["export"]).await.out).unwrap();
     let imported = other.gaggle(&["import", "all.jsonl"]).await;
-    assert_eq!((imported.status, &*imported.out), (Some(2), "imported 3 lines\n"), "{imported:?}");
-    assert!(imported.err.contains("skipped line 3"), "{imported:?}");
+    assert_eq!((imported.status, &*imported.out), (Some(2), "imported 4 lines\n"), "{imported:?}");
+    assert!(imported.err.contains("skipped line 4"), "{imported:?}");
+    let kept = other.gaggle(&["export"]).await.out;
+    assert!(["\"one\"", "its twin", "\"two\""].iter().all(|text| kept.contains(text)), "{kept}");
 }
 
 /// As after a split, in which two people took one name.

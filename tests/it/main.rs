@@ -22,6 +22,7 @@ mod compaction;
 mod conversation;
 mod copies;
 mod crowd;
+mod cut_off;
 mod damage;
 mod database;
 mod dns;

@@ -78,7 +78,7 @@ impl Chat {
                 (NotificationKind::Mention | NotificationKind::Reply, Some(post)) => self.handle_post(post),
                 _ => {
                     self.known.people.insert(notification.by.clone());
-                    let time = minutes_text(notification.timestamp.hlc.wall());
+                    let time = minutes_text(notification.created_at());
                     let line = || self.output.notification_at(&time, notification);
                     vec![Effect::Print(at_place(self.prefix(), line))]
                 }
@@ -129,7 +129,7 @@ impl Chat {
             &short_id(post.id.as_str()),
             format!("{}: {}", escape(&post.author), escape(&post.headline().replace('\n', " "))),
         );
-        let at = post.timestamp.hlc.wall();
+        let at = post.listed_at();
         let author = post.details.boosted_by.as_ref().unwrap_or(&post.author);
         if *author != self.me.name {
             self.lately.retain(|(name, _)| name != author);
@@ -152,7 +152,7 @@ impl Chat {
 
     fn line(&self, post: &PostView) -> Effect {
         let name = if self.is_for_me(post) { Paint::Attention } else { Paint::Name };
-        let line = || self.output.post_at(&minutes_text(post.timestamp.hlc.wall()), name, post);
+        let line = || self.output.post_at(&minutes_text(post.listed_at()), name, post);
         Effect::Print(at_place(self.prefix(), line))
     }
 

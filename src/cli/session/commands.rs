@@ -79,6 +79,6 @@ impl Session {
     pub(super) fn acknowledged(&self, written: Written) -> Acknowledged {
         let token = self.0.client.token();
         self.0.warn_if_unsaved(self.0.save_token());
-        Acknowledged { written, token, hosts: self.0.hosts }
+        Acknowledged { date: written.accepted.hlc.wall(), written, token, hosts: self.0.hosts }
     }
 }

@@ -136,7 +136,7 @@ fn print(session: &Session, me: &str, Conversation { id, last, unread, .. }: &Co
         let value = json!({"conversation": id.to_string(), "with": with, "unread": unread, "last": post_json(last)});
         return output.print(value, "");
     }
-    let time = output.paint(Paint::Dim, &output.time(last.details.created.wall(), Reading::Now));
+    let time = output.paint(Paint::Dim, &output.time(last.created_at(), Reading::Now));
     let names = output.paint(Paint::Name, &escape(&if with.is_empty() { me.to_owned() } else { with.join(",") }));
     let state = if *unread { output.paint(Paint::Attention, " [unread]") } else { String::new() };
     let author = if last.author == me { "you".to_owned() } else { escape(&last.author) };

@@ -129,8 +129,8 @@ async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> 
 }
 
 fn print(output: Output, notification: &Notification, reading: Reading) -> Result<(), Failure> {
-    let Notification { kind, by, timestamp, post, .. } = notification;
-    let at = timestamp.hlc.wall();
+    let Notification { kind, by, post, .. } = notification;
+    let at = notification.created_at();
     let text = post.as_ref().map(|post| post.text.as_str()).unwrap_or_default();
     let id = post.as_ref().map(|post| post.id.as_str());
     let mut value = json!({"kind": kind, "by": by, "at": rfc3339(at), "post": id, "text": text});

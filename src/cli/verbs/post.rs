@@ -136,7 +136,7 @@ pub(super) fn print(output: Output, done: &str, id: &RequestId, answer: &Acknowl
     let (written, accepted) = (&answer.written, &answer.written.accepted);
     let value = json!({
         "id": id.as_str(),
-        "at": rfc3339(accepted.hlc.wall()),
+        "at": rfc3339(answer.date),
         "host": written.host.to_string(),
         "origin": accepted.entry.origin.to_string(),
         "seq": accepted.entry.seq.0,

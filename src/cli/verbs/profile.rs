@@ -127,7 +127,7 @@ async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure
 
 /// Prints a profile.
 pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
-    let Profile { name, display_name, about, posts, following, followers, since, locked, .. } = profile;
+    let Profile { name, display_name, about, posts, following, followers, locked, .. } = profile;
     let mut value = json!({
         "name": name,
         "display_name": display_name,
@@ -135,7 +135,7 @@ pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
         "posts": posts,
         "joined": following,
         "joined_by": followers,
-        "since": rfc3339(since.wall()),
+        "since": rfc3339(profile.created_at()),
         "locked": locked,
     });
     // The cluster reports these two only to the owner.
@@ -156,7 +156,7 @@ pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     let [posts, following, followers] = [*posts, *following, *followers].map(count_text);
     let counts = format!(
         "posts: {posts}, following: {following}, followers: {followers}{own}, registered {}",
-        seconds_text(since.wall())
+        seconds_text(profile.created_at())
     );
     if output.is_json() {
         output.print(value, "")

@@ -84,11 +84,8 @@ impl Recent {
     /// Remembers the item; says whether it is new.
     fn insert(&mut self, item: &StreamEvent, conn: ConnId) -> bool {
         let Some(told) = Told::of(item) else { return true };
-        let at = if let StreamEvent::Notification { notification, .. } = item {
-            notification.timestamp.hlc.wall()
-        } else {
-            Wall(0)
-        };
+        let at =
+            if let StreamEvent::Notification { notification, .. } = item { notification.created_at() } else { Wall(0) };
         let before = self.told.insert(told.clone(), (at, conn));
         // Operators may take a removal back, and the post may go again.
         let is_gone_again = |on: ConnId| matches!(told, Told::Delete(_)) && on == conn;

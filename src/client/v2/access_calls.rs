@@ -34,7 +34,7 @@ impl Client {
     /// The invites that can still be used, the newest first. Only for operators.
     #[doc(hidden)]
     pub async fn open_invites(&self) -> Result<Vec<OpenInvite>, ClientError> {
-        self.access(Query::Invites(self.time())).await
+        self.access(Query::Invites(self.cluster_time())).await
     }
 
     /// The accounts with a confirmed e-mail address that have this name or address. Only for operators.

@@ -53,13 +53,13 @@ impl Client {
     /// The jobs that are due, and those of the entries after `scanned`.
     #[doc(hidden)]
     pub async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
-        self.query(Query::Jobs(scanned, self.time()), |response| take_value(response)?.get()).await
+        self.query(Query::Jobs(scanned, self.cluster_time()), |response| take_value(response)?.get()).await
     }
 
     /// Stores a job that is due now, unless its task was ever stored.
     #[doc(hidden)]
     pub async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
-        self.enqueue_job(&Job::new(task, self.time())).await
+        self.enqueue_job(&Job::new(task, self.cluster_time())).await
     }
 
     /// Stores a job, unless its task was ever stored.

@@ -15,13 +15,13 @@ impl Client {
     /// processes of the cluster.
     #[doc(hidden)]
     pub async fn media_files(&self, owner: UserId, id: MediaId) -> Result<Option<MediaFiles>, ClientError> {
-        self.query(Query::MediaFiles(owner, id, self.time()), take_value).await
+        self.query(Query::MediaFiles(owner, id, self.cluster_time()), take_value).await
     }
 
     /// The bytes of media that the caller's posts, profile and uploads use.
     #[doc(hidden)]
     pub async fn media_usage(&self) -> Result<u64, ClientError> {
-        self.query(Query::MediaUsage(self.time()), |response| take_value(response)?).await
+        self.query(Query::MediaUsage(self.cluster_time()), |response| take_value(response)?).await
     }
 
     /// The site's icon and custom emoji. Only for operators and processes of the cluster.

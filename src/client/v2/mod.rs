@@ -32,6 +32,7 @@ mod access_calls;
 mod admin;
 mod cluster;
 mod commands;
+mod dates;
 mod fallback;
 mod handle;
 mod jobs;
@@ -61,6 +62,8 @@ pub use gaggle_engine::social::model::account::{Device, FollowState, Profile, Re
 pub use gaggle_engine::social::model::attachment::Attachment;
 #[doc(hidden)]
 pub use gaggle_engine::social::model::attachment::Processing;
+#[doc(hidden)]
+pub use gaggle_engine::social::model::calendar::Calendar;
 pub use gaggle_engine::social::model::collection::Collection;
 pub use gaggle_engine::social::model::dated::Dated;
 #[doc(hidden)]

@@ -91,7 +91,10 @@ impl TimelineRequest {
     /// Reads in as many responses as it takes: back from the newest post, or on from the cursor.
     async fn read(mut self) -> Result<TimelinePage, ClientError> {
         let (mut pages, mut newest) = (Vec::new(), None);
-        let mut before = self.before.map(Hlc::at).and_then(first_of);
+        let mut before = match self.before {
+            Some(time) => first_of(self.client.calendar().await?.timestamp(time)),
+            None => None,
+        };
         loop {
             // Ask for all that is still wanted, though no response holds so much: only then `more` reports a rest.
             let mut body = build!(PostsQuery {
@@ -106,15 +109,15 @@ impl TimelineRequest {
             let (mut posts, mut more, cursor) = self.client.posts(body).await?;
             let (first, last) =
                 (posts.first().map(|post| post.timestamp), posts.last().map(|post| post.cursor.clone()));
-            let is_early = |at: Timestamp| self.not_before.is_some_and(|time| at.hlc.wall() < time);
+            let is_early = |post: &PostView| self.not_before.is_some_and(|time| post.listed_at() < time);
+            // Before a post that is too early come only earlier ones.
+            more &= self.since.is_some() || !posts.first().is_some_and(is_early);
             let is_late =
                 |post: &PostView| self.upto.as_ref().is_some_and(|upto| upto.get(post.timestamp.origin) < post.seq);
-            posts.retain(|post| !is_early(post.timestamp) && !is_late(post));
+            posts.retain(|post| !is_early(post) && !is_late(post));
             if self.since.is_none() {
                 posts.drain(..posts.len().saturating_sub(to_usize(self.limit)));
             }
-            // Before a post that is too early come only earlier ones.
-            more &= self.since.is_some() || !first.is_some_and(is_early);
             self.limit = self.limit.saturating_sub(u32::try_from(posts.len()).unwrap_or(u32::MAX));
             pages.push(posts);
             let cursor = match (&self.since, last) {

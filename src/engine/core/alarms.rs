@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::core::membership::ClusterView;
+use crate::social::model::calendar::CREDIBLE_SINCE;
+use crate::wire::VERSION_OLDEST;
 use crate::wire::client::{HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Fitness, HostView, Life};
 use crate::wire::report::{DiskSpace, HeardHost, HostHealth};
@@ -39,7 +41,7 @@ pub(crate) fn alarms(
     topology_alarms(&files, &mut alarms);
     network_alarms(hosts, &files, &mut alarms);
     difference_alarms(hosts, differences, &mut alarms);
-    alarms.extend(date_alarm(&cluster.hosts));
+    alarms.extend(date_alarm(&cluster.hosts, hosts));
     alarms.extend(origins_alarm(&cluster.hosts));
     alarms
 }
@@ -245,8 +247,8 @@ fn skew(heard: &BTreeMap<(HostId, HostId), HeardHost>, one: HostId, other: HostI
 /// By how many days new posts may be off before that is told of. What is less passes by itself.
 const DATE_OFF_DAYS: i64 = 2;
 
-/// The cluster's time never goes back, and a host that is alone believes no clock that is far ahead of it.
-fn date_alarm(hosts: &[HostView]) -> Option<String> {
+/// Dates that are ahead and cannot be corrected, or that are behind because an isolated host ignores its clock.
+fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     let micros = |wall: Wall| i64::try_from(wall.0).unwrap_or(i64::MAX);
     let up = hosts.iter().filter(|view| view.up).map(|view| &view.record);
     let mut ahead: Vec<i64> = up.map(|record| micros(record.version.wall()) - micros(record.wall)).collect();
@@ -255,9 +257,12 @@ fn date_alarm(hosts: &[HostView]) -> Option<String> {
     let (low, high) = (ahead.get(ahead.len().checked_sub(1)? / 2)?, ahead.get(ahead.len() / 2)?);
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
     let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
-    if days >= DATE_OFF_DAYS {
+    let mut versions = statuses.iter().filter_map(|host| host.report.as_ref()).map(|report| report.wire);
+    let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < limits::VERSION_10);
+    let credible = hosts.iter().filter(|view| view.up && view.record.wall >= CREDIBLE_SINCE).count();
+    if days >= DATE_OFF_DAYS && (has_older || credible * 2 <= statuses.len().max(hosts.len())) {
         Some(format!(
-            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. If a new post has the correct date, stop all machines at the same time, then start them. Otherwise wait {by} days, or move to a new cluster with `gaggle export` and `gaggle import`"
+            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. Dates are corrected once all hosts are upgraded and most are reachable"
         ))
     } else if days <= -DATE_OFF_DAYS {
         Some(format!(

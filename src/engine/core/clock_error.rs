@@ -1,6 +1,6 @@
 //! How wrong this machine's clock may be, by those of the other hosts.
 //!
-//! The cluster's time never goes back. So one post that is dated ten years ahead would date all later ones so, at every host. A
+//! Timestamps never decrease, so one that is ten years ahead pushes all later ones ahead, and their dates need a correction. A
 //! clock that most hosts contradict is not believed. A host that hears no other, or one, believes its own, unless that is far ahead of
 //! the other one and of all entries. The only host of a cluster has nobody who could ever tell, and believes it always.
 //!
@@ -106,6 +106,14 @@ impl ClockError {
         }
     }
 
+    /// The time, if more than half of the cluster's hosts are known to agree on it.
+    pub(crate) fn agreed_time(&self, now: Now) -> Option<Wall> {
+        let time = self.wall(now);
+        let clocks = self.others.values().map(|heard| heard.ahead).chain([now.ahead(now.wall)]);
+        let agreeing = clocks.filter(|clock| clock.abs_diff(now.ahead(time)) <= micros(limits::CLOCK_ERROR_MAX));
+        (agreeing.count() * 2 > self.hosts).then_some(time)
+    }
+
     /// The time as most hosts have it.
     pub(crate) fn wall(&self, now: Now) -> Wall {
         self.bounds.wall(now)
@@ -200,6 +208,18 @@ mod tests {
         assert_eq!(dates(0, &[-HOUR, -HOUR, 0]), 0, "two against two");
         assert_eq!(dates(0, &[-HOUR, -HOUR, -HOUR, 0]), -HOUR, "this clock is ahead");
         assert_eq!(dates(0, &[minute, minute]), 0, "it is a little wrong");
+    }
+
+    #[test]
+    fn a_time_is_agreed_only_by_more_than_half_of_the_cluster() {
+        let is_agreed = |hosts, ahead, others: &[i64]| {
+            let mut host = Host { hosts, ahead, ..Host::default() };
+            host.begin(0);
+            host.hear(others);
+            host.clock.agreed_time(host.now()).inspect(|time| assert_eq!(*time, host.right().wall)).is_some()
+        };
+        assert!(is_agreed(1, 0, &[]) && is_agreed(3, 0, &[0]) && is_agreed(3, -HOUR, &[0, 0]));
+        assert!(!is_agreed(3, -HOUR, &[]) && !is_agreed(2, -HOUR, &[0]) && !is_agreed(4, 0, &[0]));
     }
 
     #[test]

@@ -6,6 +6,7 @@
 
 mod alarms;
 mod blockers;
+mod clock_correction;
 mod clock_error;
 mod clones;
 mod compaction;

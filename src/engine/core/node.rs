@@ -18,6 +18,7 @@
 use std::time::Duration;
 
 use crate::core::blockers::StoppedReaders;
+use crate::core::clock_correction::{self, CorrectionChecks};
 use crate::core::clock_error::ClockError;
 use crate::core::clones::Clones;
 use crate::core::director::Director;
@@ -47,6 +48,7 @@ use gaggle_base::time::{Hlc, Instant, Now};
 use gaggle_base::topology::{Role, Topology};
 
 mod clients;
+mod clocks;
 mod health;
 mod heartbeats;
 mod peers;
@@ -128,6 +130,7 @@ pub struct Node {
     hearing: Hearing,
     clones: Clones,
     clock_error: ClockError,
+    correction_checks: CorrectionChecks,
     steady_clock: SteadyClock,
     heartbeats: schedule::Schedule,
     /// When timeouts were last looked at: silences that were suspicious then are not news.
@@ -163,6 +166,7 @@ impl Node {
             hearing: Hearing::default(),
             clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
+            correction_checks: CorrectionChecks::default(),
             steady_clock: SteadyClock::new(now),
             heartbeats: schedule::Schedule::new(at),
             looked_at: at,
@@ -193,6 +197,7 @@ impl Node {
         self.serving.watch_disk(now.mono, &self.monitor, &self.members, out);
         self.serving.compare_with_others(&self.members);
         self.serving.handle_timeout(now, &self.members, out);
+        self.correct_dates(now, out);
         self.trim_posts(now, out);
         self.relay.handle_timeout(now.mono, out);
         for host in self.members.take_silent_hosts(now.mono) {
@@ -469,7 +474,9 @@ impl Node {
                 let (was_full, bytes) = (!primary.is_writable(), committed.store_state.disk.used);
                 let made = committed.made.take();
                 self.hlc = self.hlc.max(committed.store_state.hlc);
+                clock_correction::record_events(&committed.outcomes, out);
                 self.serving.on_persisted(now, committed, out);
+                self.correct_dates(now, out);
                 self.report_store_version(out);
                 // The relay rarely sends what other hosts made, so a heartbeat tells it of that in time. But it passes on
                 // the last entries of a host where nobody serves, and somebody may wait for them.

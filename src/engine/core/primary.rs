@@ -35,7 +35,7 @@ use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::{Instant, Now};
+use gaggle_base::time::{Instant, Now, Wall};
 use gaggle_base::topology::AckLevel;
 
 pub(crate) use settings::PrimarySettings;
@@ -292,6 +292,13 @@ impl Primary {
             let coming = if self.takes_entries() { self.progress.lacking() } else { 0 };
             keep.posts = keep.posts.map(|count| count.saturating_add(coming));
             self.writer.persist(Write::Trim(keep), out);
+        }
+    }
+
+    /// Has dates corrected, if they are ahead of this time.
+    pub(crate) fn correct_clock(&mut self, time: Wall, out: &mut Outputs) {
+        if self.can_make_room() {
+            self.writer.persist(Write::CorrectClock(time), out);
         }
     }
 

@@ -16,5 +16,5 @@ mod simulation;
 mod turns;
 
 pub use crate::social::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
-pub use scheduler::{Batch, RUN_MAX, Scheduler, begin, fail};
+pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
 pub use turns::{Backoff, Turns};

@@ -2,6 +2,9 @@
 //!
 //! The leader, which wrote the latest checkpoint, starts work at once. Each other gateway starts it if it is still there after
 //! that gateway's turn. Turns count from when a gateway first sees the work, so clocks need not agree.
+//!
+//! At an isolated host, irreversible jobs wait first: the other side may have cancelled them, and runs them if it has not.
+//! The wait is bounded, because the other hosts may be dead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,6 +12,7 @@ use std::time::Duration;
 use super::turns::{Backoff, Turns};
 use crate::social::model::job::{Checkpoint, Job, JobPage};
 use gaggle_base::id::{ProcessId, UserId, VersionVector};
+use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 
 /// How long one attempt may take.
@@ -27,6 +31,20 @@ const PAUSE_STANDBY: Duration = Duration::from_secs(5);
 /// The pause of a gateway that is working through a backlog.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 
+/// Whether a host reaches more than half of the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reach {
+    Majority,
+    Isolated,
+}
+
+impl Reach {
+    /// That of a host that sees `up` of `hosts` hosts, itself included.
+    pub fn of(up: usize, hosts: usize) -> Self {
+        if up * 2 > hosts { Self::Majority } else { Self::Isolated }
+    }
+}
+
 /// One gateway's decisions. Losing them loses no job.
 #[derive(Debug)]
 pub struct Scheduler {
@@ -36,6 +54,10 @@ pub struct Scheduler {
     takeover: Option<(VersionVector, Wall)>,
     /// When this gateway starts each due job, by its key and due time.
     starts: BTreeMap<(UserId, Wall), Wall>,
+    /// Until when the host counts as isolated. It needs a moment to catch up after a partition.
+    isolated_until: Wall,
+    /// The time of the last plan.
+    planned: Wall,
 }
 
 /// What to do now.
@@ -65,7 +87,36 @@ fn turn(now: Wall, rank: u64) -> Wall {
 
 impl Scheduler {
     pub fn new(turns: Turns) -> Self {
-        Self { turns, scanned: VersionVector::new(), takeover: None, starts: BTreeMap::new() }
+        Self {
+            turns,
+            scanned: VersionVector::new(),
+            takeover: None,
+            starts: BTreeMap::new(),
+            isolated_until: Wall(0),
+            planned: Wall(0),
+        }
+    }
+
+    /// Notes what the host reaches. Call it before planning a page with an irreversible job. Returns whether a wait begins.
+    pub fn on_reach(&mut self, now: Wall, reach: Reach) -> bool {
+        let begins = reach == Reach::Isolated && now >= self.isolated_until;
+        if reach == Reach::Isolated {
+            self.isolated_until = after(now, TURN + PAUSE_STANDBY);
+        }
+        begins
+    }
+
+    /// How long a job waits beyond its turn.
+    fn wait(&self, now: Wall, job: &Job) -> Duration {
+        if job.task.is_irreversible() && now < self.isolated_until { limits::ISOLATED_JOB_WAIT } else { Duration::ZERO }
+    }
+
+    /// Moves the planned times back with the clock. Otherwise jobs would wait until it has reached them again.
+    fn follow_clock(&mut self, now: Wall) {
+        let back = std::mem::replace(&mut self.planned, now).0.saturating_sub(now.0);
+        let times = self.starts.values_mut().chain(self.takeover.as_mut().map(|(_, at)| at));
+        times.for_each(|at| at.0 = at.0.saturating_sub(back));
+        self.isolated_until = self.isolated_until.min(after(now, TURN + PAUSE_STANDBY));
     }
 
     /// How far the log needs no further scan.
@@ -80,6 +131,7 @@ impl Scheduler {
 
     /// Decides on a page. At most `slots` stored jobs start.
     pub fn plan(&mut self, now: Wall, page: JobPage, slots: usize) -> Plan {
+        self.follow_clock(now);
         let is_leader = self.turns.rank(page.leader) == 0;
         let pause = match (is_leader, page.reached == self.scanned && page.due.is_empty()) {
             (true, _) if page.has_more => PAUSE_MIN,
@@ -100,7 +152,7 @@ impl Scheduler {
             let rank = if job.by.is_some() { self.turns.rank_after(job.by) } else { self.turns.rank(page.leader) };
             let id = (job.task.key(), job.due);
             let mut start = known.get(&id).copied().unwrap_or_else(|| turn(now, rank));
-            if start <= now && started.len() < slots {
+            if after(start, self.wait(now, job)) <= now && started.len() < slots {
                 started.push(job.clone());
                 // If it is still due then, its result could not be stored.
                 start = after(now, RUN_MAX);
@@ -111,7 +163,7 @@ impl Scheduler {
     }
 
     fn batch(&mut self, now: Wall, page: JobPage) -> Option<Batch> {
-        let JobPage { checkpoint, leader, caused, reached, .. } = page;
+        let JobPage { checkpoint, leader, mut caused, reached, .. } = page;
         let lag: u64 = reached.iter().map(|(origin, seq)| seq.0.saturating_sub(checkpoint.get(origin).0)).sum();
         if caused.is_empty() {
             self.scanned.merge(&reached);
@@ -124,6 +176,10 @@ impl Scheduler {
         if now < start {
             self.takeover = Some((checkpoint, start));
             return None;
+        }
+        // A job that is not due yet is stored, and then waits like the others.
+        for job in caused.iter_mut().filter(|job| !self.wait(now, job).is_zero()) {
+            job.due = job.due.max(after(now, TURN));
         }
         Some(Batch { jobs: caused, checkpoint: Checkpoint { by: self.turns.me, upto: reached } })
     }
@@ -198,6 +254,30 @@ mod tests {
         let page = |entries| JobPage { reached: vector(entries), ..JobPage::default() };
         assert_eq!(starts(|_| page(CHECKPOINT_ENTRIES - 1)), [None; 3]);
         assert_eq!(starts(|_| page(CHECKPOINT_ENTRIES))[0], Some(0));
+    }
+
+    #[test]
+    fn only_an_irreversible_job_waits_at_an_isolated_host_and_not_for_ever() {
+        let start = |job: &Job, isolated_for: u64| {
+            let mut scheduler = Scheduler::new(Turns { me: id("A"), gateways: vec![id("A")] });
+            (0..1_000).find(|second| {
+                scheduler.on_reach(at(*second), if *second < isolated_for { Reach::Isolated } else { Reach::Majority });
+                !scheduler
+                    .plan(at(*second), JobPage { due: vec![job.clone()], ..JobPage::default() }, 1)
+                    .stored
+                    .is_empty()
+            })
+        };
+        let publish = Job::new(Task::Publish(UserId::NOBODY, UserId::NOBODY), at(0));
+        assert_eq!([0, 101, 1_000].map(|seconds| start(&publish, seconds)), [0, 115, 300].map(Some));
+        assert_eq!(start(&job(), 1_000), Some(0));
+    }
+
+    #[test]
+    fn a_turn_comes_although_the_clock_is_set_back() {
+        let mut scheduler = Scheduler::new(Turns { me: id("B"), gateways: vec![id("A"), id("B")] });
+        let page = || JobPage { due: vec![job()], ..JobPage::default() };
+        assert_eq!([900_000, 5, 15].map(|second| scheduler.plan(at(second), page(), 1).stored.len()), [0, 0, 1]);
     }
 
     #[test]

@@ -1,16 +1,18 @@
 //! Seeded runs of scheduled posts under crashes, partitions and the death of a host.
 //!
 //! Tables, admission, replication, the query for jobs and the scheduler are real. No host may ever have a post twice or
-//! early, and once the faults stop every post that was not cancelled must appear. `GAGGLE_JOBS_SEEDS=N` runs more seeds.
+//! early, and once the faults stop every post that was not cancelled must appear. An isolated host must wait, and no
+//! publication may outlast a move or a timely cancellation. `GAGGLE_JOBS_SEEDS=N` runs more seeds.
 
 mod polls;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
-use super::{ScheduledPost, Scheduler, Task, Turns};
+use super::{Reach, ScheduledPost, Scheduler, Task, Turns};
+use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::service::admission::{AdmissionRules, OperationRequest, Source};
 use crate::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
@@ -23,12 +25,13 @@ use crate::social::model::operation::Operation;
 use crate::social::model::post::NewPost;
 use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use crate::social::tables::posts::PostRow;
+use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::Wall;
+use gaggle_base::time::{Wall, micros};
 
 const HOSTS: usize = 3;
 const SEEDS: u64 = 30;
@@ -45,6 +48,10 @@ enum Mutant {
     NoTakeover,
     /// A gateway removes the record even if its post was rejected.
     RemovesAfterRejection,
+    /// An isolated gateway does not wait.
+    NoWait,
+    /// Nothing is withdrawn, as before cluster version 10.
+    NoWithdrawal,
 }
 
 /// A write that a gateway has yet to send.
@@ -68,6 +75,10 @@ struct Intent {
     is_cancelled: bool,
     /// The entries that gateways made of it.
     entries: BTreeSet<EntryId>,
+    /// The time that the publishing host had for it, by the entry.
+    published_for: BTreeMap<EntryId, Wall>,
+    /// The times that the user has replaced, or cancelled before they came.
+    revoked: BTreeSet<Wall>,
 }
 
 struct World {
@@ -77,8 +88,15 @@ struct World {
     intents: Vec<Intent>,
     now: Wall,
     requests: u32,
+    /// Whether an isolated gateway has started a job without waiting.
+    is_hasty: bool,
     random: ChaCha8Rng,
     mutant: Option<Mutant>,
+}
+
+/// Whether a run stays at cluster version 9, which withdraws nothing.
+fn is_old(seed: u64) -> bool {
+    seed % 3 == 2
 }
 
 fn owner() -> UserId {
@@ -132,13 +150,19 @@ impl World {
             intents: Vec::new(),
             now: Wall(1_800_000_000 * SECOND),
             requests: 0,
+            is_hasty: false,
             random: ChaCha8Rng::seed_from_u64(seed),
             mutant,
         };
         for host in 0..HOSTS {
             let incarnation = 16 + u32::try_from(host).unwrap();
             world.write(host, Write::SetOrigin(Origin { host: format!("h{host}").parse().unwrap(), incarnation }));
-            world.write(host, Write::RaiseVersion(limits::VERSION_7));
+            let version = if is_old(seed) || mutant == Some(Mutant::NoWithdrawal) {
+                limits::VERSION_9
+            } else {
+                limits::VERSION_10
+            };
+            world.write(host, Write::RaiseVersion(version));
         }
         world.request(0, KEY, None, Operation::register("ann".parse().unwrap())).unwrap();
         world.converge();
@@ -204,13 +228,25 @@ impl World {
             let (key, post) = (key_of(count.to_string()), NewPost::new(count.to_string().parse().unwrap()));
             let value = ScheduledPost { at, post, media: Vec::new(), created: None, failure: None };
             self.request(host, KEY, None, set(key, Value::of(&value))).unwrap();
-            return self.intents.push(Intent { key, earliest: at, is_cancelled: false, entries: BTreeSet::new() });
+            let (entries, published_for, revoked) = Default::default();
+            return self.intents.push(Intent {
+                key,
+                earliest: at,
+                is_cancelled: false,
+                entries,
+                published_for,
+                revoked,
+            });
         };
         let key = self.intents[index].key;
         let Some(before) = self.hosts[host].scheduled(key).flatten() else { return };
-        let value = if roll == 5 { Value::Off } else { Value::of(&ScheduledPost { at, ..before }) };
+        let written = records::last(&self.hosts[host].rows, owner(), Collection::ScheduledPost, &RecordKey::Id(key));
+        let (due, created) = (before.at, before.created.or(written.map(|(at, _)| at.hlc)));
+        let value = if roll == 5 { Value::Off } else { Value::of(&ScheduledPost { at, created, ..before }) };
         if self.request(host, KEY, None, set(key, value)).is_ok() {
+            let is_timely = roll != 5 || self.clock(host) < due;
             let intent = &mut self.intents[index];
+            intent.revoked.extend(is_timely.then_some(due));
             (intent.earliest, intent.is_cancelled) = (intent.earliest.min(at), intent.is_cancelled || roll == 5);
         }
     }
@@ -220,11 +256,15 @@ impl World {
         if self.mutant == Some(Mutant::NoTakeover) && number > 0 {
             return;
         }
+        let is_isolated = self.living().iter().filter(|host| self.sides[**host] == self.sides[number]).count() == 1;
         let (now, host) = (self.clock(number), &mut self.hosts[number]);
+        let waits = is_isolated && self.mutant != Some(Mutant::NoWait);
+        host.scheduler.on_reach(now, if waits { Reach::Isolated } else { Reach::Majority });
         let page =
             jobs::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
         for job in host.scheduler.plan(now, page, usize::MAX).stored {
             let Task::Publish(_, key) = job.task else { panic!("an unexpected job") };
+            self.is_hasty |= is_isolated && now.0 < job.due.0 + micros(limits::ISOLATED_JOB_WAIT);
             let post = host.scheduled(key).flatten().unwrap().post;
             host.steps.push_back(Step::Publish(key, Box::new(post)));
         }
@@ -241,7 +281,12 @@ impl World {
                 if result.is_ok() || self.mutant == Some(Mutant::RemovesAfterRejection) {
                     self.hosts[host].steps.push_back(Step::Remove(key));
                 }
-                self.intents.iter_mut().find(|intent| intent.key == key).unwrap().entries.extend(result);
+                let intent = self.intents.iter_mut().find(|intent| intent.key == key).unwrap();
+                if let Ok(entry) = result
+                    && intent.entries.insert(entry)
+                {
+                    intent.published_for.extend(self.hosts[host].scheduled(key).flatten().map(|post| (entry, post.at)));
+                }
             }
             Some(Step::Remove(key)) => drop(self.request(host, job_key(owner()), None, set(key, Value::Off))),
             None => {}
@@ -267,13 +312,17 @@ impl World {
             145..185 if is_linked => self.replicate(other, host, usize::MAX),
             185..190 => self.sides = [0, self.below(2), self.below(3)],
             190..194 => self.sides = [0; HOSTS],
-            194..199 => self.crash(host),
+            194..196 => self.now.0 += micros(limits::ISOLATED_JOB_WAIT),
+            196..199 => self.crash(host),
             199 if self.dead.is_none() => self.dead = Some(host),
             _ => {}
         }
     }
 
     fn check(&self) -> Result<(), String> {
+        if self.is_hasty {
+            return Err("an isolated host did not wait".into());
+        }
         for (number, host) in self.hosts.iter().enumerate() {
             let mut seen = BTreeSet::new();
             for index in host.published() {
@@ -285,8 +334,24 @@ impl World {
         Ok(())
     }
 
+    /// Checks that no post remains that was published for a time which the user has revoked.
+    fn check_revoked(&self) -> Result<(), String> {
+        let mut result = Ok(());
+        self.hosts[0].rows.ascend(Table::Posts, &[], &[], &mut |key, row| {
+            let row = PostRow::decode(row).unwrap();
+            let intent = &self.intents[row.text.parse::<usize>().unwrap()];
+            let entry = EntryId { origin: keys::parse_listed(key).unwrap().0.origin, seq: row.cause.entries.seq };
+            if intent.published_for.get(&entry).is_some_and(|time| intent.revoked.contains(time)) {
+                result = Err(format!("post {} was cancelled or moved, and stays published", row.text));
+            }
+            Walk::On
+        });
+        result
+    }
+
     /// Lets the living hosts work without faults for longer than any turn, and checks that nothing is missing or pending.
     fn settle(&mut self) -> Result<(), String> {
+        self.sides = [0; HOSTS];
         for _ in 0..30 {
             self.now.0 += 5 * SECOND;
             for host in self.living() {
@@ -322,6 +387,9 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
         world.crash(host);
         world.settle()?;
     }
+    if !is_old(seed) {
+        world.check_revoked()?;
+    }
     let digest = |host: &Host| commit::store_state(&host.rows).digest;
     assert!(world.hosts.iter().all(|host| digest(host) == digest(&world.hosts[0])), "seed {seed}: the hosts differ");
     Ok(world.intents.iter().filter(|intent| intent.entries.len() > 1).count())
@@ -338,8 +406,16 @@ fn a_scheduled_post_appears_once_whatever_fails() {
 
 #[test]
 fn the_simulation_catches_its_mutants() {
-    for mutant in [Mutant::FreshRequestIds, Mutant::NoTakeover, Mutant::RemovesAfterRejection] {
-        let caught = (0..500).find(|seed| simulate(*seed, Some(mutant)).is_err());
+    for mutant in [
+        Mutant::FreshRequestIds,
+        Mutant::NoTakeover,
+        Mutant::RemovesAfterRejection,
+        Mutant::NoWait,
+        Mutant::NoWithdrawal,
+    ] {
+        // Since version 10, admission stops most wrong removals.
+        let mut seeds = (0..1_500).filter(|seed| is_old(*seed) == (mutant == Mutant::RemovesAfterRejection));
+        let caught = seeds.find(|seed| simulate(*seed, Some(mutant)).is_err());
         println!("{mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");
     }

@@ -36,6 +36,8 @@ pub(crate) struct Commit<'a, P> {
     pub(crate) rows: Digested<'a>,
     /// The time at which the batch of writes was made.
     pub(crate) wall: Wall,
+    /// New timestamps are above this one, which stands for `wall` while timestamps are ahead of the clock.
+    pub(crate) floor: Hlc,
     before: Meta,
     meta: Meta,
     proved: BTreeMap<Origin, VersionVector>,
@@ -68,7 +70,17 @@ impl<'a, P: Payload> Commit<'a, P> {
         }
         let (rows, sums) = (Digested::new(rows, P::EXPIRING_TABLE), RunningSums::new(block));
         let meta = before.clone();
-        Ok(Self { rows, wall, before, meta, proved: BTreeMap::new(), made: None, sums, payload: PhantomData })
+        Ok(Self {
+            rows,
+            wall,
+            floor: Hlc::ZERO,
+            before,
+            meta,
+            proved: BTreeMap::new(),
+            made: None,
+            sums,
+            payload: PhantomData,
+        })
     }
 
     /// Saves the digest and the metadata.
@@ -130,7 +142,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     /// Creates an entry that no client requested, if the log has begun and every process understands it.
     pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
         if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
-            let hlc = self.meta.hlc.tick_at(self.wall, id.origin);
+            let hlc = self.meta.hlc.max(self.floor).tick_at(self.wall, id.origin);
             let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
             self.create(entry).map_err(|error| error.to_string())?;
         }

@@ -1,8 +1,10 @@
 //! Writes: what a store commits. A store opens the transaction, calls [`commit`], and decides nothing.
 
 mod command;
+mod dates;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::replica::commit::{Commit, Fenced, Finished};
 use crate::replica::log::EntryBatch;
@@ -63,6 +65,8 @@ pub enum Write {
     TruncateFork(VersionVector),
     /// Removes some overwritten writes of records, at every host.
     Compact(CompactionStep),
+    /// Corrects dates, if they are ahead of this time, on which most hosts agree.
+    CorrectClock(Wall),
 }
 
 impl Write {
@@ -72,6 +76,7 @@ impl Write {
         match self {
             Self::Repair(_) | Self::TruncateFork(_) => true,
             Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index | Self::Compact(_) => true,
+            Self::CorrectClock(_) => true,
             Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
             Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
         }
@@ -101,6 +106,8 @@ pub enum WriteOutcome {
     Repaired(u64),
     /// A step of compaction is done, and its pass continues with this one.
     Compacting(CompactionStep),
+    /// Dates were so far ahead, and are corrected.
+    ClockCorrected(Duration),
 }
 
 /// The result of a commit.
@@ -147,6 +154,7 @@ pub fn commit_in_blocks(
 ) -> Result<Committed, Fenced> {
     let mut writer =
         Writer { commit: Commit::begin(rows, epoch, wall, block)?, block, wasted: BTreeMap::new(), lookups: 0 };
+    writer.follow_calendar();
     let outcomes = writes.iter().map(|(id, write)| (*id, writer.write(write))).collect();
     let changed = writer.commit.rows.take_touched();
     if !changed.is_empty() {
@@ -186,8 +194,9 @@ impl Writer<'_> {
                 commit.truncate_fork(upto);
                 Ok(())
             }
-            Write::Trim(keep) => commit.trim(keep),
             Write::Compact(step) => return step.perform(commit).map_or(WriteOutcome::Done, WriteOutcome::Compacting),
+            Write::Trim(keep) => return self.expire(keep),
+            Write::CorrectClock(now) => return self.correct_clock(*now),
             Write::Sweep => commit.sweep(),
             Write::SetOrigin(origin) => {
                 commit.set_origin(*origin);
@@ -225,7 +234,7 @@ impl Writer<'_> {
         let meta = commit.meta();
         let host = AdmissionContext {
             next,
-            hlc: meta.hlc,
+            hlc: meta.hlc.max(commit.floor),
             wall: commit.wall,
             trim: meta.trim,
             held: &meta.vector,
@@ -249,8 +258,8 @@ impl Writer<'_> {
         match admitted? {
             Admitted::Known(accepted) => Ok(accepted),
             Admitted::New(mut entry, caller, implied) => {
-                for Implied { owner, request, record } in implied {
-                    self.commit.create_own(owner, request, Payload::Record(record)).map_err(bad_request)?;
+                for Implied { owner, request, payload } in implied {
+                    self.commit.create_own(owner, request, payload).map_err(bad_request)?;
                     entry.id.seq.0 += 1;
                     entry.hlc = self.commit.meta().hlc.tick_at(self.commit.wall, entry.id.origin);
                 }

@@ -20,14 +20,13 @@ use crate::social::implied::{self, Implied};
 use crate::social::model::account::Register;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
-use crate::social::model::post::{NewPost, PostId};
+use crate::social::model::post::NewPost;
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, operator_id};
-use crate::social::model::references;
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
-use crate::social::{dated, graph, records, scheduled};
+use crate::social::{dated, graph, imported_ids, records, scheduled, withdrawal};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -99,7 +98,11 @@ pub(crate) fn admit(
     if dated.is_some() && host.version < limits::VERSION_9 {
         return Err(needs_upgrade());
     }
-    let request = if is_import { Cow::Owned(with_local_ids(rows, request.clone())) } else { Cow::Borrowed(request) };
+    let mut request = Cow::Borrowed(request);
+    if is_import {
+        let OperationRequest { key, id, op, .. } = request.to_mut();
+        imported_ids::localize(rows, UserId::of(key), id, op)?;
+    }
     let OperationRequest { key, id, op, rules, scope } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
@@ -117,11 +120,10 @@ pub(crate) fn admit(
     let caller = caller(cx, op);
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
-        Operation::Register(_)
-        | Operation::Post(_)
-        | Operation::Record(_)
-        | Operation::Revision(_)
-        | Operation::Dated(_) => (caller, id.clone()),
+        Operation::Post(_) => (caller, withdrawal::post_id(cx)),
+        Operation::Register(_) | Operation::Record(_) | Operation::Revision(_) | Operation::Dated(_) => {
+            (caller, id.clone())
+        }
     };
     if let Some(accepted) = done_before(cx, op) {
         return Ok(Admitted::Known(accepted));
@@ -141,14 +143,15 @@ pub(crate) fn admit(
     let hlc = host.hlc.tick_at(host.wall, host.next.origin);
     let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
     let payload = dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
-    let backdated = dated.and_then(|dated| dated::place(cx, dated, next, &payload));
+    let backdated =
+        dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
     if rules.in_debt.contains(&caller) && !op.revokes() {
         let message =
             "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
         return Err(Refusal::new(ErrorCode::OverBudget, message));
     }
     let implied = implied::records(cx, host.next, op, &payload);
-    if payload.since() > host.version || implied.iter().any(|one| one.record.since() > host.version) {
+    if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {
         return Err(needs_upgrade());
     }
     let after = VersionVector::new();
@@ -168,7 +171,7 @@ fn caller(cx: Context<'_>, op: &Operation) -> UserId {
         return operator_id();
     }
     let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return cx.user };
-    record.changes_devices().then(|| names::resolve_name(cx.rows, name)).flatten().unwrap_or(cx.user)
+    record.changes_devices().then(|| devices::claimant(cx, name, record)).flatten().unwrap_or(cx.user)
 }
 
 fn needs_account(op: &Operation, source: Source) -> bool {
@@ -243,7 +246,7 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
         Operation::Dated(_) => Vec::new(),
     };
     let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
-    let may_differ = cx.is_import() && (is_quote || referenced_post(&mut op.clone()).is_some());
+    let may_differ = cx.is_import() && (is_quote || imported_ids::referenced_post(&mut op.clone()).is_some());
     let found = candidates.iter().find_map(|payload| {
         let content = entry::content(payload);
         let entry =
@@ -262,41 +265,6 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
             format!("the id {} was used for another request: retry with a new id", cx.id),
         ),
     })
-}
-
-/// The other post that a request refers to.
-fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
-    match op {
-        Operation::Post(post) => post.reply_to.as_mut(),
-        Operation::Revision(revision) => Some(&mut revision.post),
-        Operation::Record(Record { key: RecordKey::Post(post), .. }) => Some(post),
-        Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
-    }
-}
-
-/// An imported request without its time, and with the ids that it and its posts have in this cluster.
-fn with_local_ids(rows: &dyn Rows, mut request: OperationRequest) -> OperationRequest {
-    if let Operation::Dated(dated) = &request.op {
-        request.op = dated.undated();
-    }
-    let local =
-        |user, id: &RequestId| request_age::imported(id, |id| RequestRow::<Payload>::get(rows, user, id).is_some());
-    let localize = |post: &mut PostId| post.request = local(post.author, &post.request);
-    if let Some(post) = referenced_post(&mut request.op) {
-        localize(post);
-    }
-    if let Operation::Post(NewPost { quote: Some(quoted), .. }) = &mut request.op {
-        localize(quoted);
-    } else if let Operation::Record(record) = &mut request.op {
-        references::change_posts(record.collection, &mut record.value, localize);
-    } else if let Operation::Revision(revision) = &mut request.op {
-        revision.change.parent.iter_mut().for_each(localize);
-    }
-    // A revision is removed with its post, whatever its own id is.
-    if !matches!(request.op, Operation::Revision(_)) {
-        request.id = local(UserId::of(&request.key), &request.id);
-    }
-    request
 }
 
 /// Rejects an id that may have been forgotten.

@@ -5,6 +5,7 @@
 
 use crate::replica::rows::{self, Rows};
 use crate::social::context::Context;
+use crate::social::dates;
 use crate::social::model::admin::{Report, Triage};
 use crate::social::model::collection::Collection;
 use crate::social::model::evidence::Evidence;
@@ -54,7 +55,7 @@ fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
 pub fn expiry(rows: &dyn Rows, report: UserId) -> Option<Wall> {
     let mut expiry: Option<Wall> = None;
     for (at, value) in records::history(rows, operator_id(), Collection::ReportTriage, &RecordKey::Id(report)) {
-        let at = at.hlc.wall();
+        let at = dates::of(rows, at.hlc);
         if expiry.is_some_and(|expiry| expiry <= at) {
             break;
         }

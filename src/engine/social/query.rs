@@ -8,6 +8,8 @@ use crate::social::accounts::{self, directory, profile, ranking, suggestions};
 use crate::social::admission::needs_upgrade;
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
+use crate::social::dates;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::MediaId;
 use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
@@ -44,13 +46,13 @@ pub struct QueryRequest {
 impl QueryRequest {
     /// Evaluates the query on one consistent view of the rows.
     pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, None)
+        self.evaluate_with(rows, None).map(|response| dates::annotate(rows, response))
     }
 
     /// [`Self::evaluate`] with fewer lookups, if the query is for a timeline.
     #[doc(hidden)]
     pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, cache.refresh(rows))
+        self.evaluate_with(rows, cache.refresh(rows)).map(|response| dates::annotate(rows, response))
     }
 
     fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
@@ -84,6 +86,8 @@ impl QueryRequest {
             Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
             Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
+            Query::Calendar if meta::version(rows) < limits::VERSION_10 => return Err(needs_upgrade()),
+            Query::Calendar => QueryResponse::Value(Value::of(&Calendar::load(rows))),
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),

@@ -1,14 +1,16 @@
 //! The admission of scheduled posts, and of their publication. On one host, a post is either cancelled or published.
+//! [`super::withdrawal`] decides between hosts.
 
 use std::time::Duration;
 
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
-use crate::social::model::job::{ScheduledPost, Task, scheduled_key};
-use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::job::{ScheduledPost, scheduled_key};
+use crate::social::model::post::Visibility;
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::posts::publish;
-use crate::social::tables::{jobs, posts};
+use crate::social::tables::jobs;
+use crate::social::withdrawal::Generations;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -33,11 +35,16 @@ fn check_due(cx: Context<'_>, key: UserId) -> Result<(), Refusal> {
 
 /// The admission of a write to `ScheduledPost`.
 pub(crate) fn check_record(cx: Context<'_>, key: UserId, value: &Value) -> Result<(), Refusal> {
-    if cx.is_import() || (cx.is_job() && *value == Value::Off) {
+    if cx.is_import() {
         return Ok(());
     }
-    let post = PostId { author: cx.user, request: Task::Publish(cx.user, key).request_id() };
-    if posts::request(cx.rows, &post).is_some() {
+    let generations = Generations::of(cx, key);
+    if cx.is_job() && *value == Value::Off {
+        // A move may have arrived between the job's publication and its clean-up.
+        let error = || Refusal::new(ErrorCode::UnknownPost, "this scheduled post was moved");
+        return if generations.is_moved() { Err(error()) } else { Ok(()) };
+    }
+    if generations.is_published() {
         return Err(Refusal::new(ErrorCode::UnknownPost, "this scheduled post is published already"));
     }
     if cx.is_job() {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::replica::rows::{Table, Walk};
 use crate::social::accounts::ranking;
 use crate::social::counts::Counter;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::preview::{LinkPreview, first_link};
@@ -79,9 +80,10 @@ impl Periods {
 fn scan(viewer: &Viewer<'_>, periods: Periods, max: usize, visit: &mut dyn FnMut(usize, Item, PostId, PostRow<'_>)) {
     let (view, mut scanned) = (viewer.view, 0);
     let hidden = Hidden::new(view.rows);
+    let calendar = Calendar::load(viewer.view.rows);
     view.rows.descend(Table::Posts, &[], &[], &mut |key, value| {
         let Some(item) = view.item(Table::Posts, key, value) else { return Walk::On };
-        let Some(period) = periods.index(item.timestamp.hlc.wall()) else { return Walk::Stop };
+        let Some(period) = periods.index(calendar.date(item.timestamp.hlc)) else { return Walk::Stop };
         if let Some(row) = PostRow::decode(value).filter(|row| row.extension.audience.is_none()) {
             let id = PostId { author: item.user, request: row.cause.request.clone() };
             scanned += 1;
@@ -191,8 +193,10 @@ pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
     }
     scan(viewer, weeks, usize::MAX, &mut |week, item, _, _| posts.push((week, item.user)));
     let mut activity = weeks.activity(&posts);
+    let calendar = Calendar::load(viewer.view.rows);
     viewer.view.rows.ascend(Table::Names, &[], &[], &mut |key, _| {
-        let week = names::parse_claim_key(key).and_then(|(_, registered, _)| weeks.index(registered.hlc.wall()));
+        let week =
+            names::parse_claim_key(key).and_then(|(_, registered, _)| weeks.index(calendar.date(registered.hlc)));
         if let Some(week) = week.and_then(|week| activity.get_mut(week)) {
             week.registrations += 1;
         }

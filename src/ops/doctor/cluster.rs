@@ -17,7 +17,7 @@ use gaggle_client::{
 
 /// How long a process may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The largest accepted difference from the cluster's time. The cluster's reports may be a few seconds old.
+/// The largest accepted difference from the cluster's time. A response may be a few seconds old.
 const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(5);
 
 /// Queries each process separately, except those of `stopped` hosts, and evaluates one of the statuses.
@@ -38,12 +38,12 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     let (mut status, mut rejecting, mut failed) = (None, BTreeSet::new(), BTreeMap::<_, BTreeSet<String>>::new());
     while let Some(joined) = queries.join_next().await {
         match joined {
-            Ok((server, Ok(mut found))) => {
+            Ok((server, Ok((mut found, offset)))) => {
                 found.alarms.extend(file.mismatch(&found));
                 if !identities.is_empty() && is_anonymous_view(&found) {
                     rejecting.extend(host_of(&server));
                 }
-                status = Some(found);
+                status = Some((found, offset));
             }
             Ok((server, Err(error))) => {
                 let has_other_key = matches!(error, ClientError::Identity { .. });
@@ -59,7 +59,7 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     });
     let mut findings: Vec<Finding> = failures.chain(rejecting.into_iter().map(rejected_by)).collect();
     findings.sort_by(|one, other| one.message.cmp(&other.message));
-    let Some(mut status) = status else { return findings };
+    let Some((mut status, offset)) = status else { return findings };
     if findings.is_empty() {
         let message =
             if stopped.is_empty() { "every process with a known key responds" } else { "the other hosts respond" };
@@ -67,7 +67,7 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     }
     // The port checks have already explained these.
     status.alarms.retain(|alarm| !stopped.iter().any(|host| alarm.starts_with(&format!("{host} is down"))));
-    findings.extend(check_clock(&status));
+    findings.extend(check_clock(&status, offset));
     findings.push(check_versions(&status));
     findings.extend(status.alarms.iter().map(|alarm| match alarm.split_once(": ") {
         Some((message, hint)) => bad("cluster", message, hint),
@@ -76,9 +76,11 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     findings
 }
 
-async fn query(server: ServerAddr, identity: Option<Identity>) -> Result<ClusterStatus, ClientError> {
+/// The status, and the difference between the process's time and this machine's clock.
+async fn query(server: ServerAddr, identity: Option<Identity>) -> Result<(ClusterStatus, Duration), ClientError> {
     let options = ClientOptions::new([server]).timeout(RESPONSE_TIMEOUT);
-    Client::connect(identity.into_iter().fold(options, ClientOptions::identity)).await?.status().await
+    let client = Client::connect(identity.into_iter().fold(options, ClientOptions::identity)).await?;
+    Ok((client.status().await?, unix_time().abs_diff(Duration::from_micros(client.time_in(Duration::ZERO).0))))
 }
 
 /// Whether the server treated the client as anonymous: only operators get the addresses of the processes.
@@ -108,16 +110,13 @@ fn cluster_time(status: &ClusterStatus) -> Option<u64> {
 }
 
 /// Compares this machine's clock with the cluster's time, unless an alarm already explains the difference.
-fn check_clock(status: &ClusterStatus) -> Option<Finding> {
-    let offset = unix_time().abs_diff(Duration::from_micros(cluster_time(status)?));
+fn check_clock(status: &ClusterStatus, offset: Duration) -> Option<Finding> {
     if offset <= CLOCK_OFFSET_MAX {
         return Some(good("clock", "in sync with the cluster"));
     }
-    // The cluster's time never decreases, so it stays wrong for a while after one host's clock was ahead.
     let is_about_clocks = |alarm: &String| ["the clock", "new posts "].iter().any(|start| alarm.starts_with(start));
     let message = format!("the cluster's time and this machine's clock differ by {} s", offset.as_secs());
-    let hint = "run `timedatectl` on each machine; if all clocks are correct, one was ahead earlier, and the difference \
-                will shrink by itself";
+    let hint = "run `timedatectl` on each machine";
     (!status.alarms.iter().any(is_about_clocks)).then(|| bad("clock", message, hint))
 }
 

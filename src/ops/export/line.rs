@@ -111,6 +111,9 @@ pub enum Event {
         /// What the post replied to.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         reply_to: Option<String>,
+        /// When the post was created, if another post may have its id.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        created: Option<String>,
     },
     /// A record changed. Its subject is another account, a post, a hashtag, an id or, if none is given, the acting account.
     Set {
@@ -259,22 +262,16 @@ impl Line {
                 attachments: attachment_values(attachments.as_deref()),
                 poll: poll.clone(),
             },
-            Payload::Revision(Revision { post, change, .. }) => {
-                Event::Delete { post: post_text(post), reply_to: change.parent.as_ref().map(post_text) }
-            }
+            Payload::Revision(Revision { post, change, .. }) => Event::Delete {
+                post: post_text(post),
+                reply_to: change.parent.as_ref().map(post_text),
+                created: item.post_created.map(rfc3339),
+            },
             Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) | _ => return None,
         };
         let files: Vec<FileRef> = item.payload.media_files().iter().flat_map(|files| files.iter()).cloned().collect();
-        let is_version_3 = !files.is_empty()
-            || match &item.payload {
-                Payload::Post(post) => post.is_long(),
-                Payload::Revision(Revision { change, .. }) => {
-                    change.attachments.is_some() || change.text.as_ref().is_some_and(PostText::is_long)
-                }
-                Payload::Record(record) => record.exceeds_version_4(),
-                Payload::Register(_) | Payload::Trim(_) | _ => false,
-            };
+        let is_version_3 = !files.is_empty() || is_version_3(&item.payload);
         let is_version_4 = is_version_4(&item.payload);
         let visibility = match &item.payload {
             Payload::Post(post) if is_version_3 || is_version_4 => Some(post.visibility()),
@@ -320,6 +317,8 @@ impl Line {
     pub fn request(self) -> Result<Request, String> {
         let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
         let parent = if let Event::Delete { reply_to, .. } = &self.event { reply_to.as_deref() } else { None };
+        let created = if let Event::Delete { created, .. } = &self.event { created.as_deref() } else { None };
+        let post_created = created.and_then(parse_rfc3339);
         let (parent, request) = (parent.map(parse_post).transpose()?, self.undated_request()?);
         let write = match &request.op {
             Operation::Register(login) => DatedWrite::Register(login.clone()),
@@ -334,7 +333,7 @@ impl Line {
             Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),
             Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
         };
-        Ok(Request { dated: at.map(|at| Dated::from_parts(at, write)), ..request })
+        Ok(Request { dated: at.map(|at| build!(Dated { post_created, ..Dated::from_parts(at, write) })), ..request })
     }
 
     fn undated_request(self) -> Result<Request, String> {
@@ -425,6 +424,18 @@ impl Event {
             RecordKey::Own | RecordKey::Id(_) | _ => {}
         }
         Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }
+    }
+}
+
+/// Whether a payload needs line version 3 even without files.
+fn is_version_3(payload: &Payload) -> bool {
+    match payload {
+        Payload::Post(post) => post.is_long(),
+        Payload::Revision(Revision { change, .. }) => {
+            change.attachments.is_some() || change.text.as_ref().is_some_and(PostText::is_long)
+        }
+        Payload::Record(record) => record.exceeds_version_4(),
+        Payload::Register(_) | Payload::Trim(_) | _ => false,
     }
 }
 

@@ -26,10 +26,14 @@ enum Target {
 pub(super) struct Claims(Vec<[Target; 2]>);
 
 impl Claims {
-    pub(super) fn of(Request { key, op, .. }: &Request) -> Self {
+    pub(super) fn of(Request { key, id, op, .. }: &Request) -> Self {
         let exclusive = |target: Target| vec![[target.clone(), target]];
         if let Operation::Revision(revision) = op {
             return Self(exclusive(Target::Post(*key, revision.post.clone())));
+        }
+        // Until a post is stored, an id that its author chose may name another post, which its edits must not reach.
+        if let (Operation::Post(_), Some(author), None) = (op, key.as_ref().map(UserId::of), id.uuid()) {
+            return Self(exclusive(Target::Post(*key, PostId { author, request: id.clone() })));
         }
         let Operation::Record(record) = op else { return Self(Vec::new()) };
         let mut claims = exclusive(Target::Record(*key, record.collection, record.key.clone()));

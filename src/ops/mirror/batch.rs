@@ -1,10 +1,13 @@
 //! Turns the lines of an export into one SQL statement per table.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio_postgres::Transaction;
 
+use crate::clock::unix_time;
 use crate::export::line::{Event, Line, RecordValue};
+use gaggle_base::limits;
 
 /// The rows of one transaction. A statement may not change a row twice, so only the latest change to each row is kept.
 #[derive(Debug, Default)]
@@ -86,10 +89,10 @@ impl Batch {
             // Citus cannot cast a column to a time in an update, so the parameter is cast.
             let sql = "UPDATE gaggle_posts SET text = batch.b, edited_at = batch.c \
                 FROM unnest($1::text[], $2::text[], $3::text[]::timestamptz[]) AS batch (a, b, c) \
-                WHERE post = batch.a AND (edited_at IS NULL OR edited_at <= batch.c)";
+                WHERE post = batch.a AND (edited_at IS NULL OR edited_at <= batch.c OR edited_at > $4)";
             let posts: Vec<_> = self.edits.keys().collect();
             let (texts, times): (Vec<_>, Vec<_>) = self.edits.values().map(|(text, at)| (text, at)).unzip();
-            to.execute(sql, &[&posts, &texts, &times]).await?;
+            to.execute(sql, &[&posts, &texts, &times, &future()]).await?;
         }
         if !self.deletes.is_empty() {
             let posts: Vec<_> = self.deletes.iter().collect();
@@ -99,15 +102,20 @@ impl Batch {
             let sql = "INSERT INTO gaggle_relations SELECT a, b, c, d, e::timestamptz \
                 FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::text[]) AS batch (a, b, c, d, e) \
                 ON CONFLICT (person, relation, about) DO UPDATE SET value = excluded.value, changed_at = excluded.changed_at \
-                WHERE gaggle_relations.changed_at <= excluded.changed_at";
+                WHERE gaggle_relations.changed_at <= excluded.changed_at OR gaggle_relations.changed_at > $6";
             let accounts: Vec<_> = self.relations.keys().map(|key| &key.0).collect();
             let relations: Vec<_> = self.relations.keys().map(|key| &key.1).collect();
             let about: Vec<_> = self.relations.keys().map(|key| &key.2).collect();
             let (values, times): (Vec<_>, Vec<_>) = self.relations.values().map(|(value, at)| (value, at)).unzip();
-            to.execute(sql, &[&accounts, &relations, &about, &values, &times]).await?;
+            to.execute(sql, &[&accounts, &relations, &about, &values, &times, &future()]).await?;
         }
         Ok(())
     }
+}
+
+/// A row with a later time was mirrored before the cluster corrected its date, and must not win over later changes.
+fn future() -> SystemTime {
+    UNIX_EPOCH + unix_time() + limits::DATE_LEAD_MAX
 }
 
 #[cfg(test)]

@@ -20,5 +20,5 @@ pub(super) async fn since(client: &Client, account: UserId, certificate: UserId)
     };
     let is_exposed = client.records::<Account>().await?.iter().any(|one| one.key == account && one.written < removed)
         || client.records::<Certificate>().await?.iter().any(|one| one.key == certificate && one.written < removed);
-    Ok(is_exposed.then(|| removed.wall().0 / 1_000_000))
+    Ok(if is_exposed { Some(client.recent_date(removed).await.0 / 1_000_000) } else { None })
 }

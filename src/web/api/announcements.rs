@@ -1,6 +1,6 @@
 //! Reading announcements, dismissing them and reacting to them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::routing::{get, post, put};
@@ -13,9 +13,10 @@ use crate::response::{empty_list, empty_object, json};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::admin_model::{AdminQuery, Announcement, SiteInfo, Text};
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Value, if_upgraded};
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.
 const EMOJI_BYTES_MAX: usize = 40;
@@ -30,7 +31,18 @@ pub(super) fn routes() -> Routes {
 /// The announcements, bypassing the cache: the user may have reacted through another gateway just now.
 async fn all(caller: &Caller) -> ApiResult<Vec<Announcement>> {
     let info = caller.gateway.client().admin_query::<SiteInfo>(AdminQuery::Site).await;
-    Ok(if_upgraded(info)?.unwrap_or_default().announcements)
+    let of_site = if_upgraded(info)?.unwrap_or_default().announcements;
+    Ok(of_site.into_iter().chain(new_name(caller.me()?)).collect())
+}
+
+/// The personal announcement for a user whose name has got a suffix. Apps have no other way to show a message from the site.
+fn new_name(me: &Profile) -> Option<Announcement> {
+    let ((old, _), new, id) = (me.name.split_once('~')?, &me.name, Hlc::at(me.created_at()));
+    let text = format!(
+        "Your username is now {new}. Another user registered {old} first, while this site's servers could not reach each \
+         other. You keep your posts and followers, and can still log in as {old}."
+    );
+    Some(Announcement { id, updated: id, text, reactions: BTreeMap::new() })
 }
 
 async fn find(caller: &Caller, id: &str) -> ApiResult<Announcement> {

@@ -66,7 +66,7 @@ fn entity(caller: &Caller, owner: &str, name: &str, posts: &[PostView]) -> Json 
         "name": name,
         "url": format!("{}/@{}/tagged/{name}", caller.base, handle(owner)),
         "statuses_count": tagged.len().to_string(),
-        "last_status_at": tagged.last().map(|post| day(post.details.created)),
+        "last_status_at": tagged.last().map(|post| day(post.created_at())),
     })
 }
 

@@ -133,8 +133,14 @@ async fn set_approval(Admin(staff): Admin, Params(ApprovalParams { required }): 
 /// The `Admin::Account` entity of a sign-up that awaits approval.
 async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
     let SignUp { name, reason, email, .. } = &sign_up.value;
-    let profile =
-        build!(Profile { user: sign_up.key, name: name.to_string(), since: sign_up.written, ..Profile::default() });
+    let date = Some(caller.client.recent_date(sign_up.written).await);
+    let profile = build!(Profile {
+        user: sign_up.key,
+        date,
+        name: name.to_string(),
+        since: sign_up.written,
+        ..Profile::default()
+    });
     let mut entity = admin::account(&profile, false, &caller.base, &*caller.gateway.site().await);
     entity["approved"] = false.into();
     entity["email"] = email.clone().unwrap_or_default().into();

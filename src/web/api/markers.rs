@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::api::common::inbox::{self, stored_timestamp};
-use crate::entities::dates::time;
+use crate::entities::dates::wall_time;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::params::Params;
@@ -13,6 +13,7 @@ use crate::response::json;
 use crate::server::caller::User;
 use crate::server::state::Routes;
 use gaggle_base::time::Hlc;
+use gaggle_client::v2::Client;
 use gaggle_client::v2::{Action, Collection, QueryResponse};
 
 /// Each marker's name, and the setting that stores it.
@@ -34,14 +35,17 @@ async fn read(User(caller): User, Params(params): Params<ReadParams>) -> ApiResu
     for (name, collection) in MARKERS {
         if params.timeline.iter().any(|wanted| wanted == name) {
             let read = stored_timestamp(&caller.client, collection).await?;
-            found.extend((read > Hlc::ZERO).then(|| (name.to_owned(), marker(read))));
+            if read > Hlc::ZERO {
+                found.insert(name.to_owned(), marker(&caller.client, read).await);
+            }
         }
     }
     json(&found)
 }
 
-fn marker(read: Hlc) -> Value {
-    json!({"last_read_id": ids::of_timestamp(read), "version": 1, "updated_at": time(read)})
+async fn marker(client: &Client, read: Hlc) -> Value {
+    let date = client.recent_date(read).await;
+    json!({"last_read_id": ids::of_timestamp(read), "version": 1, "updated_at": wall_time(date)})
 }
 
 #[derive(Default, Deserialize)]
@@ -71,6 +75,11 @@ async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResu
         *read =
             caller.client.result_of(outcome, take).await?.and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
     }
-    let saved = MARKERS.into_iter().zip([home, notifications]);
-    json(&saved.filter_map(|((name, _), read)| Some((name.to_owned(), marker(read?)))).collect::<Map<_, _>>())
+    let mut saved = Map::new();
+    for ((name, _), read) in MARKERS.into_iter().zip([home, notifications]) {
+        if let Some(read) = read {
+            saved.insert(name.to_owned(), marker(&caller.client, read).await);
+        }
+    }
+    json(&saved)
 }

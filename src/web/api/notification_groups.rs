@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::api::common::inbox::{self, Filter};
 use crate::api::common::paging::{Page, PageParams, PageSize, with_links};
 use crate::entities::account::named;
-use crate::entities::dates::time;
+use crate::entities::dates::wall_time;
 use crate::entities::notification::{
     group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key,
 };
@@ -166,7 +166,7 @@ fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Valu
         "most_recent_notification_id": numeric_id(newest),
         "page_min_id": ids::of_timestamp(oldest.timestamp.hlc),
         "page_max_id": ids::of_timestamp(timestamp),
-        "latest_page_notification_at": time(timestamp),
+        "latest_page_notification_at": wall_time(newest.created_at()),
         "sample_account_ids": sample,
     });
     if let Some(post) = &newest.post {

@@ -12,7 +12,7 @@ use crate::api::common::inbox;
 use crate::api::common::paging::{PageParams, PageSize, with_links};
 use crate::api::common::users::{self, user_ref};
 use crate::entities::account::named;
-use crate::entities::dates::time;
+use crate::entities::dates::wall_time;
 use crate::entities::notification::names;
 use crate::entities::status::original;
 use crate::error::{ApiError, ApiResult};
@@ -111,8 +111,8 @@ async fn entities(caller: &Caller, requests: &[Vec<Notification>]) -> ApiResult<
         let (sender, post) = (named(&accounts, &newest.by)?, request.iter().find_map(|one| one.post.as_ref()));
         Some(json!({
             "id": sender.id(),
-            "created_at": time(oldest.timestamp.hlc),
-            "updated_at": time(newest.timestamp.hlc),
+            "created_at": wall_time(oldest.created_at()),
+            "updated_at": wall_time(newest.created_at()),
             "account": sender.json,
             "notifications_count": request.len().to_string(),
             "last_status": post.and_then(|post| original(post, &accounts, &caller.base)),

@@ -55,7 +55,7 @@ impl PollParams {
         if before.is_some_and(|view| view.has_ended(now) && view.poll.fingerprint() == poll.fingerprint()) {
             return Ok(None);
         }
-        let elapsed = now.0.saturating_sub(post.details.created.wall().0).div_ceil(1_000_000);
+        let elapsed = now.0.saturating_sub(post.created_at().0).div_ceil(1_000_000);
         let restarted =
             self.seconds().map(|seconds| seconds.saturating_add(u32::try_from(elapsed).unwrap_or(u32::MAX)));
         poll.seconds = restarted.or(before.map(|view| view.poll.seconds)).ok_or_else(missing_duration)?;

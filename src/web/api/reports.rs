@@ -91,5 +91,6 @@ async fn create(
     let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
     let written = caller.client.write(Operation::set(Collection::Report, RecordKey::Id(key), value)).id(id).await?;
     let target = account(&target, &caller.base, &*caller.gateway.site().await);
-    json(&own_report(written.accepted.hlc, &report, &created, &target))
+    let date = caller.client.recent_date(written.accepted.hlc).await;
+    json(&own_report(written.accepted.hlc, date, &report, &created, &target))
 }

@@ -44,7 +44,7 @@ impl ScheduleParams {
         let parsed = text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse());
         // Clients compare this message with Mastodon's.
         let parsed = parsed.map_err(|_| ApiError::unprocessable("Record invalid"))?;
-        let at = u64::try_from(parsed.as_microsecond()).ok().filter(|at| *at >= caller.client.time().0);
+        let at = u64::try_from(parsed.as_microsecond()).ok().filter(|at| *at >= caller.client.cluster_time().0);
         at.map(|at| Some(Wall(at))).ok_or_else(|| ApiError::invalid("scheduled_at must be in the future"))
     }
 }

@@ -17,7 +17,7 @@ use crate::response::{empty_list, json};
 use crate::server::caller::Caller;
 use crate::server::state::Routes;
 use gaggle_base::build;
-use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_client::v2::{
     Activity, LinkPreview, PostView, Query, QueryResponse, Timeline, Trend, TrendKind, first_link, if_upgraded,
 };
@@ -107,7 +107,10 @@ async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Param
     if trending.iter().all(|trend| trend.name != link.url) {
         return Err(ApiError::not_found());
     }
-    let oldest = ids::of_timestamp(Hlc::at(Wall(now.0.saturating_sub(7 * micros(DAY))))).parse().ok();
+    let oldest =
+        ids::of_timestamp(caller.client.calendar().await?.timestamp(Wall(now.0.saturating_sub(7 * micros(DAY)))))
+            .parse()
+            .ok();
     page.since_id.0 = page.since_id.0.max(oldest);
     page.min_id.0 = page.min_id.0.and(page.min_id.0.max(oldest));
     let is_wanted = |post: &PostView| !is_unlisted(post) && first_link(&post.parts()) == Some(link.url.as_str());

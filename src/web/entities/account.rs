@@ -69,8 +69,7 @@ pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
 
 /// The `Account` entity.
 pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
-    let Profile { user, name, display_name, about, last_post, posts, following, followers, since, locked, .. } =
-        profile;
+    let Profile { user, name, display_name, about, last_post, posts, following, followers, locked, .. } = profile;
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");
     let uploaded = |picture: Option<&MediaFiles>| original_url(picture?, *user, base);
@@ -92,7 +91,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "discoverable": preferences.discoverable,
         "indexable": profile.search_opt_out.is_none(),
         "group": false,
-        "created_at": format!("{}T00:00:00.000Z", day(*since)),
+        "created_at": format!("{}T00:00:00.000Z", day(profile.created_at())),
         "note": Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
         "url": url,
         "uri": permanent_url(*user, base),
@@ -105,7 +104,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "followers_count": followers,
         "following_count": following,
         "statuses_count": posts,
-        "last_status_at": last_post.map(day),
+        "last_status_at": last_post.map(|at| day(at.wall())),
         "hide_collections": profile.hides_follows.is_some(),
         "show_media": true,
         "show_media_replies": true,

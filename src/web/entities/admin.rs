@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use crate::entities::account::{self, Accounts, handle};
 use crate::entities::attachment::attachment;
-use crate::entities::dates::time;
+use crate::entities::dates::{time, wall_time};
 use crate::entities::{role, site, status};
 use crate::ids;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
-use gaggle_client::v2::{Profile, SitePictures, operator_id};
+use gaggle_client::v2::{Calendar, Profile, SitePictures, operator_id};
 
 /// The `Admin::Account` entity. Gaggle stores no IP addresses, and has no limited or disabled accounts.
 #[expect(clippy::fn_params_excessive_bools, reason = "it is the value of one key")]
@@ -20,7 +20,7 @@ pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &
         "id": ids::of_user(profile.user),
         "username": handle(&profile.name),
         "domain": null,
-        "created_at": time(profile.since),
+        "created_at": wall_time(profile.created_at()),
         "email": "",
         "ip": null,
         "ips": [],
@@ -38,7 +38,7 @@ pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &
 }
 
 /// The `Report` entity, which the reporter gets.
-pub(crate) fn own_report(id: Hlc, report: &Report, posts: &[Hlc], target: &Value) -> Value {
+pub(crate) fn own_report(id: Hlc, date: Wall, report: &Report, posts: &[Hlc], target: &Value) -> Value {
     let rules: Vec<String> = report.classification.rules.iter().map(u32::to_string).collect();
     json!({
         "id": ids::of_timestamp(id),
@@ -47,7 +47,7 @@ pub(crate) fn own_report(id: Hlc, report: &Report, posts: &[Hlc], target: &Value
         "category": report.classification.category,
         "comment": report.comment,
         "forwarded": false,
-        "created_at": time(id),
+        "created_at": wall_time(date),
         "status_ids": posts.iter().copied().map(ids::of_timestamp).collect::<Vec<_>>(),
         "collection_ids": [],
         "rule_ids": (!rules.is_empty()).then_some(rules),
@@ -59,6 +59,7 @@ pub(crate) fn own_report(id: Hlc, report: &Report, posts: &[Hlc], target: &Value
 pub(crate) struct Lookups<'a> {
     pub(crate) base: &'a str,
     pub(crate) pictures: &'a SitePictures,
+    pub(crate) calendar: &'a Calendar,
     pub(crate) info: &'a SiteInfo,
     /// The accounts that the reported posts refer to.
     pub(crate) accounts: &'a Accounts,
@@ -86,7 +87,7 @@ pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
         "category": classification.category,
         "comment": view.report.comment,
         "forwarded": false,
-        "created_at": time(id),
+        "created_at": wall_time(with.calendar.date(id)),
         "updated_at": time(view.updated),
         "account": entity(&view.reporter),
         "target_account": entity(&view.target),
@@ -99,10 +100,10 @@ pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
 }
 
 /// An entry of the audit log.
-pub(crate) fn event(at: Hlc, view: &EventView) -> Value {
+pub(crate) fn event(at: Hlc, date: Wall, view: &EventView) -> Value {
     json!({
         "id": ids::of_timestamp(at),
-        "created_at": time(at),
+        "created_at": wall_time(date),
         "by": view.by.as_deref().map(handle),
         "action": view.event.action,
         "account": view.account.as_deref().map(handle),

@@ -6,7 +6,7 @@ use gaggle_base::time::{Hlc, Wall};
 
 const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
-/// An RFC 3339 time with milliseconds.
+/// An RFC 3339 time with milliseconds, for a date in the form of a timestamp. An entry's own timestamp may be ahead of its date.
 pub(crate) fn time(hlc: Hlc) -> String {
     wall_time(hlc.wall())
 }
@@ -32,9 +32,9 @@ pub(crate) fn has_passed(end: Option<Wall>) -> bool {
     end.is_some_and(|end| end <= now())
 }
 
-/// The date of a timestamp, in UTC.
-pub(crate) fn day(hlc: Hlc) -> String {
-    time(hlc)[..10].to_owned()
+/// The day of a time, in UTC.
+pub(crate) fn day(wall: Wall) -> String {
+    wall_time(wall)[..10].to_owned()
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::entities::account::{Accounts, named};
-use crate::entities::dates::time;
+use crate::entities::dates::wall_time;
 use crate::entities::status::{self, original};
 use crate::ids;
 use gaggle_base::time::{Hlc, Wall};
@@ -48,7 +48,7 @@ pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) 
         "group_key": group_key(one),
         "id": ids::of_timestamp(one.timestamp.hlc),
         "type": type_name(one.kind),
-        "created_at": time(one.timestamp.hlc),
+        "created_at": wall_time(one.created_at()),
         "account": named(accounts, &one.by)?.json,
     });
     if let Some(post) = &one.post {

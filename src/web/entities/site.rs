@@ -34,7 +34,9 @@ pub(crate) fn document(info: &SiteInfo, setting: &str, default: &str, base: &str
 /// The `TermsOfService` entity, if the site has terms. They take effect when they are saved.
 pub(crate) fn terms(info: &SiteInfo, base: &str) -> Option<Value> {
     let (at, text) = info.settings.get("terms_of_service")?;
-    Some(json!({"effective_date": day(*at), "effective": true, "content": html(text, base), "succeeded_by": null}))
+    Some(
+        json!({"effective_date": day(at.wall()), "effective": true, "content": html(text, base), "succeeded_by": null}),
+    )
 }
 
 /// The `Reaction` entity.

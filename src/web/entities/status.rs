@@ -11,7 +11,7 @@ use crate::entities::account::{Accounts, handle, named, permanent_url};
 use crate::entities::approval::Approval;
 use crate::entities::attachment;
 use crate::entities::content::Renderer;
-use crate::entities::dates::time;
+use crate::entities::dates::wall_time;
 use crate::entities::{emoji, poll, preview, tag};
 use crate::ids;
 use gaggle_base::id::{Language, PostText};
@@ -92,6 +92,14 @@ fn mentioned(post: &PostView) -> BTreeSet<String> {
     post.mentions().map(str::to_lowercase).take(limits::POST_TOPICS_MAX).collect()
 }
 
+/// The name of the account that a mention means. A recipient may have got a suffix that the text lacks.
+fn addressee<'a>(post: &'a PostView, mention: &'a str) -> &'a str {
+    let recipients = post.details.recipient_names.iter().map(String::as_str);
+    let namesakes =
+        recipients.filter(|name| name.split('~').next().is_some_and(|name| name.eq_ignore_ascii_case(mention)));
+    namesakes.min_by_key(|name| name.len()).unwrap_or(mention)
+}
+
 /// The statuses of these posts, in order.
 pub(crate) fn statuses<'a>(posts: &'a [PostView], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
     posts.iter().filter_map(|post| status(post, accounts, base)).collect()
@@ -107,7 +115,7 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
     let url = format!("{base}/@{}/{id}", handle(booster));
     Some(Status {
         id,
-        created_at: time(post.timestamp.hlc),
+        created_at: wall_time(post.listed_at()),
         uri: url.clone(),
         url,
         account: &named(accounts, booster)?.json,
@@ -137,7 +145,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         let acct = handle(&user.profile.name);
         Some(Mention { id: user.id(), username: acct.clone(), url: format!("{base}/@{acct}"), acct })
     };
-    let resolve = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
+    let resolve = |name: &str| Some(handle(&named(accounts, addressee(post, name))?.profile.name));
     let author = named(accounts, &post.author)?;
     let spoiler_text = how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
     let mut content = Renderer::new(base, details.syntax.unwrap_or_default(), &resolve).paragraphs(&post.text);
@@ -149,7 +157,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
-        created_at: time(details.created),
+        created_at: wall_time(post.created_at()),
         sensitive: how.is_some_and(|how| how.sensitive),
         spoiler_text,
         visibility: post.visibility(),
@@ -160,7 +168,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         reblogs_count: details.boosts,
         favourites_count: details.likes,
         quotes_count: details.quotes.unwrap_or(0),
-        edited_at: details.edited.map(time),
+        edited_at: post.edited_at().map(wall_time),
         favourited: details.marks.contains(&Collection::Like),
         reblogged: details.marks.contains(&Collection::Boost),
         muted: details.annotations.as_ref().is_some_and(|annotations| annotations.muted),
@@ -201,7 +209,7 @@ fn quote(Quote { state, created, post, .. }: &Quote, accounts: &Accounts, base: 
 /// The `StatusEdit` entity: one version in a post's edit history.
 pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
     let Status { content, spoiler_text, sensitive, account, emojis, quote, .. } = original(post, accounts, base)?;
-    let created_at = time(post.details.edited.unwrap_or(post.details.created));
+    let created_at = wall_time(post.edited_at().unwrap_or(post.created_at()));
     let titles = |options: &[String]| options.iter().map(|title| json!({"title": title})).collect::<Vec<_>>();
     Some(json!({
         "poll": post.details.poll.as_ref().map(|view| json!({"options": titles(&view.poll.options)})),

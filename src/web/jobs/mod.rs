@@ -22,7 +22,7 @@ use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
 use gaggle_client::{ClientError, ErrorCode};
-use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Scheduler, Task, Turns, begin, fail};
+use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Reach, Scheduler, Task, Turns, begin, fail};
 use push::Pusher;
 use slot::Slot;
 
@@ -52,7 +52,14 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
             sleep(READ_PAUSE).await;
             continue;
         };
-        let mut plan = scheduler.plan(client.time(), page, runner.slots.available_permits());
+        if page.due.iter().chain(&page.caused).any(|job| job.task.is_irreversible()) {
+            let hosts = client.status().await.map(|status| status.hosts).unwrap_or_default();
+            let reach = Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len());
+            if scheduler.on_reach(client.cluster_time(), reach) {
+                tracing::info!("most hosts are unreachable, so irreversible jobs wait");
+            }
+        }
+        let mut plan = scheduler.plan(client.cluster_time(), page, runner.slots.available_permits());
         for job in plan.stored {
             let slot = runner.slot().await;
             runner.gateway.tasks.spawn(runner.clone().run_stored(job, slot));
@@ -91,7 +98,7 @@ impl Runner {
 
     /// The record that replaces `begun` after an attempt, unless that has succeeded.
     fn next_attempt(&self, begun: &Job, result: Result<(), Retry>) -> Option<Job> {
-        let (retry, failed) = (result.err()?, fail(self.gateway.client().time(), begun));
+        let (retry, failed) = (result.err()?, fail(self.gateway.client().cluster_time(), begun));
         Some(Job { due: failed.due.max(retry.not_before), ..failed })
     }
 
@@ -106,7 +113,7 @@ impl Runner {
             let _ = self.attempt(&job.task, &mut slot).await;
             return;
         }
-        let Some(begun) = begin(self.gateway.client().time(), &job, self.me) else {
+        let Some(begun) = begin(self.gateway.client().cluster_time(), &job, self.me) else {
             tracing::warn!(job = %job.task.key(), attempts = job.attempts, "a job is given up");
             self.store(&job.task, None).await;
             return;
@@ -129,9 +136,9 @@ impl Runner {
     async fn run_caused(&self, job: &Job) -> Result<(), ClientError> {
         let (client, mut slot) = (self.gateway.client(), self.slot().await);
         // A perishable job does not wait for its cause's timestamp, which may be slightly ahead of this clock.
-        let early = Duration::from_micros(job.due.0.saturating_sub(client.time().0));
+        let early = Duration::from_micros(job.due.0.saturating_sub(client.cluster_time().0));
         let is_due = early.is_zero() || (early < QUICK && job.task.is_perishable());
-        let Some(begun) = begin(client.time(), job, self.me).filter(|_| is_due) else {
+        let Some(begun) = begin(client.cluster_time(), job, self.me).filter(|_| is_due) else {
             return client.enqueue_job(job).await;
         };
         let ((sender, mut ended), runner, task) = (oneshot::channel(), self.clone(), job.task.clone());

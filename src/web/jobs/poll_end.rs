@@ -24,7 +24,8 @@ pub(super) async fn run(
     let op = Operation::set_post(Collection::PollEnd, post.clone(), Value::On);
     let account = client.as_account(user);
     let result = account.write(op).id(id).await;
-    let is_extended = |code| code == ErrorCode::BadRequest && client.time().0 > end.0.saturating_add(CLOCK_GRACE);
+    let is_extended =
+        |code| code == ErrorCode::BadRequest && client.cluster_time().0 > end.0.saturating_add(CLOCK_GRACE);
     match result {
         Err(ClientError::Refused(error)) if FINAL.contains(&error.code) || is_extended(error.code) => Ok(()),
         result => result.map(drop),

@@ -73,8 +73,8 @@ impl Pusher {
             result => result?,
         };
         let Some(payload) = payload.map(|payload| payload.to_string()) else { return Ok(()) };
-        self.queues.check_pause(key, client.time())?;
-        let (origin, now) = (endpoint.origin().ascii_serialization(), client.time().0 / 1_000_000);
+        self.queues.check_pause(key, client.cluster_time())?;
+        let (origin, now) = (endpoint.origin().ascii_serialization(), client.cluster_time().0 / 1_000_000);
         let jwt = self.tokens.get(&keys, &origin, &subscription.base, now).map_err(Retry::of)?;
         let (headers, body) = message(&keys, &jwt, &subscription, payload.as_bytes()).map_err(Retry::of)?;
         let host = endpoint.host_str().unwrap_or_default();
@@ -88,8 +88,8 @@ impl Pusher {
         if response.is_transient() {
             let mut retry = Retry::of(format_args!("{host} responded with {}", response.status));
             if let Some(seconds) = response.retry_after(now) {
-                retry.not_before = Wall(client.time().0 + micros(Duration::from_secs(seconds).min(DAY)));
-                self.queues.pause(key, client.time(), retry.not_before);
+                retry.not_before = Wall(client.cluster_time().0 + micros(Duration::from_secs(seconds).min(DAY)));
+                self.queues.pause(key, client.cluster_time(), retry.not_before);
             }
             return Err(retry);
         }

@@ -1,4 +1,7 @@
 //! One queue for each push service, so that a slow service delays only its own messages.
+//!
+//! Services share a pool of places and connections. Each also has a small reserve, so that it keeps working while others hang
+//! and hold the whole pool.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -18,6 +21,10 @@ const SENDING_MAX: usize = 512;
 /// The messages that wait or are being sent. More are retried later.
 const SERVICE_QUEUED_MAX: usize = 512;
 const QUEUED_MAX: usize = 8_192;
+/// The reserve of a service, and the number of services that have one at a time.
+const RESERVED_SENDING: usize = 2;
+const RESERVED_QUEUED: usize = 32;
+const RESERVES_MAX: usize = 256;
 /// A service counts as slow while one of its messages has been queued for this long.
 const SLOW: Duration = Duration::from_secs(1);
 /// The subscriptions whose pauses are remembered. A rejected message keeps its own in its job.
@@ -34,9 +41,25 @@ pub(super) struct PushQueues {
 }
 
 struct Service {
-    sending: Arc<Semaphore>,
+    permits: Arc<Permits>,
     /// When each message was queued, the oldest first. The message owns the time, so it leaves however its job ends.
     queued: Vec<Weak<Instant>>,
+}
+
+struct Permits {
+    sending: Semaphore,
+    reserved_sending: Semaphore,
+    reserved_queued: Semaphore,
+}
+
+impl Service {
+    /// The queue of a service, while so many others have one.
+    fn new(others: usize) -> Self {
+        let reserve = |size| Semaphore::new(if others < RESERVES_MAX { size } else { 0 });
+        let (reserved_sending, reserved_queued) = (reserve(RESERVED_SENDING), reserve(RESERVED_QUEUED));
+        let permits = Permits { sending: Semaphore::new(SERVICE_SENDING_MAX), reserved_sending, reserved_queued };
+        Self { permits: Arc::new(permits), queued: Vec::new() }
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -56,20 +79,25 @@ impl PushQueues {
         slot: &mut Slot,
         send: impl Future<Output = Result<(), Retry>>,
     ) -> Result<(), Retry> {
-        let _place = self.queued.try_acquire().map_err(|_| Retry::of("too many push messages are waiting"))?;
         let since = Arc::new(Instant::now());
         let service = self.enter(origin, &since, slot)?;
+        let place = service.reserved_queued.try_acquire().or_else(|_| self.queued.try_acquire());
+        let _place = place.map_err(|_| Retry::of("too many push messages are waiting"))?;
         slot.release();
-        let _turn = service.acquire().await.map_err(Retry::of)?;
-        let _connection = self.sending.acquire().await.map_err(Retry::of)?;
+        let _turn = service.sending.acquire().await.map_err(Retry::of)?;
+        let _connection = tokio::select! {
+            biased;
+            reserved = service.reserved_sending.acquire() => reserved.map_err(Retry::of)?,
+            shared = self.sending.acquire() => shared.map_err(Retry::of)?,
+        };
         send.await
     }
 
-    fn enter(&self, origin: String, since: &Arc<Instant>, slot: &Slot) -> Result<Arc<Semaphore>, Retry> {
+    fn enter(&self, origin: String, since: &Arc<Instant>, slot: &Slot) -> Result<Arc<Permits>, Retry> {
         let mut services = lock(&self.services);
-        services.retain(|_, service| Arc::strong_count(&service.sending) > 1);
-        let new = || Service { sending: Arc::new(Semaphore::new(SERVICE_SENDING_MAX)), queued: Vec::new() };
-        let service = services.entry(origin).or_insert_with(new);
+        services.retain(|_, service| Arc::strong_count(&service.permits) > 1);
+        let others = services.len();
+        let service = services.entry(origin).or_insert_with(|| Service::new(others));
         service.queued.retain(|since| since.strong_count() > 0);
         if service.queued.len() >= SERVICE_QUEUED_MAX {
             return Err(Retry::of("too many messages are waiting for this push service"));
@@ -78,7 +106,7 @@ impl PushQueues {
             slot.mark_slow();
         }
         service.queued.push(Arc::downgrade(since));
-        Ok(Arc::clone(&service.sending))
+        Ok(Arc::clone(&service.permits))
     }
 
     /// Holds back the messages of a subscription.
@@ -106,6 +134,20 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+
+    #[test]
+    fn services_that_hang_and_hold_the_whole_pool_delay_no_other() {
+        let (queues, mut hanging) = (&PushQueues::new(), Vec::new());
+        for number in 0..2 * QUEUED_MAX {
+            let origin = (number % 64).to_string();
+            let mut job = Box::pin(async move { queues.run(origin, &mut Slot::new(None), pending()).await });
+            if job.as_mut().now_or_never().is_none() {
+                hanging.push(job);
+            }
+        }
+        assert_eq!((queues.sending.available_permits(), queues.queued.available_permits()), (0, 0));
+        assert_eq!(queues.run("quick".into(), &mut Slot::new(None), ready(Ok(()))).now_or_never(), Some(Ok(())));
+    }
 
     #[test]
     fn a_service_that_hangs_holds_no_slot_and_fills_only_its_own_queue() {

@@ -238,6 +238,7 @@ impl World {
             running.input = Some(Input::Persisted { writes: ids, result: Err(CommitError::Full) });
             return;
         }
+        let writes = self.with_clock_mutant(writes);
         let snapshot = self.rows_in(host, &writes);
         let verdict = self.check_versions(proc, &writes);
         self.judge(verdict);
@@ -307,6 +308,7 @@ impl World {
             | Write::Sweep
             | Write::Repair(_)
             | Write::TruncateFork(_)
+            | Write::CorrectClock(_)
             | Write::Index => None,
         });
         let rows = rows.next_back()?;
@@ -409,6 +411,9 @@ impl World {
         let runs: Vec<_> = places.flat_map(|place| log::read_log(rows, &[place], usize::MAX).batches).collect();
         let (mut entries, mut all) = (Vec::new(), Vec::new());
         for bytes in runs.iter().flat_map(|run| &run.entries) {
+            if super::clock_leaps::is_correction(bytes) {
+                continue;
+            }
             if let Some(Ok(entry)) = self.has_members().then(|| gaggle_base::convert::decode::<AnyEntry>(bytes)) {
                 let is_modelled = self.history.on_any_entry(&entry, self.clock);
                 all.push(entry);

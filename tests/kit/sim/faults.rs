@@ -116,6 +116,7 @@ pub(crate) enum Undo {
     Fast { host: usize },
     ReadFast { host: usize },
     Room { host: usize },
+    SetClock { host: usize },
     Return { proc: usize },
     Repair,
     Drained { proc: usize, life: u32, end: End },
@@ -277,6 +278,7 @@ impl World {
                 self.disks[host].read_slowness = dice.between(10, READ_SLOWNESS_MAX);
                 self.undo_after(dice.between(100_000, 3_000_000), Undo::ReadFast { host });
             }
+            Kind::ClockJump if dice.chance(500) => self.leap(host, dice),
             Kind::ClockJump => {
                 let jump = i64::try_from(dice.between(0, 4_000_000)).unwrap_or(0) - 2_000_000;
                 self.clocks[host].jump(jump);
@@ -403,6 +405,7 @@ impl World {
             }
             Undo::Fast { host } => self.disks[*host].slowness = 1,
             Undo::ReadFast { host } => self.disks[*host].read_slowness = 1,
+            Undo::SetClock { host } => self.clocks[*host].jump(0),
             Undo::Room { host } => self.disks[*host].full = false,
             Undo::Repair => self.continue_repair(),
             Undo::Return { proc } => self.bring_back(*proc),

@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 mod answers;
 mod check;
 mod clock;
+mod clock_leaps;
 mod compaction;
 mod damage;
 mod dice;
@@ -191,6 +192,7 @@ pub fn run(mut options: Options) -> Outcome {
         world.check_survivors();
         world.check_end();
         world.audit();
+        world.check_dates();
     }
     Outcome {
         counts: world.counts,

@@ -80,6 +80,8 @@ pub enum Mutant {
     OmitsCutoffs,
     /// What only a damaged store had is not committed to its replacement (P13).
     NoSalvage,
+    /// Dates stay ahead after a clock was (P13).
+    NoClockCorrection,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
 }
@@ -110,6 +112,7 @@ impl Mutant {
         Self::BlindRepair,
         Self::OneWayRepair,
         Self::NoSalvage,
+        Self::NoClockCorrection,
         Self::Leak(Leak::StreamIgnoresAudience),
         Self::Leak(Leak::IgnoresBlocks),
         Self::Leak(Leak::IgnoresLocks),
@@ -151,6 +154,7 @@ impl Mutant {
             Self::OneWayRepair => "one-way-repair",
             Self::OmitsCutoffs => "omits-cutoffs",
             Self::NoSalvage => "no-salvage",
+            Self::NoClockCorrection => "no-clock-correction",
             Self::Leak(leak) => leak.name(),
         }
     }
@@ -178,6 +182,7 @@ impl Mutant {
             Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],
             Self::BlindRepair => &[Kind::Accident(Accident::LostRows)],
             Self::OneWayRepair => &[Kind::Accident(Accident::Revert)],
+            Self::NoClockCorrection => &[Kind::ClockJump],
             Self::NoCausalGate => &[Kind::CutOneWay, Kind::Stop],
             Self::NoFence
             | Self::FenceOutside

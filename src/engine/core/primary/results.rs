@@ -38,6 +38,7 @@ impl Primary {
                 return self.refuse(client, number, error, out);
             }
             WriteOutcome::Done
+            | WriteOutcome::ClockCorrected(_)
             | WriteOutcome::Waits { .. }
             | WriteOutcome::Refused(_)
             | WriteOutcome::Repaired(_)

@@ -1,6 +1,7 @@
 //! Accounts: registration, profiles and the directory of names.
 
 pub(crate) mod directory;
+pub(crate) mod namesakes;
 pub(crate) mod profile;
 pub(crate) mod ranking;
 pub(crate) mod register;

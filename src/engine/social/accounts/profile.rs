@@ -66,6 +66,7 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     let values = extras.iter().flat_map(|extras| &extras.fields).map(|(_, value)| value.as_str());
     let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
     Some(Profile {
+        date: None,
         mentions: mentions(view, &texts, &preferences),
         search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
         hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),

@@ -6,6 +6,7 @@ mod posts;
 mod reports;
 mod site;
 
+use crate::social::dates::annotate;
 use crate::social::model::admin::Event;
 use crate::social::model::admin_views::{EventView, Listing};
 use crate::social::model::collection::Collection;
@@ -23,17 +24,23 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         return Err(Refusal::new(ErrorCode::NotOperator, "only operators may read this"));
     }
     Ok(QueryResponse::Value(match query {
-        AdminQuery::Site => Value::of(&site::read(view)),
+        AdminQuery::Site => Value::of(&annotate(view.rows, site::read(view))),
         AdminQuery::Account(name) => {
             let account = accounts::read(view, names::resolve(view.rows, name)?);
-            Value::of(&account.ok_or_else(|| names::unknown(name))?)
+            Value::of(&annotate(view.rows, account.ok_or_else(|| names::unknown(name))?))
         }
-        AdminQuery::Accounts(filter, range) => Value::of(&accounts::list(view, filter, *range)),
-        AdminQuery::Reports(filter, range) => Value::of(&reports::list(view, filter, *range, None)),
-        AdminQuery::ReportsAt(filter, range, now) => Value::of(&reports::list(view, filter, *range, Some(*now))),
+        AdminQuery::Accounts(filter, range) => Value::of(&annotate(view.rows, accounts::list(view, filter, *range))),
+        AdminQuery::Reports(filter, range) => {
+            Value::of(&annotate(view.rows, reports::list(view, filter, *range, None)))
+        }
+        AdminQuery::ReportsAt(filter, range, now) => {
+            Value::of(&annotate(view.rows, reports::list(view, filter, *range, Some(*now))))
+        }
         AdminQuery::Log(range) => Value::of(&log(view, *range)),
-        AdminQuery::Removed(moderator, range) => Value::of(&posts::removed(view, *moderator, *range)),
-        AdminQuery::Post(moderator, at) => Value::of(&posts::at(view, *moderator, *at)?),
+        AdminQuery::Removed(moderator, range) => {
+            Value::of(&annotate(view.rows, posts::removed(view, *moderator, *range)))
+        }
+        AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
     }))
 }
 

@@ -11,6 +11,7 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::context::{Context, Source, bad_request};
+use crate::social::dates;
 use crate::social::model::account::Device;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::job_account;
@@ -144,7 +145,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     let reject = |code, message: &str| Err(Refusal::new(code, message));
     match (&request.key, &request.value) {
         (RecordKey::Account(name), Value::Text(code)) => {
-            let (user, code) = (names::resolve(cx.rows, name)?, code.as_str());
+            let (user, code) = (claimant(cx, name, request).ok_or_else(|| names::unknown(name))?, code.as_str());
             if names::registration(cx.rows, UserId::of(&cx.key)).is_some() {
                 return reject(ErrorCode::OtherName, "this key has an account of its own: log in with a new key");
             }
@@ -201,7 +202,7 @@ fn is_offered(cx: Context<'_>, user: UserId, code: &str) -> bool {
     let is_offered =
         records::last(cx.rows, user, Collection::DeviceCode, &RecordKey::Id(hash)).is_some_and(|(at, row)| {
             at.hlc > last_lockout(cx.rows, user)
-                && row.is_valid_at(at, limits::DEVICE_CODE_MAX, cx.wall)
+                && row.is_valid_at(dates::of(cx.rows, at.hlc), limits::DEVICE_CODE_MAX, cx.wall)
                 && !is_outdated(cx, user, code, at)
         });
     *cx.id == code_id(hash) && (is_offered || invites::is_recovery_code(cx, user, code))
@@ -224,4 +225,18 @@ fn has_revoked_since(rows: &dyn Rows, user: UserId, since: Timestamp) -> bool {
     let mut found = false;
     records::each_write(rows, user, Collection::Device, &mut |at, row| found |= at > since && !row.is_on());
     found
+}
+
+/// The account that a login names: the claimant whose password or code it presents, or else the owner.
+pub(crate) fn claimant(cx: Context<'_>, name: &str, login: &Record<String>) -> Option<UserId> {
+    let has_secret = |user: &UserId| {
+        let Value::Text(secret) = &login.value else { return false };
+        if login.collection == Collection::Password {
+            let hash = code_key(factors(secret.as_str()).0).to_string();
+            return password(cx.rows, *user).is_some_and(|stored| stored.as_str() == hash);
+        }
+        records::last(cx.rows, *user, Collection::DeviceCode, &RecordKey::Id(code_key(secret.as_str()))).is_some()
+            || invites::is_recovery_code(cx, *user, secret.as_str())
+    };
+    names::rivals(cx.rows, name).into_iter().find(has_secret).or_else(|| names::resolve_name(cx.rows, name))
 }

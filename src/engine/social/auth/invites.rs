@@ -10,6 +10,7 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
+use crate::social::dates;
 use crate::social::model::access::{InviteTerms, OpenInvite};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
@@ -57,7 +58,7 @@ pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> boo
     let is_canonical = code == code.trim().to_lowercase();
     invite(cx.rows, invite_key(&recovery_text(user, code))).is_some_and(|(at, row)| {
         is_canonical
-            && row.is_valid_at(at, INVITE_MAX, cx.wall)
+            && row.is_valid_at(dates::of(cx.rows, at.hlc), INVITE_MAX, cx.wall)
             && at.hlc > last_lockout(cx.rows, user)
             && changed(Collection::Password) < Some(at)
             && !is_withdrawn(at)
@@ -85,7 +86,7 @@ pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Re
         );
     };
     let is_valid = *cx.id == invite_id(hash)
-        && row.is_valid_at(at, INVITE_MAX, cx.wall)
+        && row.is_valid_at(dates::of(cx.rows, at.hlc), INVITE_MAX, cx.wall)
         && used_up_by(cx.view(), hash).is_none()
         && !issuers::is_invite_void(cx.rows, hash);
     if is_valid { Ok(()) } else { reject("this invite has expired or was used: ask for a new one") }
@@ -115,13 +116,14 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
     let open = |key: RecordKey| {
         let value = view.value(operator_id(), Collection::InviteTerms, &key);
         let RecordKey::Id(id) = key else { return None };
-        let (at, row) = invite(view.rows, id).filter(|(at, row)| row.is_valid_at(*at, INVITE_MAX, now))?;
+        let (at, row) =
+            invite(view.rows, id).filter(|(at, row)| row.is_valid_at(dates::of(view.rows, at.hlc), INVITE_MAX, now))?;
         let (terms, until) = (value.get::<InviteTerms>()?, row.record.value.into_text()?.as_str().parse().ok()?);
         let uses = u32::try_from(used_by(view, &invite_id(id)).len()).ok().filter(|uses| *uses < terms.max_uses)?;
         (!issuers::is_invite_void(view.rows, id)).then_some(OpenInvite {
             id,
             terms,
-            created: at.hlc,
+            created: dates::annotate(view.rows, at.hlc),
             until: Wall(until),
             uses,
         })

@@ -15,11 +15,15 @@ use crate::social::model::response::PostView;
 use crate::social::model::tagged;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
-use gaggle_base::time::Wall;
+use gaggle_base::time::{Hlc, Wall};
 
 /// What planning may read, all of it as the caller.
 pub trait Facts {
     fn now(&self) -> Wall;
+    /// When the entry with this timestamp was written.
+    fn date(&self, hlc: Hlc) -> Wall {
+        hlc.wall()
+    }
     /// The caller's account.
     fn user(&mut self) -> Result<UserId, Refusal>;
     /// A post, if the caller may read it.

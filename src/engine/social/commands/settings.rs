@@ -40,7 +40,7 @@ pub(super) fn mark_read(
         let Some(read) = read else { continue };
         let before = Hlc(text(facts, collection)?.parse().unwrap_or_default());
         // A device that was offline must not move the marker back. A marker in the future was a mistake, and may move.
-        let is_kept = collection == Collection::NotificationsRead && before.wall() <= facts.now();
+        let is_kept = collection == Collection::NotificationsRead && facts.date(before) <= facts.now();
         let read = if is_kept { read.max(before) } else { read };
         change(plan, &before, &read, set_text(collection, read.0.to_string())?);
     }

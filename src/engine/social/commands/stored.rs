@@ -7,6 +7,7 @@ use crate::replica::rows::Rows;
 use crate::social::admission::{Accepted, OperationRequest};
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Source};
+use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::command::{Action, Command, Outcome, PostRef};
 use crate::social::model::job::{Job, Task};
@@ -24,7 +25,7 @@ use crate::social::{query, timelines};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::{Wall, micros};
+use gaggle_base::time::{Hlc, Wall, micros};
 
 /// A command, before its entries have a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,6 +113,10 @@ impl StoredFacts<'_> {
 impl Facts for StoredFacts<'_> {
     fn now(&self) -> Wall {
         self.now
+    }
+
+    fn date(&self, hlc: Hlc) -> Wall {
+        dates::of(self.view.rows, hlc)
     }
 
     fn user(&mut self) -> Result<UserId, Refusal> {

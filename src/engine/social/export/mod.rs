@@ -15,7 +15,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::export::{ExportCursor, ExportItem, TablePlace};
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::personal::{FilterRule, ListMember};
-use crate::social::model::post::{Audience, Revision};
+use crate::social::model::post::{Audience, PostId, Revision};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::model::response::QueryResponse;
@@ -23,7 +23,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::{Follows, Viewer};
-use crate::social::{moderation, timelines};
+use crate::social::{dates, imported_ids, moderation, timelines, withdrawal};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -74,6 +74,20 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
     }
 }
 
+/// The post that an entry deletes.
+fn deleted(payload: &Payload) -> Option<&PostId> {
+    let Payload::Revision(Revision { post, change }) = payload else { return None };
+    change.is_delete().then_some(post)
+}
+
+/// Whether an entry is a delete that stands for a trim, or that withdraws a post that was never published.
+fn is_internal(rows: &dyn Rows, request: &RequestId, payload: &Payload) -> bool {
+    deleted(payload).is_some_and(|post| match request.as_str() {
+        withdrawal::REQUEST => posts::request(rows, post).is_none_or(|row| row.entries.is_empty()),
+        other => other == dates::retention::REQUEST,
+    })
+}
+
 /// The audience of the restricted post that an entry creates, revises or marks.
 fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
     match payload {
@@ -108,9 +122,9 @@ impl Page<'_> {
     fn push(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
         let view = self.viewer.view;
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
-        let Some((user, mut payload)) =
-            exported(user, payload).filter(|(user, payload)| !self.is_replaced(at, *user, payload))
-        else {
+        let Some((user, mut payload)) = exported(user, payload).filter(|(user, payload)| {
+            !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
+        }) else {
             return;
         };
         // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
@@ -150,6 +164,7 @@ impl Page<'_> {
         self.bytes += timelines::item_bytes(rows::encode(&payload).len(), 2 * view.upto.len());
         let restricted = audience.map(|audience| audience.visibility);
         self.items.push(ExportItem {
+            post_created: deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post)),
             at,
             user,
             name,

@@ -1,5 +1,6 @@
 //! The jobs that posts and votes cause: the end of a poll, and the preview of a link.
 
+use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::{Entry, Payload};
@@ -45,12 +46,12 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
 fn end(view: View<'_>, entry: &Entry, post: &PostId, user: UserId) -> Option<Job> {
     let is_done = view.is_on(user, Collection::PollEnd, &RecordKey::Post(post.clone()));
     let (_, end) = polls::find(view.rows, post).filter(|_| !is_done)?;
-    let due = if embeds::is_poll_closed(view.rows, post) { end.min(entry.hlc.wall()) } else { end };
+    let due = if embeds::is_poll_closed(view.rows, post) { end.min(dates::of(view.rows, entry.hlc)) } else { end };
     Some(Job::new(Task::EndPoll(post.clone(), user, due, entry.hlc), due))
 }
 
 fn preview(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
     let link =
         links::previewed(view.rows, post).filter(|link| embeds::link_preview(view.rows, post, link).is_none())?;
-    Some(Job::new(Task::Preview(post.clone(), link, entry.hlc), entry.hlc.wall()))
+    Some(Job::new(Task::Preview(post.clone(), link, entry.hlc), dates::of(view.rows, entry.hlc)))
 }

@@ -11,6 +11,7 @@ mod twins;
 use crate::replica::log::LogReader;
 use crate::replica::rows::Walk;
 use crate::replica::{entry, meta};
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Checkpoint, Job, JobPage, Task};
 use crate::social::model::payload::Payload;
@@ -44,6 +45,7 @@ pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) ->
     let mut page = JobPage::default();
     if meta::version(view.rows) >= limits::VERSION_7 {
         read_due(view, now, &mut page);
+        read_misdated(view, now, &mut page);
         read_checkpoints(view, &mut page);
         scan(view, scanned, now, &mut page);
     }
@@ -78,6 +80,26 @@ fn read_due(view: View<'_>, now: Wall, page: &mut JobPage) {
             page.due.push(job);
         }
         Walk::On
+    });
+}
+
+/// Adds the jobs that only seem not to be due, because a gateway stored them while its clock was ahead.
+fn read_misdated(view: View<'_>, now: Wall, page: &mut JobPage) {
+    let (calendar, mut scanned) = (Calendar::load(view.rows), 0);
+    if calendar.timestamp(now).wall() <= now {
+        return;
+    }
+    jobs::each_pending(view.rows, &mut |due, collection, owner, key| {
+        scanned += 1;
+        if due > now
+            && collection == Collection::Job
+            && let Some((at, row)) = view.record(owner, collection, &RecordKey::Id(key))
+            && due >= at.hlc.wall()
+            && due.0.saturating_sub(calendar.lead(at.hlc)) <= now.0
+        {
+            page.due.extend(row.record.value.get::<Job>());
+        }
+        if scanned < SCAN_ENTRIES_MAX && page.due.len() < SCAN_JOBS_MAX { Walk::On } else { Walk::Stop }
     });
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::social::auth::devices;
+use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::{Entry, Payload};
@@ -22,7 +23,7 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     }
     let of_user = |user: UserId| {
         let keys = subscriptions(view, user, entry.hlc).into_iter();
-        keys.map(move |key| Job::new(Task::Push(user, key, entry.hlc), entry.hlc.wall()))
+        keys.map(move |key| Job::new(Task::Push(user, key, entry.hlc), dates::of(view.rows, entry.hlc)))
     };
     notified(view, entry).into_iter().flat_map(of_user).collect()
 }

@@ -1,6 +1,7 @@
 //! Finds accounts that share their short id with an earlier one. Apps cannot block or report them, so they are suspended.
 
 use crate::replica::meta;
+use crate::social::dates;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::tables::names;
@@ -12,6 +13,6 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     if !matches!(entry.payload, Payload::Register(_)) || meta::version(view.rows) < limits::VERSION_10 {
         return Vec::new();
     }
-    let job = |twin| Job::new(Task::SuspendTwin(twin), entry.hlc.wall());
+    let job = |twin| Job::new(Task::SuspendTwin(twin), dates::of(view.rows, entry.hlc));
     names::later_twins(view.rows, entry.user).into_iter().map(job).collect()
 }

@@ -8,7 +8,7 @@ use super::files::MediaFiles;
 use super::post::Visibility;
 use super::tagged::positional;
 use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// An entry that claims a name for a key. The entry's user is the hash of that key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,6 +114,17 @@ pub struct Profile {
     #[n(23)]
     #[doc(hidden)]
     pub extras: Option<Box<ProfileExtras>>,
+    /// The date of `since`, if that differs from the time in it.
+    #[n(150)]
+    #[doc(hidden)]
+    pub date: Option<Wall>,
+}
+
+impl Profile {
+    /// When it was registered. Unlike the time in `since`, this is right after a host's clock was ahead.
+    pub fn created_at(&self) -> Wall {
+        self.date.unwrap_or(self.since.wall())
+    }
 }
 
 /// The texts of a profile that do not fit into its preferences.

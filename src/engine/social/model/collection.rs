@@ -346,6 +346,8 @@ collections! {
     Cutoff: Own, CUTOFF, Owner(ANY), Local, ("store", "stored"), limits::VERSION_10;
     /// The cutoff of a record that retention removes, such as a like.
     DependentCutoff: Own, CUTOFF, Owner(ANY), Local, ("store", "stored"), limits::VERSION_10;
+    /// The point from which dates follow the clock again, after one was ahead. Only the primary writes it.
+    ClockCorrection: Id, typed::<super::calendar::Correction>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use super::account::Login;
 use super::post::Revision;
 use super::record::Record;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// An imported registration, record or revision with its original time.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -18,6 +18,10 @@ pub struct Dated {
     #[n(1)]
     #[doc(hidden)]
     pub write: DatedWrite,
+    /// When the post that it deletes was created, if another post may have its id. Since version 10.
+    #[n(150)]
+    #[doc(hidden)]
+    pub post_created: Option<Wall>,
 }
 
 /// The writes that can be dated. It does not hold an operation, so that a request cannot nest without limit.

@@ -7,7 +7,7 @@ use super::payload::Payload;
 use super::post::Visibility;
 use super::tagged::positional;
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// How far an export has been read.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -66,4 +66,8 @@ pub struct ExportItem {
     /// The visibility of the restricted post that it creates, revises or marks; `None` if it concerns none.
     #[n(8)]
     pub restricted: Option<Visibility>,
+    /// When the post that it deletes was created, if another post may have its id. Since version 10.
+    #[n(150)]
+    #[doc(hidden)]
+    pub post_created: Option<Wall>,
 }

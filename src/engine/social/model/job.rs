@@ -72,6 +72,11 @@ impl Task {
         }
     }
 
+    /// Whether users see its effect at once, although a write that this host lacks may have cancelled or postponed it.
+    pub fn is_irreversible(&self) -> bool {
+        matches!(self, Self::Publish(..) | Self::EndPoll(..))
+    }
+
     /// Whether an account's own record stands for the job. The task then removes that record itself.
     pub fn has_own_record(&self) -> bool {
         matches!(self, Self::Publish(..))

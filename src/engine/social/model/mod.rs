@@ -10,6 +10,7 @@ pub mod admin;
 pub mod admin_views;
 pub mod attachment;
 mod audit;
+pub mod calendar;
 pub mod collection;
 pub mod command;
 mod conversation;

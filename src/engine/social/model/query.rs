@@ -491,6 +491,10 @@ pub enum Query {
     /// One page of the caller's records in a collection, after a key.
     #[n(34)]
     Records(#[n(0)] Collection, #[n(1)] Option<RecordKey>),
+    /// The corrections of the cluster's dates, as a value. Since cluster version 10.
+    #[n(150)]
+    #[doc(hidden)]
+    Calendar,
 }
 
 impl Query {
@@ -542,7 +546,7 @@ impl Query {
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::Invites(_) | Self::Mailboxes(_) => true,
-            Self::Security => false,
+            Self::Security | Self::Calendar => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
             Self::ClusterRecords(..) | Self::Records(..) => false,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::account::{Device, Profile, Relationship};
 use super::attachment::Attachment;
+use super::calendar::PostDates;
 use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
 use super::personal::Annotations;
@@ -17,7 +18,7 @@ use super::text::{NO_TEXT, Part, Syntax};
 use super::trend::{Activity, Trend};
 use crate::replica::keys::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// A post, or a boost of one, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -126,6 +127,10 @@ pub struct PostDetails {
     /// The preview of its first link.
     #[n(55)]
     pub preview: Option<Box<LinkPreview>>,
+    /// Its dates, where they differ from the times in its timestamps.
+    #[n(150)]
+    #[doc(hidden)]
+    pub dates: Option<Box<PostDates>>,
 }
 
 /// A quoted post, as a viewer gets it.
@@ -162,6 +167,21 @@ impl PostDetails {
 }
 
 impl PostView {
+    /// When the post was written. Unlike the time in its timestamp, this is right after a host's clock was ahead.
+    pub fn created_at(&self) -> Wall {
+        self.details.dates.as_ref().and_then(|dates| dates.created).unwrap_or(self.details.created.wall())
+    }
+
+    /// When it was last edited.
+    pub fn edited_at(&self) -> Option<Wall> {
+        self.details.dates.as_ref().and_then(|dates| dates.edited).or(self.details.edited.map(Hlc::wall))
+    }
+
+    /// When it entered the timeline: the date of the post, or of its boost or bookmark.
+    pub fn listed_at(&self) -> Wall {
+        self.details.dates.as_ref().and_then(|dates| dates.listed).unwrap_or(self.timestamp.hlc.wall())
+    }
+
     /// The permanent id of the post.
     pub fn post_id(&self) -> PostId {
         PostId { author: self.details.user, request: self.id.clone() }
@@ -243,6 +263,17 @@ pub struct Notification {
     /// The mention or reply, or the post that was liked or boosted.
     #[n(3)]
     pub post: Option<PostView>,
+    /// Its date, if that differs from the time in its timestamp.
+    #[n(150)]
+    #[doc(hidden)]
+    pub date: Option<Wall>,
+}
+
+impl Notification {
+    /// When it happened. Unlike the time in its timestamp, this is right after a host's clock was ahead.
+    pub fn created_at(&self) -> Wall {
+        self.date.unwrap_or(self.timestamp.hlc.wall())
+    }
 }
 
 /// The kind of a notification.

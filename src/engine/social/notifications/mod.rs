@@ -112,6 +112,7 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
     let post = viewer.with_marks(viewer.reveal(post)?);
     let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
     (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
+        date: None,
         kind: NotificationKind::Mention,
         by: post.author.clone(),
         timestamp,
@@ -160,7 +161,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
         }
     };
     let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
-    Some(Notification { kind, by, timestamp: item.timestamp, post })
+    Some(Notification { kind, by, timestamp: item.timestamp, post, date: None })
 }
 
 /// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.

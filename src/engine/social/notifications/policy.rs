@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::keys::Timestamp;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::numbered::key;
 use crate::social::model::personal::{NotificationPolicy, RequestDecision, Verdict};
@@ -53,8 +54,10 @@ fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
     if ![Mention, Quote, Reply, Like, Boost, Follow, FollowRequest].contains(&one.kind) {
         return Verdict::Accept;
     }
-    let is_within =
-        |since: Timestamp, span: Duration| one.timestamp.hlc.wall().0.saturating_sub(since.hlc.wall().0) < micros(span);
+    let calendar = Calendar::load(view.rows);
+    let is_within = |since: Timestamp, span: Duration| {
+        calendar.date(one.timestamp.hlc).0.saturating_sub(calendar.date(since.hlc).0) < micros(span)
+    };
     let follows = Follows::new(view);
     let is_unknown = !follows.is_following(user, by);
     let is_direct = one.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct);

@@ -9,6 +9,7 @@ use crate::replica::keys;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
+use crate::social::model::calendar::Calendar;
 use crate::social::model::post::Post;
 use crate::social::tables::backdated;
 use crate::social::tables::lists::Source;
@@ -66,7 +67,8 @@ pub(crate) fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> R
         last.map(|at| at.hlc)
     };
     let after = |hlc: Hlc| hlc.tick_at(time, entry.origin);
-    let attempts = successors(Some(after(Hlc::ZERO)), |hlc| last_used(*hlc).map(after)).take(ATTEMPTS_MAX + 1);
+    let attempts = successors(Some(after(Calendar::load(rows).floor(time))), |hlc| last_used(*hlc).map(after))
+        .take(ATTEMPTS_MAX + 1);
     match attempts.enumerate().last().and_then(|(attempt, hlc)| (attempt < ATTEMPTS_MAX).then_some(hlc)) {
         None => Err("too many posts have exactly its date"),
         Some(hlc) if hlc < EARLIEST => Err("its date is before 1990"),

@@ -5,6 +5,7 @@
 
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
+use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::post::PostId;
@@ -20,7 +21,7 @@ use gaggle_base::time::{Hlc, Wall};
 pub(crate) fn find(rows: &dyn Rows, post: &PostId) -> Option<(Box<Poll>, Wall)> {
     let (at, row) = posts::find(rows, post)?;
     let poll = PostRow::decode(&row)?.extension.poll?;
-    let end = poll.end(at.hlc);
+    let end = poll.end(Hlc::at(dates::of(rows, at.hlc)));
     Some((poll, end))
 }
 
@@ -53,7 +54,7 @@ pub(super) fn check_edit(cx: Context<'_>, post: &PostId, poll: &Poll) -> Result<
         return Err(bad_request("the poll has ended and cannot be changed: write a new post"));
     }
     let (at, _) = posts::find(cx.rows, post).ok_or_else(|| unknown_post(post))?;
-    check_new(cx, poll, at.hlc)
+    check_new(cx, poll, Hlc::at(dates::of(cx.rows, at.hlc)))
 }
 
 /// Rejects a vote that the poll does not allow.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{polls, quotes};
 use crate::replica::rows::Rows;
-use crate::social::accounts::profile;
+use crate::social::accounts::{namesakes, profile};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
@@ -109,12 +109,13 @@ fn audience(
     if request.to.len() > max + 1 {
         return Err(too_many());
     }
+    let parent = request.reply_to.as_ref();
     for name in &request.to {
-        recipients.insert(names::resolve(cx.rows, name)?);
+        recipients.insert(namesakes::in_thread(cx.rows, parent, name).ok_or_else(|| names::unknown(name))?);
     }
     // A mention in an imported text may name another account by now.
     if !cx.is_import() && request.created.is_none() {
-        recipients.extend(mentioned(cx.rows, &request.text));
+        recipients.extend(mentioned(cx.rows, parent, &request.text));
     }
     recipients.remove(&cx.user);
     if recipients.len() > max {
@@ -164,8 +165,9 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
 
 /// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster
 /// version.
-pub(super) fn mentioned(rows: &dyn Rows, text: &PostText) -> impl Iterator<Item = UserId> {
-    Syntax::SecondWithHyphens.mentions(text.as_str()).filter_map(|name| names::resolve_name(rows, name))
+pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: &PostText) -> impl Iterator<Item = UserId> {
+    let names: BTreeSet<&str> = Syntax::SecondWithHyphens.mentions(text.as_str()).collect();
+    names.into_iter().filter_map(move |name| namesakes::in_thread(rows, parent, name))
 }
 
 /// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or

@@ -121,9 +121,12 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
 /// Rejects an edit of a restricted post that adds a mention of a non-recipient, who would get nothing.
 fn check_mentions(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
     let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import()) else { return Ok(()) };
-    let known: BTreeSet<UserId> =
-        publish::mentioned(cx.rows, &before.text).chain(audience.recipients.iter().copied()).collect();
-    match publish::mentioned(cx.rows, &after.text).find(|user| *user != cx.user && !known.contains(user)) {
+    let known: BTreeSet<UserId> = publish::mentioned(cx.rows, before.reply_to.as_ref(), &before.text)
+        .chain(audience.recipients.iter().copied())
+        .collect();
+    match publish::mentioned(cx.rows, before.reply_to.as_ref(), &after.text)
+        .find(|user| *user != cx.user && !known.contains(user))
+    {
         Some(user) => {
             let name = names::shown_or_id(cx.rows, user);
             Err(bad_request(format!("an edit cannot add {name} to the recipients of a private post: write a new post")))

@@ -98,9 +98,15 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             graph::check_approval(cx, *follower, value)
         }
         (Collection::EmailAddress, _, Value::Typed(_)) => recovery::check_address(cx),
-        (Collection::Redraft | Collection::Evidence | Collection::Cutoff | Collection::DependentCutoff, _, _) => {
-            Err(bad_request("only the cluster writes these records"))
-        }
+        (
+            Collection::Redraft
+            | Collection::Evidence
+            | Collection::Cutoff
+            | Collection::DependentCutoff
+            | Collection::ClockCorrection,
+            _,
+            _,
+        ) => Err(bad_request("only the cluster writes these records")),
         (Collection::Report, _, _) => reports::check(cx, record),
         (Collection::Role, RecordKey::Account(user), Value::Typed(_)) => roles::check_grant(cx, *user),
         (Collection::AdminOffer, _, Value::On) => roles::check_offer(cx),

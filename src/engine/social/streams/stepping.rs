@@ -3,6 +3,8 @@
 use super::subscribers::Subscribers;
 use super::{source, walk};
 use crate::replica::rows::{Limited, Rows};
+use crate::social::dates::Annotate;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::response::StreamEvent;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
@@ -57,6 +59,8 @@ pub(super) fn walk_entries(
             break;
         }
     }
+    let calendar = Calendar::load(rows);
+    walk.events.values_mut().flatten().for_each(|event| event.annotate(&calendar));
     let step = |(slot, events)| StreamStep { feed: streams.all[&slot].feed, events: Ok(events) };
     (walk.events.into_iter().map(step).collect(), walk.reached)
 }

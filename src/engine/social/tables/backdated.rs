@@ -5,6 +5,7 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carrier, Known};
 use crate::replica::rows::{Rows, RowsMut, Table};
 use crate::social::model::payload::Payload;
+use gaggle_base::id::Seq;
 
 /// The prefix of its keys in Topics. The timestamp and the entry's sequence number follow.
 pub(crate) const PREFIX: &[u8] = &[91];
@@ -26,4 +27,10 @@ pub(super) fn index(rows: &mut Digested<'_>, old: Known<'_, Payload>, new: Known
 pub(crate) fn contains(rows: &dyn Rows, at: Timestamp) -> bool {
     let prefix = [PREFIX, &keys::timestamp(at)].concat();
     rows.has_any(Table::Topics, &prefix, &keys::end(&prefix))
+}
+
+/// The timestamp and the sequence number in a key of this index.
+pub(crate) fn parse(key: &[u8]) -> Option<(Timestamp, Seq)> {
+    let (at, seq) = key.strip_prefix(PREFIX)?.split_last_chunk()?;
+    Some((keys::parse_timestamp(at)?, Seq(u64::from_be_bytes(*seq))))
 }

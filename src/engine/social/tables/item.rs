@@ -78,7 +78,7 @@ impl Item {
     }
 
     /// Whether it has kept its time in an import. Unlike other items, those are not in the order of their
-    /// sequence numbers, so whatever advances a cursor must leave them out.
+    /// sequence numbers, so whatever advances a cursor must treat them separately.
     pub(crate) fn is_imported(&self, rows: &dyn Rows) -> bool {
         let key = || keys::listed(&Topic::Imported(self.user).key(), self.timestamp, self.user);
         if self.kind == Kind::Post {

@@ -104,6 +104,13 @@ fn claims(rows: &dyn Rows, folded: &str) -> Claims {
     claims
 }
 
+/// All claimants of a name without a suffix, its owner first; none unless it is contested.
+pub(crate) fn rivals(rows: &dyn Rows, name: &str) -> Vec<UserId> {
+    let Some((folded, None)) = parts(name) else { return Vec::new() };
+    let claims = Some(claims(rows, &folded)).filter(|claims| claims.len() > 1);
+    claims.into_iter().flatten().map(|(user, ..)| user).collect()
+}
+
 /// How the claimant at `index` is shown.
 pub(crate) fn shown(claims: &Claims, index: usize) -> String {
     let (user, _, row) = &claims[index];

@@ -39,9 +39,9 @@ impl RecordRow {
 
     /// Whether a code that was written at `written`, with its expiry as the value, is still valid. The writer chooses the
     /// expiry, so it is capped at `longest`.
-    pub(crate) fn is_valid_at(&self, written: Timestamp, longest: Duration, wall: Wall) -> bool {
+    pub(crate) fn is_valid_at(&self, written: Wall, longest: Duration, wall: Wall) -> bool {
         let until = self.record.value.clone().into_text().and_then(|until| until.as_str().parse().ok());
-        until.is_some_and(|until: u64| wall.0 <= until.min(written.hlc.wall().0.saturating_add(micros(longest))))
+        until.is_some_and(|until: u64| wall.0 <= until.min(written.0.saturating_add(micros(longest))))
     }
 }
 

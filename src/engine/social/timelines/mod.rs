@@ -1,5 +1,6 @@
 //! Timelines: which lists each one merges, and what it omits.
 
+mod arrivals;
 mod home;
 mod page;
 mod sources;

@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use crate::replica::keys;
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, Source, bad_request};
+use crate::social::dates;
 use crate::social::evidence;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::{FileHash, MediaFiles, MediaId};
 use crate::social::model::post::PostId;
@@ -36,7 +38,7 @@ impl Reference {
         let is_current = match &self.referrer {
             Referrer::Post(_) => true,
             Referrer::Record(Collection::Upload, key) => {
-                now.0 < self.at.hlc.wall().0.saturating_add(micros(limits::UPLOAD_LIFETIME))
+                now.0 < dates::of(rows, self.at.hlc).0.saturating_add(micros(limits::UPLOAD_LIFETIME))
                     && !is_ended(rows, self.owner, key)
             }
             Referrer::Record(Collection::Evidence, key) => evidence::find(rows, key, now).is_some(),
@@ -123,9 +125,10 @@ pub fn served(rows: &dyn Rows, owner: UserId, id: MediaId, now: Wall) -> Option<
 ///
 /// An ended upload counts until its grace period is over, because its files stay on the disks until then.
 pub fn usage(rows: &dyn Rows, owner: UserId, now: Wall) -> u64 {
+    let calendar = Calendar::load(rows);
     let mut sizes = BTreeMap::new();
     files::each_by_upload(rows, owner, None, &mut |reference| {
-        let is_recent = now.0 < reference.at.hlc.wall().0.saturating_add(micros(limits::FILE_GRACE));
+        let is_recent = now.0 < calendar.date(reference.at.hlc).0.saturating_add(micros(limits::FILE_GRACE));
         if (reference.is_upload() && is_recent) || reference.is_usable(rows, now) {
             sizes.extend(reference.files.iter().map(|file| (file.hash, file.bytes)));
         }
@@ -143,11 +146,12 @@ pub struct Needed {
 
 /// The files that must be kept, among those whose hashes start with these bytes.
 pub fn needed(rows: &dyn Rows, start: &[u8], now: Wall) -> BTreeMap<FileHash, Needed> {
+    let calendar = Calendar::load(rows);
     let mut found: BTreeMap<FileHash, Needed> = BTreeMap::new();
     files::each_by_hash(rows, start, &mut |hash, reference| {
         let file = reference.files.iter().find(|file| file.hash == hash);
         if let Some(file) = file.filter(|_| reference.needs_files(rows, now)) {
-            let since = reference.at.hlc.wall();
+            let since = calendar.date(reference.at.hlc);
             let needed = found.entry(hash).or_insert(Needed { bytes: file.bytes, since });
             needed.since = needed.since.min(since);
         }

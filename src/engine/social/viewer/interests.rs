@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::mutes;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
@@ -98,7 +99,9 @@ impl<'a> Interests<'a> {
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
     fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
         let (rows, boosted) = (self.view.rows, boost.timestamp());
-        let is_within = |at: Hlc| boosted.hlc.wall().0.saturating_sub(at.wall().0) < micros(limits::BOOST_APART);
+        let calendar = Calendar::load(rows);
+        let is_within =
+            |at: Hlc| calendar.date(boosted.hlc).0.saturating_sub(calendar.date(at).0) < micros(limits::BOOST_APART);
         let is_near = |at: Timestamp| at < boosted && is_within(at.hlc);
         let id = boost.post_id();
         let created = posts::find(rows, &id).map(|(at, _)| at);

@@ -3,6 +3,7 @@
 //! Reads have no clock, so a mute expires when the host has an entry from after its end. Every new post is such an entry.
 
 use crate::replica::log;
+use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::personal::MuteOptions;
 use crate::social::model::record::RecordKey;
@@ -23,7 +24,10 @@ pub(crate) fn options(view: View<'_>, owner: UserId, account: UserId) -> MuteOpt
 
 /// Whether a time is before the newest entry.
 pub(crate) fn is_past(view: View<'_>, time: Wall) -> bool {
-    view.upto.iter().filter_map(|(origin, _)| log::last_hlc(view.rows, origin)).any(|last| last.wall() >= time)
+    view.upto
+        .iter()
+        .filter_map(|(origin, _)| log::last_hlc(view.rows, origin))
+        .any(|last| last.wall() >= time && dates::of(view.rows, last) >= time)
 }
 
 /// Whether a mute that is on has expired.

@@ -142,7 +142,7 @@ pub(super) fn post_view() -> PostView {
 
 fn notification() -> Notification {
     let kind = NotificationKind::FollowRequest;
-    Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()) }
+    Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()), date: None }
 }
 
 fn restricted_post() -> Payload {
@@ -173,9 +173,11 @@ fn responses() -> Vec<QueryResponse> {
         hides_follows: None,
         extras: None,
         mentions: None,
+        date: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {
+        post_created: None,
         at: Hlc(400),
         user: user(),
         name: NAME.into(),

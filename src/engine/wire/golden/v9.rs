@@ -121,7 +121,7 @@ fn evidence() -> Vec<Sample> {
 
 fn imports() -> Vec<Sample> {
     let replay = |name: &str, write| {
-        let op = Operation::Dated(Box::new(Dated { at: Hlc(400), write }));
+        let op = Operation::Dated(Box::new(Dated::from_parts(Hlc(400), write)));
         sample(&format!("Replay.Dated.{name}"), RequestBody::Replay { id: post().request, op })
     };
     let payload = Payload::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On });

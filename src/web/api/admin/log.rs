@@ -19,6 +19,7 @@ pub(super) fn routes() -> Routes {
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let range = listing::range(&params);
     let page: Listing<EventView> = staff.operator().admin_query(AdminQuery::Log(range)).await?;
-    let events: Vec<_> = page.found.iter().map(|(at, view)| event(*at, view)).collect();
+    let calendar = staff.operator().calendar().await?;
+    let events: Vec<_> = page.found.iter().map(|(at, view)| event(*at, calendar.date(*at), view)).collect();
     listing::respond(&staff, &uri, (range, &page), &events)
 }

@@ -84,7 +84,8 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
     }
     let (accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
     let (pictures, info) = (gateway.site().await, gateway.info().await);
-    let with = Lookups { base: &staff.caller.base, pictures: &pictures, info: &info, accounts: &accounts };
+    let calendar = &staff.operator().calendar().await?;
+    let with = Lookups { calendar, base: &staff.caller.base, pictures: &pictures, info: &info, accounts: &accounts };
     Ok(reports.iter().map(|(id, report)| admin::report(*id, report, &with)).collect())
 }
 

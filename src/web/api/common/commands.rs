@@ -30,14 +30,18 @@ pub(crate) async fn perform(caller: &Caller, action: Action) -> ApiResult<Outcom
 
 /// Sends a command. Waits briefly for an unknown upload or recent post, which another host may have accepted just now.
 pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: Action) -> ApiResult<Outcome> {
-    let (has_recent, mut pause) = (action.posts_mut().iter().any(|post| is_recent(post)), RETRY_PAUSE);
+    let mut pause = RETRY_PAUSE;
     let error = loop {
         let error = match caller.client.perform_as(id.clone(), action.clone(), None).await {
             Err(ClientError::Refused(error)) => error,
             result => return Ok(result?.1),
         };
-        let may_arrive =
-            (has_recent && error.code == ErrorCode::UnknownPost) || error.reason() == Some(Reason::UnknownUpload);
+        let mut may_arrive = error.reason() == Some(Reason::UnknownUpload);
+        if error.code == ErrorCode::UnknownPost {
+            for post in action.posts_mut() {
+                may_arrive |= is_recent(&caller.client, post).await;
+            }
+        }
         if !may_arrive || pause >= limits::TOKEN_WAIT {
             break error;
         }

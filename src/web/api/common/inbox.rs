@@ -65,7 +65,7 @@ pub(crate) async fn page(
     let page = params.page(PageSize::NOTIFICATIONS);
     let at = |one: &Notification| one.timestamp.hlc;
     let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
-    if let Some(page) = page.wait_for_late_items(found.first().map(at)).await {
+    if let Some(page) = page.wait_for_late_items(&caller.client, found.first().map(at)).await {
         (found, stopped_at) = collect(caller, &page, is_wanted, group).await?;
     }
     if filter.include_filtered == Some(true) {

@@ -13,7 +13,7 @@ use crate::server::caller::Caller;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::{Hlc, micros};
-use gaggle_client::v2::TimeRange;
+use gaggle_client::v2::{Client, ClientError, TimeRange};
 
 /// How much later than a newer post an older post from another host may arrive.
 const LATE: Duration = Duration::from_millis(500);
@@ -56,7 +56,20 @@ impl PageParams {
 
     /// The requested page of a list that is ordered by time.
     pub(crate) fn page(&self, size: PageSize) -> Page {
-        let timestamp = |id: &Cursor| id.0.map(ids::timestamp_of);
+        self.page_by(size, ids::timestamp_of)
+    }
+
+    /// [`Self::page`] with the cluster's calendar applied to the ids that a client has built from dates.
+    pub(crate) async fn dated_page(&self, client: &Client, size: PageSize) -> Result<Page, ClientError> {
+        if [self.max_id.0, self.since_id.0, self.min_id.0].into_iter().all(|id| id.and_then(ids::date_in).is_none()) {
+            return Ok(self.page(size));
+        }
+        let calendar = client.calendar().await?;
+        Ok(self.page_by(size, |id| ids::date_in(id).map_or(Hlc(id), |date| calendar.timestamp(date))))
+    }
+
+    fn page_by(&self, size: PageSize, timestamp_of: impl Fn(u64) -> Hlc) -> Page {
+        let timestamp = |id: &Cursor| id.0.map(&timestamp_of);
         let min = timestamp(&self.min_id);
         // `min_id` overrides `since_id`.
         let since = timestamp(&self.since_id).filter(|_| min.is_none());
@@ -130,10 +143,13 @@ impl Page {
 
     /// An app that pages with `min_id` continues from the newest item that it got, so it would never see an older one that
     /// arrives late. If `newest` is that recent, waits for such items, and returns the page to read again.
-    pub(crate) async fn wait_for_late_items(&self, newest: Option<Hlc>) -> Option<Self> {
+    pub(crate) async fn wait_for_late_items(&self, client: &Client, newest: Option<Hlc>) -> Option<Self> {
         let newest = newest.filter(|_| self.is_upwards())?;
-        let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
-        let wait = micros(LATE).checked_sub(now.saturating_sub(newest.wall().0))?;
+        self.wait_at_age(newest, client.cluster_time().0.saturating_sub(client.recent_date(newest).await.0)).await
+    }
+
+    async fn wait_at_age(&self, newest: Hlc, age_us: u64) -> Option<Self> {
+        let wait = micros(LATE).checked_sub(age_us).filter(|_| self.is_upwards())?;
         tokio::time::sleep(Duration::from_micros(wait)).await;
         Some(Self { until: Some(newest), ..*self })
     }
@@ -190,9 +206,9 @@ mod tests {
         let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap();
         let (fresh, old) = (Hlc::at(Wall(now)), Hlc::at(Wall(now - micros(LATE))));
         let upwards = Page { min: Some(Hlc(1)), ..PageParams::default().page(PageSize::POSTS) };
-        let again = upwards.wait_for_late_items(Some(fresh)).await.unwrap();
+        let again = upwards.wait_at_age(fresh, 0).await.unwrap();
         assert!(again.contains(fresh) && !again.contains(Hlc(fresh.0 + 1)), "or it would have to wait again");
-        assert!(upwards.wait_for_late_items(Some(old)).await.is_none());
-        assert!(PageParams::default().page(PageSize::POSTS).wait_for_late_items(Some(fresh)).await.is_none());
+        assert!(upwards.wait_at_age(old, micros(LATE) + 1).await.is_none());
+        assert!(PageParams::default().page(PageSize::POSTS).wait_at_age(fresh, 0).await.is_none());
     }
 }

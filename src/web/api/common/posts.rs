@@ -30,12 +30,11 @@ const QUERIES_MAX: u32 = 10;
 /// Waits briefly for a recent timestamp, because another gateway may have returned it before this host has the post.
 pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<PostView> {
     let id = ids::post(id).ok_or_else(ApiError::not_found)?;
-    let is_new = is_recent(&id);
     let mut pause = RETRY_PAUSE;
     loop {
         match lookup(client, &id).await? {
             Some(post) => return Ok(post),
-            None if is_new && pause < limits::TOKEN_WAIT => tokio::time::sleep(pause).await,
+            None if pause < limits::TOKEN_WAIT && is_recent(client, &id).await => tokio::time::sleep(pause).await,
             None => return Err(ApiError::not_found()),
         }
         pause *= 2;
@@ -43,9 +42,9 @@ pub(crate) async fn find(client: &Client, id: &str) -> ApiResult<PostView> {
 }
 
 /// Whether a post may not have reached this host yet.
-pub(super) fn is_recent(post: &PostRef) -> bool {
-    let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default();
-    matches!(post, PostRef::Timestamp(at) if at.wall().0.abs_diff(now) < micros(REPLICATING))
+pub(super) async fn is_recent(client: &Client, post: &PostRef) -> bool {
+    let PostRef::Timestamp(at) = post else { return false };
+    client.recent_date(*at).await.0.abs_diff(client.cluster_time().0) < micros(REPLICATING)
 }
 
 /// The post or boost with this id, if the caller may read it.
@@ -93,7 +92,8 @@ pub(crate) async fn timeline_response(
     lists: &[Timeline],
     is_wanted: impl Fn(&PostView) -> bool,
 ) -> ApiResult {
-    let Scan { posts, ends } = scan(caller, &params.page(PageSize::POSTS), lists, is_wanted).await?;
+    let Scan { posts, ends } =
+        scan(caller, &params.dated_page(&caller.client, PageSize::POSTS).await?, lists, is_wanted).await?;
     let (newest, oldest) = ends.unzip();
     Ok(with_links(statuses_response(caller, &posts).await?, caller, uri, Links::of_timestamps(newest, oldest)))
 }
@@ -114,7 +114,7 @@ pub(crate) async fn scan(
     is_wanted: impl Fn(&PostView) -> bool,
 ) -> ApiResult<Scan> {
     let found = scan_once(caller, page, lists, &is_wanted).await?;
-    match page.wait_for_late_items(found.ends.map(|(newest, _)| newest)).await {
+    match page.wait_for_late_items(&caller.client, found.ends.map(|(newest, _)| newest)).await {
         Some(page) => scan_once(caller, &page, lists, &is_wanted).await,
         None => Ok(found),
     }

@@ -88,7 +88,7 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     let Some(mut found) = related(caller, &accounts, &page, last).await? else {
         return by_account_id(caller, uri, params, accounts).await;
     };
-    if let Some(page) = page.wait_for_late_items(found.first().map(|(at, _)| *at)).await {
+    if let Some(page) = page.wait_for_late_items(&caller.client, found.first().map(|(at, _)| *at)).await {
         found = related(caller, &accounts, &page, None).await?.unwrap_or(found);
     }
     let links = page.links(&found);

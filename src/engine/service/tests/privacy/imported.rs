@@ -89,7 +89,7 @@ fn an_impossible_time_or_a_reply_to_another_account_is_rejected() {
 
 fn dated_record(op: Operation) -> Operation {
     let Operation::Record(record) = op else { panic!("not a record") };
-    Operation::Dated(Dated { at: Hlc::at(Wall(THEN + 1)), write: DatedWrite::Record(record) }.into())
+    Operation::Dated(Dated::from_parts(Hlc::at(Wall(THEN + 1)), DatedWrite::Record(record)).into())
 }
 
 #[test]
@@ -129,4 +129,57 @@ fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
     host.run(CAT, dated_record(Operation::follow("ann")));
     host.run(DAN, dated_record(Operation::unfollow("ann")));
     assert_eq!(host.readers(&private), [ANN, BOB]);
+}
+
+#[test]
+fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arrival() {
+    let mut host = upgraded_club();
+    host.write(Write::RaiseVersion(limits::VERSION_9));
+    let boosted = host.publish(CAT, public(THEN - 9, "boosted"));
+    host.publish(ANN, public(THEN + 2, "before the cursor"));
+    let start = host.store_state().vector;
+    host.publish(ANN, public(THEN + 5, "newer"));
+    host.publish(ANN, new_post(Visibility::Public, "today"));
+    host.publish(ANN, dated(THEN, new_post(Visibility::Direct, "hidden")));
+    host.publish(ANN, public(THEN, "older"));
+    host.rules = AdmissionRules::of_import();
+    host.run(ANN, dated_record(mark(Collection::Boost, &boosted)));
+    for limit in [1, 9, 1, 2] {
+        let (mut since, mut found) = (start.clone(), Vec::new());
+        for _ in 0..6 {
+            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) };
+            let QueryResponse::Posts { posts, cursor, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
+            found.extend(posts.first().map(|post| post.text.clone()));
+            since = posts.first().map_or(cursor, |post| post.cursor.clone());
+        }
+        assert_eq!(found, ["newer", "today", "older", "boosted"], "{limit}");
+        if limit == 9 {
+            host.write(Write::Truncate(host.store_state().vector));
+        }
+    }
+}
+
+#[test]
+fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
+    let uuid: uuid::Uuid = "019e6f00-0000-7000-8000-000000000001".parse().unwrap();
+    let [short, long] = gaggle_base::id::RequestId::FORMS.map(|form| form(uuid).to_string());
+    for (taken, id) in [("news", "news"), (&*short, &*long), (&*long, &*uuid.simple().to_string())] {
+        let mut host = upgraded_club();
+        host.write(Write::RaiseVersion(limits::VERSION_10));
+        host.rules = AdmissionRules::of_import();
+        host.request(ANN, taken, Operation::Post(public(THEN - 5_000, "here"))).unwrap();
+        let post = PostId { author: user(ANN), request: id.parse().unwrap() };
+        let Operation::Revision(revision) = Operation::delete(post.clone()) else { panic!() };
+        let (at, write) = (Hlc::at(Wall(THEN + 9)), DatedWrite::Tombstone(revision));
+        let delete = Operation::Dated(Dated { at, write, post_created: Some(Wall(THEN)) }.into());
+        assert_eq!(refused(host.try_run(ANN, delete.clone())), ErrorCode::IdReused);
+        for _ in 0..2 {
+            host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
+            host.request(ANN, "edit", Operation::edit(post.clone(), text("edited"))).unwrap();
+            assert_eq!(host.sees(CAT, Timeline::Public), ["here", "edited"], "{id}");
+        }
+        host.run(ANN, delete);
+        host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
+        assert_eq!(host.sees(CAT, Timeline::Public), ["here"], "{id}");
+    }
 }

@@ -1,11 +1,13 @@
 //! Restricted posts, locked accounts and conversations, through the version 2 operations and queries.
 
+mod clocks;
 mod conversations;
 mod follows;
 mod imported;
 mod leaks;
 mod live;
 mod moving;
+mod namesakes;
 mod publishing;
 mod texts;
 

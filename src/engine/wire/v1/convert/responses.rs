@@ -102,7 +102,7 @@ impl From<v1::Notification> for Notification {
             v1::NotificationKind::Like => NotificationKind::Like,
             v1::NotificationKind::Boost => NotificationKind::Boost,
         };
-        Self { kind, by, timestamp, post: post.map(Into::into) }
+        Self { kind, by, timestamp, post: post.map(Into::into), date: None }
     }
 }
 
@@ -212,13 +212,27 @@ impl Relationship {
 
 impl From<Exported> for ExportItem {
     fn from(Exported { at, user, name, key, request, payload, about, cursor }: Exported) -> Self {
-        Self { at, user, name, key, request, payload: payload.into(), about, cursor, restricted: None }
+        Self {
+            at,
+            user,
+            name,
+            key,
+            request,
+            payload: payload.into(),
+            about,
+            cursor,
+            restricted: None,
+            post_created: None,
+        }
     }
 }
 
 impl ExportItem {
     fn into_v1(self) -> Option<Exported> {
-        let Self { at, user, name, key, request, payload, about, cursor, restricted: None } = self else { return None };
+        let Self { at, user, name, key, request, payload, about, cursor, restricted: None, post_created: _ } = self
+        else {
+            return None;
+        };
         Some(Exported { at, user, name, key, request, payload: payload.within_v1_limits()?.into_v1()?, about, cursor })
     }
 }

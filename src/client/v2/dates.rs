@@ -1,0 +1,45 @@
+//! The dates of bare timestamps. Posts, notifications and profiles come with theirs.
+
+use std::time::Duration;
+
+use super::fallback::if_upgraded;
+use super::handle::Client;
+use crate::error::ClientError;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_engine::social::model::calendar::Calendar;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::response::QueryResponse;
+
+/// How far a new timestamp may seem ahead because its response was delayed.
+const LEAD_IGNORED: Duration = Duration::from_secs(2);
+
+impl Client {
+    /// The cluster's calendar; `None` before cluster version 10.
+    #[doc(hidden)]
+    pub async fn try_calendar(&self) -> Result<Option<Calendar>, ClientError> {
+        let take = |response| if let QueryResponse::Value(value) = response { value.get() } else { None };
+        if_upgraded(self.query(Query::Calendar, take).await)
+    }
+
+    /// The cluster's calendar. That of an older cluster has no corrections.
+    #[doc(hidden)]
+    pub async fn calendar(&self) -> Result<Calendar, ClientError> {
+        Ok(self.try_calendar().await?.unwrap_or_default())
+    }
+
+    /// The date of a recent timestamp. It costs a query only while timestamps are ahead of the clock. If that fails, it is
+    /// the time in the timestamp: a write that has succeeded must not fail for its date.
+    #[doc(hidden)]
+    pub async fn recent_date(&self, hlc: Hlc) -> Wall {
+        if hlc.wall() <= self.time_in(LEAD_IGNORED) {
+            return hlc.wall();
+        }
+        self.calendar().await.unwrap_or_default().date(hlc)
+    }
+
+    /// The time of the host that responded last, which ignores a clock that most hosts contradict.
+    #[doc(hidden)]
+    pub fn cluster_time(&self) -> Wall {
+        self.time_in(Duration::ZERO)
+    }
+}

@@ -1,0 +1,17 @@
+//! The node's part in correcting dates.
+
+use super::Node;
+use crate::core::io::Outputs;
+use gaggle_base::time::Now;
+
+impl Node {
+    /// As the primary: has dates corrected if they may be ahead. A host alone cannot know that its own clock is right.
+    pub(super) fn correct_dates(&mut self, now: Now, out: &mut Outputs) {
+        if let Some(primary) = self.serving.settled_primary()
+            && let Some(time) = self.clock_error.agreed_time(now)
+            && self.correction_checks.take_due(now.mono, time, primary.store_state())
+        {
+            primary.correct_clock(time, out);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The writes that follow from a wrong clock (see [`dates`]).
+
+use super::{WriteOutcome, Writer};
+use crate::replica::payload::Payload as _;
+use crate::replica::trim::RetentionLimits;
+use crate::social::dates::{self, retention};
+use crate::social::model::calendar::Calendar;
+use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, PostId};
+use crate::social::model::record::operator_id;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
+impl Writer<'_> {
+    /// Makes the timestamps of further entries encode the time of this commit.
+    pub(super) fn follow_calendar(&mut self) {
+        self.commit.floor = Calendar::load(&self.commit.rows).floor(self.commit.wall);
+    }
+
+    pub(super) fn correct_clock(&mut self, now: Wall) -> WriteOutcome {
+        let meta = self.commit.meta();
+        let due = dates::due_correction(&self.commit.rows, meta.hlc, now)
+            .filter(|_| meta.version >= limits::VERSION_10 && meta.origin.is_some())
+            .and_then(|(correction, lead)| Some((correction.record()?, lead)));
+        let Some(((request, record), lead)) = due else { return WriteOutcome::Done };
+        if let Err(error) = self.commit.create_own(operator_id(), request, Payload::Record(record)) {
+            return WriteOutcome::Refused(error.to_string());
+        }
+        self.follow_calendar();
+        WriteOutcome::ClockCorrected(lead)
+    }
+
+    /// Trims, and deletes the expired posts that a trim cannot reach.
+    pub(super) fn expire(&mut self, keep: &RetentionLimits) -> WriteOutcome {
+        let commit = &mut self.commit;
+        let result = commit.trim(keep).and_then(|()| {
+            let Ok(id) = retention::REQUEST.parse::<RequestId>() else { return Ok(()) };
+            retention::expired(&commit.rows, keep, commit.wall).into_iter().try_for_each(
+                |PostId { author, request }| {
+                    commit.create_own(author, id.clone(), Payload::revision(author, request, Change::default()))
+                },
+            )
+        });
+        result.map_or_else(|error| WriteOutcome::Refused(error.to_string()), |()| WriteOutcome::Done)
+    }
+}
