@@ -87,7 +87,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 37] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
