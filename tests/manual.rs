@@ -213,6 +213,19 @@ fn describe(page: &mut String, command: &[&str]) {
     }
 }
 
+/// Describes once the options that three or more commands have, and leaves only their names in the commands' sections.
+fn with_shared_options(sections: &str) -> String {
+    let is_shared =
+        |line: &&str| line.starts_with("- `--") && sections.lines().filter(|other| other == line).count() >= 3;
+    let (mut page, mut rest) = ("\n## Shared options\n\n".to_owned(), sections.to_owned());
+    for line in sections.lines().filter(is_shared).collect::<BTreeSet<_>>() {
+        writeln!(page, "{line}").unwrap();
+        let name = line.split('`').nth(1).unwrap();
+        rest = rest.replace(&format!("{line}\n"), &format!("- [`{name}`](#shared-options)\n"));
+    }
+    page + &rest
+}
+
 #[test]
 fn the_command_reference_matches_the_help() {
     const MARKER: &str = "<!-- The rest is generated: GAGGLE_MANUAL_WRITE=1 cargo test --test manual -->\n";
@@ -221,9 +234,11 @@ fn the_command_reference_matches_the_help() {
     let commands = subcommands(&[]);
     assert!(global.contains("--json") && commands.contains(&"post".to_owned()), "{global}\n{commands:?}");
     let mut page = format!("{}{MARKER}\n## Global options\n\n{global}", stored.split_once(MARKER).unwrap().0);
+    let mut sections = String::new();
     for name in &commands {
-        describe(&mut page, &[name]);
+        describe(&mut sections, &[name]);
     }
+    page += &with_shared_options(&sections);
     if std::env::var_os("GAGGLE_MANUAL_WRITE").is_some() {
         // Other tests read the page meanwhile, so replace it atomically.
         let temporary = path(COMMANDS_PAGE).with_extension("tmp");
