@@ -281,7 +281,7 @@ pub async fn connect(
     let mut config = ClientConfig::new(Arc::new(crypto));
     config.transport_config(transport);
     let connecting = endpoint
-        .connect_with(config, addr, tls::SERVER_NAME)
+        .connect_with(config, addr, crate::identity::SERVER_NAME)
         .map_err(|error: ConnectError| DialError::Local { addr, why: error.to_string() })?;
     match timeout(limits::CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => Ok(connection),

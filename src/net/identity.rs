@@ -17,10 +17,11 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::CertifiedKey;
 
 use crate::random::random_bytes;
-use crate::tls::SERVER_NAME;
 use gaggle_base::convert::text::read_pem;
 use gaggle_base::id::PublicKey;
 
+/// The server name that TLS requires. It has no meaning here.
+pub(crate) const SERVER_NAME: &str = "gaggle.invalid";
 /// The bytes before the 32 secret bytes of an Ed25519 key in PKCS#8 (RFC 8410). This is version 1, which every program
 /// can read.
 const PKCS8_PREFIX: [u8; 16] =
