@@ -396,3 +396,10 @@ async fn a_data_folder_of_version_9_keeps_its_privacy_settings() {
     let found = json!([eve["indexable"], eve["hide_collections"], eve["avatar_description"]]);
     assert_eq!(found, json!([false, true, "a goose"]));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_10_opens_with_its_derived_rows() {
+    let mut cluster = unpack("host-version-10.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+}

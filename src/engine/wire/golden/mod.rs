@@ -4,6 +4,7 @@
 //! released and never changes: a new message gets a new version and a file of its own.
 
 mod tagged;
+mod v10;
 mod v5;
 mod v6;
 mod v7;

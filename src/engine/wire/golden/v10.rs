@@ -1,0 +1,37 @@
+//! Golden bytes of version 10: repair between replicas, and the numbers of its collections.
+
+use super::{check, host, sample, user, vector};
+use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
+use crate::social::model::collection::Collection;
+use crate::social::model::job::Task;
+use crate::social::model::query::Query;
+use crate::social::model::record::Value;
+use crate::wire::files::{FileRequest, FileResponse, Replica};
+use crate::wire::peer::PeerMessage;
+use crate::wire::repair::RepairMessage;
+
+#[test]
+fn version_10_messages_have_their_golden_bytes() {
+    let span = || Span { from: vec![1], to: vec![2] };
+    let hashes = || vec![SpanHash { span: span(), hash: [3; 16] }];
+    let request = |query| PeerMessage::Repair(RepairMessage::Request(RepairRequest { id: 4, common: vector(), query }));
+    let response = |finding| PeerMessage::Repair(RepairMessage::Response(4, finding));
+    let collections =
+        [Collection::AppSlot, Collection::Cutoff, Collection::DependentCutoff, Collection::ClockCorrection];
+    let samples = vec![
+        sample("Repair.Summarize", request(RepairQuery::Summarize(span(), 5))),
+        sample("Repair.Compare", request(RepairQuery::Compare(hashes()))),
+        sample("Repair.Fetch", request(RepairQuery::Fetch(span()))),
+        sample("Repair.Summary", response(Finding::Summary(hashes(), Some(span())))),
+        sample("Repair.Differing", response(Finding::Differing(vec![span()]))),
+        sample("Repair.Rows", response(Finding::Rows(vec![6], Some(span())))),
+        sample("Repair.Unavailable", response(Finding::Unavailable)),
+        sample("Repair.Hint", PeerMessage::Repair(RepairMessage::Hint(host()))),
+        sample("FileRequest.Replica", Value::of(&FileRequest::Replica)),
+        sample("FileResponse.Replica", Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true }))),
+        sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
+        sample("Query.Calendar", Value::of(&Query::Calendar)),
+        sample("Collections", collections),
+    ];
+    check("wire-10.txt", samples);
+}
