@@ -97,7 +97,8 @@ async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
         fill(&cluster, host, end, |seq| if seq == end - 5 { branch } else { "same" }.to_owned(), None);
     }
     cluster.start_what_can();
-    wait_for_event(&cluster, "copied 1 write from lenss4").await;
+    // The number varies, because a fetched range can include writes that are still being replicated.
+    wait_for_event(&cluster, " from lenss4").await;
     wait_for_event(&cluster, &format!("different entries of {} in the block that ends at {end}", origin())).await;
     cluster.wait_converged(&VersionVector::new()).await;
     assert_everywhere(&cluster, &Person::login(&cluster, "bob").await, &["same", "ours", "theirs"]).await;
