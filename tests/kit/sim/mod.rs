@@ -186,13 +186,17 @@ pub fn run(mut options: Options) -> Outcome {
         healed_in = settle(&mut world);
     }
     if world.failure.is_none() && scenario == Scenario::Compaction {
+        // Dates are compared with the true time, and this scenario then sets all clocks nine days ahead of it.
+        world.check_dates();
         world.compact_and_restore();
     }
     if world.failure.is_none() {
         world.check_survivors();
         world.check_end();
         world.audit();
-        world.check_dates();
+        if scenario != Scenario::Compaction {
+            world.check_dates();
+        }
     }
     Outcome {
         counts: world.counts,
