@@ -304,7 +304,6 @@ pub enum Input {
         pulse: Pulse,
     },
     /// The result of `ReadRepair`.
-    #[doc(hidden)]
     RepairRead {
         /// The process that sent the request.
         asker: ProcessId,
@@ -314,7 +313,6 @@ pub enum Input {
         finding: Finding,
     },
     /// News from the upkeep of the store.
-    #[doc(hidden)]
     Upkeep(Upkeep),
 }
 
@@ -465,10 +463,8 @@ pub enum Output {
         pulse: Pulse,
     },
     /// Add an event to the cluster's history.
-    #[doc(hidden)]
     Record(Event),
     /// Evaluate a request of a repair, as a long read; followed by `RepairRead`. It may be dropped under load.
-    #[doc(hidden)]
     ReadRepair {
         /// The process that sent it.
         asker: ProcessId,

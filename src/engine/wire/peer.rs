@@ -105,7 +105,6 @@ pub enum PeerMessage {
     /// Process to its relay, about itself; relay to other relays, about its host; relay to siblings, about all processes.
     ProcessReports(#[serde(with = "tagged::lenient")] Vec<ProcessReport>),
     /// A step of a repair between replicas.
-    #[doc(hidden)]
     Repair(#[serde(with = "tagged::lenient")] RepairMessage),
 }
 
