@@ -162,8 +162,10 @@ async fn a_push_endpoint_on_loopback_is_rejected_by_default() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\n[outbound]\nallow_private = true";
-    let mut site = Site::new(&["A1", "B1"].map(|id| (id, Some(Ipv4Addr::LOCALHOST))), settings);
-    site.start(&["A1", "B1"]).await;
+    // Without a third host, the survivor would count as isolated, and the scheduled post would wait.
+    let gateway = Some(Ipv4Addr::LOCALHOST);
+    let mut site = Site::new(&[("A1", gateway), ("B1", gateway), ("C1", None)], settings);
+    site.start(&["A1", "B1", "C1"]).await;
     // Until a host has read the key of the other's gateway, it takes that for an anonymous client.
     site.wait("A1", "health", |status| status["degraded"] == false).await;
     let (service, doors) = (PushService::start().await, vec![site.gateway("B1").to_string()]);
