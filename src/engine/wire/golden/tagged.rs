@@ -140,7 +140,7 @@ pub(super) fn post_view() -> PostView {
     PostView { id, author, timestamp: timestamp(), seq: Seq(300), text, cursor: vector(), details }
 }
 
-fn notification() -> Notification {
+pub(super) fn notification() -> Notification {
     let kind = NotificationKind::FollowRequest;
     Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()), date: None }
 }

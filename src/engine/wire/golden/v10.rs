@@ -1,5 +1,6 @@
 //! Golden bytes of version 10: repair between replicas, and the numbers of its collections.
 
+use super::v10_values::{dates, events, records};
 use super::{check, host, sample, user, vector};
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
 use crate::social::model::collection::Collection;
@@ -33,5 +34,5 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),
     ];
-    check("wire-10.txt", samples);
+    check("wire-10.txt", [samples, events(), records(), dates()].into_iter().flatten().collect());
 }

@@ -1,0 +1,76 @@
+//! Samples of version 10: events, the values of its collections, and corrected dates.
+
+use super::tagged::{notification, post_id, post_view};
+use super::{Sample, host, process, sample, user};
+use crate::replica::payload::{Payload as _, Scope};
+use crate::social::model::access::AppSlot;
+use crate::social::model::account::Profile;
+use crate::social::model::calendar::{Calendar, Correction, PostDates};
+use crate::social::model::collection::Collection;
+use crate::social::model::dated::{Dated, DatedWrite};
+use crate::social::model::export::{ExportCursor, ExportItem};
+use crate::social::model::payload::Payload;
+use crate::social::model::post::{Change, Revision};
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::response::Notification;
+use crate::social::model::tagged;
+use crate::wire::events::{Event, EventExchange, EventKind, Recorded};
+use crate::wire::files::{FileRequest, FileResponse};
+use gaggle_base::id::PublicKey;
+use gaggle_base::time::{Hlc, Wall};
+
+/// A sample of a CBOR value, which must also decode.
+fn value<T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()> + PartialEq>(name: &str, value: &T) -> Sample {
+    assert!(Value::of(value).get::<T>().as_ref() == Some(value), "{name}");
+    sample(name, Value::of(value))
+}
+
+pub(super) fn events() -> Vec<Sample> {
+    let recorded = Recorded::new(&Event::new(EventKind::Repair, "found", "done"), Wall(7), host(), Some(process()));
+    let exchange = EventExchange { names: ["name".to_owned()].into(), events: vec![tagged::encode(&recorded).into()] };
+    vec![
+        value("Recorded", &recorded),
+        value("FileRequest.Events", &FileRequest::Events(exchange.clone())),
+        value("FileResponse.Events", &FileResponse::Events(exchange)),
+    ]
+}
+
+pub(super) fn records() -> Vec<Sample> {
+    let cutoff = |key: RecordKey, collection| Payload::cutoff(&Scope::Writes(user(), key.subject(collection)));
+    let correction = Correction { from: Hlc(400), date: Wall(7), is_retroactive: true };
+    vec![
+        sample("Cutoff.Writes", cutoff(RecordKey::Account(user()), Collection::Follow)),
+        sample("Cutoff.Dependent", cutoff(RecordKey::Post(post_id()), Collection::Like)),
+        sample("Cutoff.Forgettable", Payload::cutoff(&Scope::Forgettable)),
+        sample("Cutoff.owner", Scope::Forgettable.owner()),
+        sample("ClockCorrection", correction.record().map(|(id, record)| (id, Payload::Record(record))).unwrap()),
+        value("Calendar", &Calendar(vec![correction])),
+        value("AppSlot", &AppSlot { key: PublicKey([1; 32]), text: "app".into() }),
+    ]
+}
+
+pub(super) fn dates() -> Vec<Sample> {
+    let (date, mut post) = (Some(Wall(7)), post_view());
+    post.details.dates = Some(Box::new(PostDates { created: date, edited: Some(Wall(8)), listed: Some(Wall(9)) }));
+    let delete = Revision { post: post_id(), change: Change::default() };
+    let dated = Dated::from_parts(Hlc(400), DatedWrite::Revision(delete.clone()));
+    let item = ExportItem {
+        post_created: date,
+        at: Hlc(400),
+        user: user(),
+        name: "ann".into(),
+        key: None,
+        request: post_id().request,
+        payload: Payload::Revision(delete),
+        about: String::new(),
+        cursor: ExportCursor::default(),
+        restricted: None,
+    };
+    vec![
+        value("PostView.dates", &post),
+        value("Notification.date", &Notification { date, post: None, ..notification() }),
+        value("Profile.date", &Profile { date, ..Profile::default() }),
+        value("Dated.post_created", &Dated { post_created: date, ..dated }),
+        value("ExportItem.post_created", &item),
+    ]
+}
