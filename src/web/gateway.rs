@@ -147,6 +147,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
     let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
+    gateway.provide_time();
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));

@@ -12,7 +12,7 @@ use crate::polls::{eventually, path, post};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::site::{self, Site};
-use gaggle_testkit::processes::{App, clock, skip};
+use gaggle_testkit::processes::{App, Postgres, clock, skip};
 
 const ALL: [&str; 3] = ["A", "B", "C"];
 const SCHEDULED: &str = "/api/v1/scheduled_statuses";
@@ -196,4 +196,38 @@ async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_re
     login.env("GAGGLE_TOPOLOGY", site.path("b/site.toml")).env("GAGGLE_HOME", site.path("laptop"));
     let ended = gaggle_testkit::processes::cli::run(&mut login, "correct horse\n").await;
     assert!(ended.json()["name"] == name && ended.err.contains("your name is now"), "{ended:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gateway_with_a_wrong_clock_lets_things_expire_by_that_of_the_cluster() {
+    let Some((site, ann)) = cluster().await else { return };
+    let bob = App::register(ann.doors.clone(), "bob");
+    let poll = post(&bob, &json!({"status": "which?", "poll": {"options": ["a", "b"], "expires_in": 3_600}}));
+    ann.call("POST", &format!("/api/v1/accounts/{}/mute", bob.id), "", &json!({"duration": 3_600}));
+    set_clock(&site, "A", 86_400);
+    site.wait("B", "the alarm", |status| status["alarms"].to_string().contains("clock")).await;
+    eventually("an open poll", || (bob.get(&path(&poll, ""))["poll"]["expired"] == false).then_some(()));
+    assert_eq!(ann.get(&format!("/api/v1/accounts/relationships?id[]={}", bob.id))[0]["muting"], true);
+    let filter =
+        ann.call("POST", "/api/v2/filters", "", &json!({"title": "t", "context": ["home"], "expires_in": 600}));
+    assert!((in_seconds(300)..in_seconds(900)).contains(&date(&filter["expires_at"])), "{filter}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_mirror_corrects_the_dates_that_it_has_copied() {
+    let Some(postgres) = Postgres::start().await else { return skip("this machine has no PostgreSQL") };
+    let Some((mut site, ann)) = cluster().await else { return };
+    site.kill("A");
+    switch_to_a(&mut site, 864_000).await;
+    ann.post("ahead");
+    let mut mirror = tokio::process::Command::new(binary());
+    mirror.env("GAGGLE_TOPOLOGY", site.path("a/site.toml")).env("GAGGLE_HOME", site.path("mirror"));
+    let _running = mirror.args(["mirror", &postgres.address()]).kill_on_drop(true).spawn().unwrap();
+    let database = postgres.client().await;
+    let find =
+        async |when: &str| database.query_one(&format!("SELECT FROM gaggle_posts WHERE written_at {when}"), &[]).await;
+    site::eventually("the wrong date", async || find("> now() + '9 days'").await).await;
+    set_clock(&site, "A", 0);
+    start(&mut site, &["B", "C"], 0).await;
+    site::eventually("the right date", async || find("BETWEEN now() - interval '1 hour' AND now()").await).await;
 }

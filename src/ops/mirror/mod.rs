@@ -10,6 +10,7 @@ mod batch;
 mod chain;
 mod connection;
 mod conninfo;
+mod dates;
 mod parameters;
 mod passfile;
 mod tls;
@@ -134,9 +135,18 @@ impl Mirror<'_> {
             convert::from_text(&stored).ok_or_else(invalid)?
         };
         let mut exporter = Exporter::new(self.client, Scope::Unrestricted, start, Until::Interrupted, self.reporter);
-        let mut next = exporter.next_page().await?;
+        let (mut next, mut corrected) = (exporter.next_page().await?, None);
         while let Some(page) = next {
-            let (read, written) = tokio::join!(exporter.next_page(), self.wait_for(self.write(database, stored, page)));
+            // Before the next page is read, which then has the right dates. A failed query is repeated with that page.
+            let redated = self.client.calendar().await.ok().and_then(|calendar| calendar.last_redating());
+            let write = async {
+                let reached = self.write(database, stored, page).await?;
+                if let Some(date) = redated.filter(|date| corrected.replace(*date) != Some(*date)) {
+                    dates::correct(database, date, self.client.cluster_time()).await?;
+                }
+                Ok::<_, Interruption>(reached)
+            };
+            let (read, written) = tokio::join!(exporter.next_page(), self.wait_for(write));
             stored = written?;
             next = read?;
         }

@@ -1,5 +1,7 @@
 //! Timestamps in the formats of the API.
 
+use std::sync::{PoisonError, RwLock};
+
 use jiff::fmt::temporal::DateTimePrinter;
 
 use gaggle_base::time::{Hlc, Wall};
@@ -17,9 +19,21 @@ pub(crate) fn wall_time(wall: Wall) -> String {
     PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
 
-/// The time of this gateway.
+/// Returns the cluster's time for as long as its gateway exists.
+type Clock = Box<dyn Fn() -> Option<Wall> + Send + Sync>;
+
+/// One for the process, like the machine's clock that it replaces.
+static CLOCK: RwLock<Option<Clock>> = RwLock::new(None);
+
+/// Sets the source of [`now`].
+pub(crate) fn set_clock(clock: Clock) {
+    *CLOCK.write().unwrap_or_else(PoisonError::into_inner) = Some(clock);
+}
+
+/// The cluster's time, which is right even if this machine's is wrong.
 pub(crate) fn now() -> Wall {
-    Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default())
+    let agreed = CLOCK.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(|clock| clock());
+    agreed.unwrap_or_else(|| Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default()))
 }
 
 /// The time at which something expires, if it does.

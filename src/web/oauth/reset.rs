@@ -86,7 +86,7 @@ async fn request(visitor: Visitor, Params(RequestParams { account }): Params<Req
 async fn send_links(gateway: &Gateway, base: &str, account: String) -> ApiResult<()> {
     let client = gateway.client();
     for mailbox in client.mailboxes(account).await? {
-        mail::enqueue(gateway, base, Mail::Reset(mailbox.user, client.time().0 / micros(PERIOD))).await?;
+        mail::enqueue(gateway, base, Mail::Reset(mailbox.user, client.cluster_time().0 / micros(PERIOD))).await?;
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use ring::digest;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::entities::dates;
 use crate::error::{ApiError, ApiResult};
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, parse_code};
@@ -163,7 +164,7 @@ async fn revoke_earlier_token(gateway: &Gateway, user: String, device_code: &str
 
 /// The `Token` entity.
 pub(crate) fn token_response(token: &str, scopes: Scopes) -> ApiResult {
-    let (now, scope) = (jiff::Timestamp::now().as_second(), scopes.to_string());
+    let (now, scope) = (dates::now().0 / 1_000_000, scopes.to_string());
     let mut response =
         json(&json!({"access_token": token, "token_type": "Bearer", "scope": scope, "created_at": now}))?;
     response.headers_mut().insert(header::PRAGMA, HeaderValue::from_static("no-cache"));

@@ -65,6 +65,11 @@ impl Calendar {
         correction.map_or(Hlc::at(date), |correction| correction.timestamp_at(date))
     }
 
+    /// The date that the last correction gave to the writes of a wrong clock.
+    pub fn last_redating(&self) -> Option<Wall> {
+        self.0.iter().rfind(|correction| correction.is_retroactive).map(|correction| correction.date)
+    }
+
     /// The timestamp that an entry of this date must exceed.
     pub(crate) fn floor(&self, date: Wall) -> Hlc {
         Hlc(self.timestamp(date).0.saturating_sub(1))

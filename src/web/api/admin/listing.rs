@@ -8,11 +8,11 @@ use serde::Serialize;
 use crate::api::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::api::common::users::user_ref;
 use crate::entities::account::{Account, Accounts, named};
-use crate::entities::status;
+use crate::entities::{dates, status};
 use crate::error::{ApiError, ApiResult};
 use crate::response::json;
 use crate::server::staff::Staff;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::time::Hlc;
 use gaggle_client::v2::admin_model::{AccountView, AdminQuery, Listing};
 use gaggle_client::v2::{PostView, TimeRange};
 
@@ -41,9 +41,9 @@ pub(super) fn timestamp(id: &str) -> ApiResult<Hlc> {
     id.parse().map(Hlc).map_err(|_| ApiError::not_found())
 }
 
-/// The gateway's time.
+/// The cluster's time.
 pub(super) fn now() -> Hlc {
-    Hlc::at(Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default()))
+    Hlc::at(dates::now())
 }
 
 /// The account with this account id.
