@@ -286,7 +286,9 @@ const fn hint_for(code: ErrorCode) -> &'static str {
         ErrorCode::TooOld => "request ids expire after 7 days: use a new one",
         ErrorCode::NeedsUpgrade => "`gaggle status` shows the version of each host",
         ErrorCode::BadRequest => "the server may run another version: compare `gaggle --version` on both sides",
-        ErrorCode::NotInvited => "register with an invite: gaggle login NAME --invite TEXT",
+        ErrorCode::NotInvited => {
+            "register with an invite: gaggle login NAME --invite TEXT. If you have an account, use --password or --code"
+        }
         ErrorCode::Suspended => "contact the operators of this cluster",
         ErrorCode::UnknownProcess => "`gaggle status` lists the processes",
     }

@@ -119,7 +119,7 @@ pub(crate) fn admit(
     };
     let caller = caller(cx, op);
     let (owner, entry_id) = match op {
-        Operation::RemoveFollower(name) => (names::resolve(rows, name)?, graph::removal_id(user, id)),
+        Operation::RemoveFollower(name) => (follower(cx, name)?, graph::removal_id(user, id)),
         Operation::Post(_) => (caller, withdrawal::post_id(cx)),
         Operation::Register(_) | Operation::Record(_) | Operation::Revision(_) | Operation::Dated(_) => {
             (caller, id.clone())
@@ -171,7 +171,12 @@ fn caller(cx: Context<'_>, op: &Operation) -> UserId {
         return operator_id();
     }
     let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return cx.user };
-    record.changes_devices().then(|| devices::claimant(cx, name, record)).flatten().unwrap_or(cx.user)
+    record.presents_code().then(|| devices::claimant(cx, name, record)).flatten().unwrap_or(cx.user)
+}
+
+/// The follower to remove. A key without an account must not learn whether the name exists.
+fn follower(cx: Context<'_>, name: &str) -> Result<UserId, Refusal> {
+    register::check_writer(cx, cx.user).and_then(|()| names::resolve(cx.rows, name))
 }
 
 fn needs_account(op: &Operation, source: Source) -> bool {

@@ -22,8 +22,8 @@ use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Operation, Query, QueryResponse, if_upgraded};
-use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
+use gaggle_client::v2::{Action, Client, Operation, Query, QueryResponse, if_upgraded};
+use gaggle_client::{AckLevel, ClientError, ErrorCode, password_spellings, read_code};
 
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";
@@ -167,19 +167,20 @@ pub(crate) async fn sign_up(
         sign_ups::check(gateway, application).await?;
     }
     let client = gateway.client().on_behalf_of(token.key());
-    // Store the password first, so that the owner of the name can log in whichever later step fails.
+    let mut set_password = None;
     if let Some(password) = password {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
-        client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+        set_password = Some(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?);
     }
-    if let Some(application) = application {
+    if let Some((application, set_password)) = application.zip(set_password.clone()) {
+        client.write(set_password).await?;
         gateway.client().put_record(UserId::of(&application.key), &application).await?;
         return Ok(SignedUp::AwaitsApproval);
     }
     let is_first = staff::is_new_site(gateway).await;
-    let registered = client.write(Operation::register_with(name, invite)).await?;
+    register(&client, set_password, Operation::register_with(name, invite)).await?;
     if is_first {
-        staff::offer_admin(gateway, registered.accepted.user).await;
+        staff::offer_admin(gateway, UserId::of(&token.key())).await;
     }
     if let Some(address) = email
         && let Err(error) = mail::set_address(gateway, &visitor.base, &client, address).await
@@ -189,12 +190,27 @@ pub(crate) async fn sign_up(
     Ok(SignedUp::Registered)
 }
 
+/// Stores the password and the registration in one transaction, so that a rejected sign-up stores nothing.
+async fn register(client: &Client, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
+    if let Some(password) = password {
+        let both = Action::Write(vec![password.clone(), registration.clone()]);
+        match client.perform_as(client.new_request_id(), both, Some(AckLevel::All)).await {
+            // A primary of version 9 accepts no such command.
+            Err(ClientError::Refused(error))
+                if matches!(error.code, ErrorCode::NotRegistered | ErrorCode::BadRequest) => {}
+            result => return result.map(drop),
+        }
+        client.write(password).await?;
+    }
+    client.write(registration).await.map(drop)
+}
+
 /// Whether staff have issued this invite, and it has not expired. The primary checks the rest.
 async fn is_unexpired_invite(gateway: &Gateway, code: &str) -> ApiResult<bool> {
     let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
     let client = gateway.client();
     let until = if_upgraded(client.query(Query::invite_expiry(code), take).await)?.flatten();
-    Ok(until.and_then(|until| until.as_str().parse().ok()).is_some_and(|until: u64| client.time().0 <= until))
+    Ok(until.and_then(|until| until.as_str().parse().ok()).is_some_and(|until: u64| client.cluster_time().0 <= until))
 }
 
 fn application(credentials: &Credentials, token: &Token, name: &UserName, device: &str) -> ApiResult<SignUp> {

@@ -72,9 +72,14 @@ pub(crate) async fn approve(gateway: &Gateway, base: &str, id: &str) -> ApiResul
     Ok(sign_up)
 }
 
-/// Discards a sign-up, by its id in the API. Its name is free again.
+/// Discards a sign-up and its password, by its id in the API. Its name is free again.
 pub(crate) async fn reject(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
     let sign_up = find(gateway, id).await?;
+    // An interrupted approval may have created the account.
+    if gateway.client().relationships(vec![format!("~{}", sign_up.key)]).await?.is_empty() {
+        let applicant = gateway.client().on_behalf_of(sign_up.value.key);
+        applicant.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::Password, Value::Off)).await?;
+    }
     remove(gateway, sign_up.key).await?;
     Ok(sign_up)
 }

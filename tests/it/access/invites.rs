@@ -3,6 +3,9 @@
 use serde_json::json;
 
 use super::{Browser, PASSWORD, admin, parameter, start};
+use gaggle::client::v2::Collection;
+use gaggle::service::rows::{Table, Walk};
+use gaggle::store::{LmdbStore, Store, StoreIdentity};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
@@ -132,4 +135,30 @@ async fn without_credentials_login_and_sign_up_reveal_neither_names_nor_suspensi
     });
     assert_eq!(known, unknown);
     new().log_in("ann", PASSWORD, "").is(403, "suspended");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rejected_sign_up_leaves_no_password() {
+    let single = start("[people]\nregistration = \"invite\"\n").await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    let identity = StoreIdentity { cluster: "c".into(), host: "a".parse().unwrap() };
+    let store = LmdbStore::open_existing(&single.path("data/a"), &identity).unwrap();
+    let password_writes = || {
+        let mut count = 0;
+        let mut visit = |key: &[u8], _: &[u8]| {
+            count += usize::from(key[16] == Collection::Password as u8);
+            Walk::On
+        };
+        store.read(&mut |rows| rows.ascend(Table::Settings, &[], &[], &mut visit)).unwrap();
+        count
+    };
+    new().sign_up("ann", json!({"invite_code": ann.post(INVITES, json!({})).ok()["code"]})).is(422, "taken");
+    new().sign_up("bob", json!({"invite_code": "abcd-efgh-ijkl-mnop"})).is(422, "invite");
+    assert_eq!(password_writes(), 1);
+
+    ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();
+    new().sign_up("cat", json!({})).ok();
+    let id = text(&ann.get(PENDING).ok()[0]["id"]);
+    ann.post(&format!("/api/v1/admin/accounts/{id}/reject"), json!({})).ok();
+    assert_eq!(password_writes(), 3, "the applicant's password has a tombstone");
 }

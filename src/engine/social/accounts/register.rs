@@ -53,12 +53,9 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
                 "commands would read the name {name} as an option: choose one that does not start with '-'"
             ));
         }
-        // This comes before the invite: in the CLI, the name's owner sends the same request from another device.
         if names::owner(cx.rows, &folded).is_some() {
-            // On the web, only those who may register learn which names exist.
-            if cx.rules.source == Source::Door {
-                invites::check_registration(cx, invite.as_ref())?;
-            }
+            // Only those who may register learn which names exist.
+            invites::check_registration(cx, invite.as_ref())?;
             let proof = match cx.rules.source {
                 Source::Door => "its password or a code from another device",
                 Source::Person | Source::Import => {

@@ -47,7 +47,7 @@ impl<T: Encode<()>> Pager<T> {
 }
 
 /// Visits the writes in a range that no later write has replaced.
-pub(super) fn walk(
+pub(crate) fn walk(
     view: View<'_>,
     collection: Collection,
     range: TimeRange,

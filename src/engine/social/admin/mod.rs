@@ -1,7 +1,7 @@
 //! Reads for administration. Only operators and gateways may send them: a gateway checks the user's role first.
 
 mod accounts;
-mod journal;
+pub(crate) mod journal;
 mod posts;
 mod reports;
 mod site;

@@ -52,7 +52,7 @@ pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> boo
     // An e-mailed link depends on the address that it went to, and any other on whoever created it.
     let is_withdrawn = |issued| match code.starts_with(GRANT) {
         true => changed(Collection::EmailAddress) > Some(issued),
-        false => issuers::is_reset_link_void(cx.rows, user),
+        false => issuers::is_reset_link_void(cx.view(), user),
     };
     // In capitals it would have another request id, and so allow a second use.
     let is_canonical = code == code.trim().to_lowercase();
@@ -88,7 +88,7 @@ pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Re
     let is_valid = *cx.id == invite_id(hash)
         && row.is_valid_at(dates::of(cx.rows, at.hlc), INVITE_MAX, cx.wall)
         && used_up_by(cx.view(), hash).is_none()
-        && !issuers::is_invite_void(cx.rows, hash);
+        && !issuers::is_invite_void(cx.view(), hash);
     if is_valid { Ok(()) } else { reject("this invite has expired or was used: ask for a new one") }
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
             invite(view.rows, id).filter(|(at, row)| row.is_valid_at(dates::of(view.rows, at.hlc), INVITE_MAX, now))?;
         let (terms, until) = (value.get::<InviteTerms>()?, row.record.value.into_text()?.as_str().parse().ok()?);
         let uses = u32::try_from(used_by(view, &invite_id(id)).len()).ok().filter(|uses| *uses < terms.max_uses)?;
-        (!issuers::is_invite_void(view.rows, id)).then_some(OpenInvite {
+        (!issuers::is_invite_void(view, id)).then_some(OpenInvite {
             id,
             terms,
             created: dates::annotate(view.rows, at.hlc),

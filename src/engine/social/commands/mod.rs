@@ -23,6 +23,7 @@ use gaggle_base::limits;
 pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Plan, Refusal> {
     let mut plan = Plan::new(id.clone());
     match action {
+        Action::Write(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
         Action::Write(ops) => write(facts, &mut plan, ops)?,
         Action::UpdateProfile(update) => {
             check_count(update.preferences.len())?;

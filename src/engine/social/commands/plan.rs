@@ -109,6 +109,14 @@ impl Plan {
         self.steps.push(Step { id: self.id.clone(), op, condition });
     }
 
+    /// Adds a step of a sign-up. An invite dictates its id, by which the invite's uses are counted.
+    pub(super) fn push_login(&mut self, op: Operation) {
+        match op.fixed_id() {
+            Some(id) => self.steps.push(Step { id, op, condition: Condition::UnlessDone }),
+            None => self.push(op, Condition::UnlessDone),
+        }
+    }
+
     /// Adds a step that never has the command's id, because a retry may plan other steps before it.
     pub(super) fn push_derived(&mut self, op: Operation, condition: Condition) {
         self.steps.push(Step { id: self.id_of(&op), op, condition });

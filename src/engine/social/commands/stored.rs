@@ -57,7 +57,8 @@ impl CommandRequest {
     /// The account that the steps write as, if the caller may send this command.
     pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
         let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
-        if user == operator_id() {
+        // A gateway limits sign-ups per address.
+        if user == operator_id() || (self.command.0.is_sign_up() && self.rules.source == Source::Door) {
             return Ok(user);
         }
         names::registration(rows, user).ok_or_else(devices::not_registered)?;

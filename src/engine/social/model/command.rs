@@ -222,6 +222,13 @@ impl Action {
         }
     }
 
+    /// Whether it sets a password and then registers, which is the only command of a key without an account.
+    pub(crate) fn is_sign_up(&self) -> bool {
+        let Self::Write(ops) = self else { return false };
+        matches!(&ops[..], [Operation::Record(first), Operation::Register(_)]
+            if first.collection == Collection::Password && !first.presents_code())
+    }
+
     /// See [`Operation::tolerates_lag`].
     pub(crate) fn tolerates_lag(&self) -> bool {
         matches!(self, Self::Publish(Draft { post, quote: None, media, .. }) if media.is_empty() && post.tolerates_lag())

@@ -8,7 +8,7 @@ use crate::social::accounts::profile;
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::model::collection::{Collection, KeyType, Writers};
-use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::model::text;
 use crate::social::posts::{links, polls, publish, quotes};
 use crate::social::search::hashtags;
@@ -45,12 +45,14 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     if request.changes_devices() {
         return devices::admit(cx, request);
     }
+    // A key without an account must not learn from the error whether a name exists.
+    if request.collection.is_for_operators() && cx.user != operator_id() {
+        names::registration(cx.rows, cx.user).ok_or_else(not_operator)?;
+    }
     let record = resolve(cx, request)?;
     let schema = record.collection.schema();
     if record.is_forbidden_to(cx.user) {
-        let message =
-            "only operators may do this: run it on a machine of the cluster, as the user that runs its processes";
-        return Err(Refusal::new(ErrorCode::NotOperator, message));
+        return Err(not_operator());
     }
     if schema.key == KeyType::OwnPost && matches!(&record.key, RecordKey::Post(post) if post.author != cx.user) {
         return Err(Refusal::new(ErrorCode::NotAuthor, format!("you can {} only your own posts", schema.verb.0)));
@@ -64,6 +66,11 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
         publish::check_toggle(cx, record.collection, post)?;
     }
     Ok(record)
+}
+
+fn not_operator() -> Refusal {
+    let message = "only operators may do this: run it on a machine of the cluster, as the user that runs its processes";
+    Refusal::new(ErrorCode::NotOperator, message)
 }
 
 /// Rejects a new key that is no hashtag by this host's Unicode tables. Decoding does not depend on them.

@@ -1,5 +1,6 @@
 //! Restricted posts, locked accounts and conversations, through the version 2 operations and queries.
 
+mod admittance;
 mod clocks;
 mod conversations;
 mod follows;
