@@ -84,10 +84,34 @@ fn overwrite(path: PathBuf) {
 
 /// Flips a bit wherever a file has this text.
 fn flip(site: &Site, name: &str, text: &[u8]) {
-    let bytes = fs::read(path(site, name)).unwrap();
-    let places: Vec<_> = (0..).zip(bytes.windows(text.len())).filter(|(_, found)| *found == text).collect();
+    flip_where(site, "a", name, text, |_| true);
+}
+
+/// The same at any host, where the bytes before the text are chosen.
+fn flip_where(site: &Site, host: &str, name: &str, text: &[u8], is_chosen: impl Fn(&[u8]) -> bool) {
+    let path = site.path(&format!("data/{host}/store/{name}"));
+    let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
+    let places =
+        Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(text) && is_chosen(&bytes[..*at])));
     assert!(!places.is_empty(), "{name} lacks the text");
-    places.iter().for_each(|(at, _)| file(site, name).write_all_at(&[text[0] ^ 1], *at).unwrap());
+    places.iter().for_each(|at| file.write_all_at(&[text[0] ^ 1], *at as u64).unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_hosts_with_different_damage_repair_each_other() {
+    let mut site = site().await;
+    post(&site, &format!("thimble\n{}", hay())).await;
+    wait_healthy(&site).await;
+    let expected = texts(&site, "B1").await;
+    ["A1", "A2", "B1"].iter().for_each(|id| site.kill(id));
+    flip_where(&site, "b", "data.mdb", b"needle", |_| true);
+    flip(&site, "data.mdb", b"thimble");
+    file(&site, "data.mdb").write_all_at(&[0; 8_192], 0).unwrap();
+    site.start(&["A1", "A2", "B1"]).await;
+    wait_event(&site, "a had set its damaged store aside: refilled it, and salvaged 1 entries").await;
+    wait_event(&site, "b had set its damaged store aside").await;
+    wait_healthy(&site).await;
+    assert_eq!((texts(&site, "A1").await, texts(&site, "B1").await), (expected.clone(), expected));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -113,12 +137,15 @@ async fn a_running_host_replaces_a_flipped_a_truncated_and_an_overwritten_store(
 async fn a_damaged_host_waits_for_a_peer_and_salvages_what_only_it_had() {
     let mut site = site().await;
     site.kill("B1");
+    site.gaggle("A1", &["post", "only a row", "--id", "kept", "--json"]).await.json();
     post(&site, &format!("in a page\nunreadable\n{}", hay())).await;
     post(&site, "in the journal\n").await;
     let mut expected = texts(&site, "A1").await;
     expected.retain(|text| text != "unreadable");
     A.iter().for_each(|id| site.kill(id));
     flip(&site, "data.mdb", b"unreadable");
+    // Only the entries: in a row, the text follows the request id and a flag.
+    flip_where(&site, "a", "data.mdb", b"only a row", |before| !before.ends_with(b"kept\x00\x0a"));
     file(&site, "data.mdb").write_all_at(&[0; 8_192], 0).unwrap();
     let damaged = fs::read(path(&site, "data.mdb")).unwrap();
 
@@ -127,7 +154,7 @@ async fn a_damaged_host_waits_for_a_peer_and_salvages_what_only_it_had() {
     assert!(fs::read(path(&site, "data.mdb")).unwrap() == damaged, "it did not start empty");
 
     site.start(&["B1"]).await;
-    wait_event(&site, "salvaged 32 entries").await;
+    wait_event(&site, "salvaged 33 entries").await;
     wait_healthy(&site).await;
     assert_eq!((texts(&site, "A1").await, texts(&site, "B1").await), (expected.clone(), expected));
     assert!(fs::read(site.path("data/a/damaged-1/data.mdb")).unwrap() == damaged);
@@ -181,6 +208,13 @@ async fn a_store_that_crashes_its_readers_gets_clear_errors_on_a_single_host() {
     let node = single.gaggle(&["node", "A1"], b"").await;
     assert!(node.status == Some(1) && node.err.contains("gaggle backup restore"), "{node:?}");
     assert!(!single.path("data/a/damaged-1").exists());
+    let backup = single.gaggle(&["backup", "create", single.path("a.backup").to_str().unwrap()], b"").await;
+    assert!(backup.status == Some(1) && backup.err.contains("back up another host"), "{backup:?}");
+    fs::rename(single.path("data/a"), single.path("data/renamed")).unwrap();
+    for command in [&["up"][..], &["node", "A1"]] {
+        let ended = single.gaggle(command, b"").await;
+        assert!(ended.status == Some(1) && ended.err.contains("raised SIGBUS"), "{ended:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

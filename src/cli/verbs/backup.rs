@@ -17,7 +17,7 @@ use crate::session::{Credentials, Session};
 use crate::tasks::interrupted;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::BucketConfig;
-use gaggle_node::runtime::{BackupContents, create, restore, verify};
+use gaggle_node::runtime::{BackupContents, create, exit_on_crash, remove_drafts, restore, verify};
 use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, Blame, HostPlace, hosts_here};
 use gaggle_ops::export::check_has_all_data;
 
@@ -87,6 +87,13 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
             let topology = context.topology()?;
             let place = local_host_place(&topology, host)?;
             check_has_its_data(context, place.host).await?;
+            let (output, path, folder) = (context.output, file.clone(), place.folder());
+            let report = move |problem| {
+                remove_drafts(&path);
+                let failure = Failure::failed(format!("{}: {problem}", folder.display()));
+                output.failure(&failure.hint("the store is damaged: back up another host"));
+            };
+            exit_on_crash(&place, report).map_err(|error| Failure::failed(error.to_string()))?;
             (Work::Create(place, file), topology.settings.bucket)
         }
         Action::Verify { file } => (Work::Verify(file), None),

@@ -18,7 +18,8 @@ use crate::runner::Verb;
 use gaggle_base::id::ProcessId;
 use gaggle_client::Handover;
 use gaggle_node::runtime::{
-    NodeOptions, OPEN_DOOR, RunError, check_data, check_node, exit_on_crash, run_node_with, tell_removed,
+    NodeOptions, OPEN_DOOR, RunError, check_data, check_node, exit_on_crash, exit_on_crash_below, run_node_with,
+    tell_removed,
 };
 use gaggle_ops::hosts::agent;
 use gaggle_web::{self as web, DoorOptions};
@@ -70,6 +71,7 @@ impl Verb for Node {
             return web::check(&door, open).map_err(|error| Failure::failed(error.to_string()));
         }
         start_log(self.log.filter()?);
+        report_store_crashes(context, &file)?;
         allow_connections();
         let gateway = file.topology.process(self.id).and_then(|process| process.http);
         Handover::get()
@@ -79,6 +81,13 @@ impl Verb for Node {
         agent::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
     }
+}
+
+/// Turns a crash in a store into an error. Before a host starts, the stores of hosts that the topology lacks are opened.
+pub(super) fn report_store_crashes(context: &Context, file: &TopologyFile) -> Result<(), Failure> {
+    let (data, output) = (file.base().join(&file.topology.data), context.output);
+    exit_on_crash_below(data, move |problem| output.failure(&Failure::failed(problem)))
+        .map_err(|error| Failure::failed(error.to_string()))
 }
 
 fn failure(error: RunError) -> Failure {

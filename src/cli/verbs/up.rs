@@ -112,6 +112,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     let hosts: Vec<HostId> = if named.is_empty() { all() } else { named.to_vec() };
     file.check_user()?;
     check_free(&file, &hosts).await?;
+    super::node::report_store_crashes(context, &file)?;
     check_no_host_is_renamed(&file.topology, &file.base()).map_err(Failure::failed)?;
     if Screen::of(context.output).is_none() && !context.output.is_json() {
         context.output.notice("starting", &format!("starting {}", file.cluster()));

@@ -126,11 +126,21 @@ pub fn is_refilled(held: &VersionVector, target: &VersionVector, peers: &[Replic
     held.covers(target) || best.is_some_and(|best| held.covers(&best) && entries(&best) > entries(target) / 2)
 }
 
-/// What the other hosts hold together, if all `count` of them have responded and are intact.
-pub fn held_elsewhere(peers: &[Replica], count: usize) -> Option<VersionVector> {
-    let mut all = VersionVector::new();
-    peers.iter().for_each(|peer| all.merge(&peer.held));
-    (peers.len() == count && peers.iter().all(|peer| peer.is_intact)).then_some(all)
+/// Whether all `count` other hosts confirm that they have no entry of `wanted` beyond `held`. Until then, salvage must not
+/// skip an unreadable entry.
+pub fn is_nowhere_else(held: &VersionVector, wanted: &VersionVector, peers: &[Replica], count: usize) -> bool {
+    peers.len() == count && peers.iter().all(|peer| peer.is_intact && held.covers(&peer.held.common(wanted)))
+}
+
+/// Whether a store that stays in place is all that the other hosts can be filled from. A host that is away may be intact.
+pub fn is_last_replica(obstacle: Obstacle, peers: &[Replica], count: usize) -> bool {
+    peers.len() == count && matches!(obstacle, Obstacle::NoPeer | Obstacle::WouldLose(_))
+}
+
+/// The peers as [`decide`] should see them. If all `count` are damaged, they are still better than a store that does not open.
+pub fn candidates(condition: Condition, peers: &[Replica], count: usize) -> Vec<Replica> {
+    let takes_any = condition == Condition::Unreadable && peers.len() == count && sources(peers).next().is_none();
+    peers.iter().map(|peer| Replica { is_intact: peer.is_intact || takes_any, ..peer.clone() }).collect()
 }
 
 #[cfg(test)]
@@ -170,6 +180,22 @@ mod tests {
         assert_eq!(missing(&early, &[peer(999)]), Err(Obstacle::PeerLags));
         assert_eq!(missing(&late, &[peer(999)]), Ok(1));
         assert_eq!(missing(&late, &[peer(900)]), Err(Obstacle::WouldLose(100)));
+    }
+
+    #[test]
+    fn a_damaged_peer_is_a_source_only_if_no_host_can_be_intact() {
+        let damaged = [Replica { is_intact: false, ..peer(1_000) }];
+        let decision = |condition, count| missing(&store(condition), &candidates(condition, &damaged, count));
+        assert_eq!(decision(Condition::Unreadable, 1), Ok(0));
+        assert_eq!(decision(Condition::Unreadable, 2), Err(Obstacle::NoPeer));
+        assert_eq!(decision(Condition::Readable(Duration::MAX), 1), Err(Obstacle::NoPeer));
+        assert_eq!([1, 2].map(|count| is_last_replica(Obstacle::NoPeer, &damaged, count)), [true, false]);
+    }
+
+    #[test]
+    fn an_entry_is_skipped_only_if_every_host_lacks_it() {
+        let skips = |peers: &[Replica]| is_nowhere_else(&upto(5), &upto(9), peers, 2);
+        assert!(skips(&[peer(5), peer(4)]) && !skips(&[peer(5)]) && !skips(&[peer(5), peer(6)]));
     }
 
     #[test]

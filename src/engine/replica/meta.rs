@@ -17,7 +17,7 @@ const HLC: &[u8] = b"hlc";
 const DIGEST: &[u8] = b"digest";
 const NEWS: &[u8] = b"news";
 const SNAPSHOT: &[u8] = b"snapshot";
-const TRIM: &[u8] = b"trim";
+pub(super) const TRIM: &[u8] = b"trim";
 const UNHELD: &[u8] = b"unheld";
 const VERSION: &[u8] = b"kinds";
 /// Before the origins of the vector; no single key begins with it.

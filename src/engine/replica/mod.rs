@@ -4,6 +4,7 @@
 //! rows in ordered tables ([`rows::Rows`]); the same code runs on LMDB, in memory and in the simulator. Its tests run
 //! it together with the microblog, in `service/tests`.
 
+pub mod carved;
 mod collision;
 pub mod commit;
 pub mod cutoff;

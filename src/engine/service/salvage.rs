@@ -1,19 +1,22 @@
 //! Salvage: the log entries that were found in a damaged store, and the writes that add them to its replacement.
 //!
-//! They keep their ids and timestamps, so they merge as if their host had returned from an outage.
+//! They keep their ids and timestamps, so they merge as if their host had returned from an outage. From the first
+//! unreadable entry on, [`Carved`] takes over.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::entry;
 use crate::replica::log::EntryBatch;
-use crate::replica::memory_tables::Tables;
-use crate::replica::snapshot::Part;
-use crate::service::read::read_chunk;
 use crate::service::write::Write;
 use crate::social::model::payload::Payload;
 use gaggle_base::id::{EntryId, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+
+pub use crate::replica::carved::{VisitRow, Wanted};
+
+/// The requests that were rebuilt from the rows of a damaged store.
+pub type Carved = crate::replica::carved::Carved<Payload>;
 
 #[derive(Debug, Clone)]
 struct Salvaged {
@@ -75,6 +78,11 @@ impl Salvage {
         self.entries.len() as u64
     }
 
+    /// The number of its entries that a replica holds.
+    pub fn count_in(&self, held: &VersionVector) -> u64 {
+        self.entries.keys().filter(|id| held.holds(**id)).count() as u64
+    }
+
     /// Whether all entries fitted.
     pub fn is_complete(&self) -> bool {
         self.cutoff.is_none()
@@ -87,9 +95,8 @@ impl Salvage {
         vector
     }
 
-    /// The next writes for a replica that holds `held`. `elsewhere` is what the other hosts hold, if all of them are known.
-    /// Only then is an entry that nobody has skipped, so that it does not take all later ones with it.
-    pub fn writes(&self, held: &VersionVector, elsewhere: Option<&VersionVector>) -> Vec<Write> {
+    /// The next writes for a replica that holds `held`. They end at an entry that depends on a missing one.
+    pub fn writes(&self, held: &VersionVector) -> Vec<Write> {
         let (mut held, mut writes, mut total) = (held.clone(), Vec::new(), 0);
         for (_, id) in &self.order {
             let Salvaged { needs, bytes, .. } = &self.entries[id];
@@ -97,11 +104,7 @@ impl Salvage {
                 continue;
             }
             if !held.covers(needs) {
-                if !elsewhere.is_some_and(|elsewhere| held.covers(&elsewhere.common(needs))) {
-                    break;
-                }
-                writes.push(skip_to(needs));
-                held.merge(needs);
+                break;
             }
             if let Some(Write::Batch(batch)) = writes.last_mut()
                 && batch.origin == id.origin
@@ -118,10 +121,4 @@ impl Salvage {
         }
         writes
     }
-}
-
-/// An empty snapshot, after which these entries count as held and have no effect.
-fn skip_to(vector: &VersionVector) -> Write {
-    let bytes = read_chunk(&Tables::default(), &[], 0).bytes;
-    Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: vector.clone() })
 }

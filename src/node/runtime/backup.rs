@@ -148,7 +148,7 @@ pub fn create(
         )
     })?;
     let failed = |error: io::Error| BackupError::io(path, &error);
-    let file = NamedTempFile::new_in(parent(path)).map_err(failed)?;
+    let file = NamedTempFile::with_prefix_in(draft_prefix(), parent(path)).map_err(failed)?;
     write(place, bucket, &store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
@@ -164,6 +164,20 @@ pub fn create(
     sync_folder(&parent(path)).map_err(failed)?;
     record(place, "a backup was requested", format!("wrote {} rows to {}", contents.summary.rows, path.display()));
     Ok(contents)
+}
+
+fn draft_prefix() -> String {
+    format!(".gaggle-backup-{}-", std::process::id())
+}
+
+/// Removes what this process has written of the backup at `path`. After a crash in the store, no destructor does.
+pub fn remove_drafts(path: &Path) {
+    for file in std::fs::read_dir(parent(path)).into_iter().flatten().flatten() {
+        if file.file_name().to_string_lossy().starts_with(&draft_prefix()) {
+            // The crash is the error to report.
+            let _ = std::fs::remove_file(file.path());
+        }
+    }
 }
 
 fn write(

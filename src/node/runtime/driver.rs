@@ -4,6 +4,8 @@
 //! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). All other reads are short
 //! transactions in this task; their results are inputs that come before all waiting ones.
 
+mod replication;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,6 +21,7 @@ use super::inline_reads::InlineReads;
 use super::links::Links;
 use super::multiplex::FeedSink;
 use super::reader::{self, ReaderThreads};
+use super::repair::last_replica::LastReplica;
 use super::siblings::Command;
 use super::writer::{WriteCommand, WriterClock};
 use crate::store::Store;
@@ -32,7 +35,7 @@ use gaggle_engine::core::share::Share;
 use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::feed::{self, LiveRead, StreamSubscription};
 use gaggle_engine::service::rows::Rows;
-use gaggle_engine::service::{commit, device, log, log_digest, snapshot};
+use gaggle_engine::service::{commit, device, log, log_digest};
 use gaggle_engine::social::model::query::{Query, Scope};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
@@ -121,6 +124,8 @@ pub(super) struct Driver {
     /// Results of reads, and consequences of full queues. They come before all waiting events.
     next: VecDeque<Input>,
     inline: InlineReads,
+    /// `None` for a store that has no files.
+    pub(super) last_replica: Option<Arc<LastReplica>>,
     outcome: Option<Outcome>,
     /// How often the watcher was told to look.
     look_interval: Duration,
@@ -136,6 +141,7 @@ impl Driver {
             clients: BTreeMap::new(),
             feeds: BTreeMap::new(),
             next: VecDeque::new(),
+            last_replica: None,
             inline: InlineReads::default(),
             outcome: None,
             look_interval: limits::PROC_POLL_INTERVAL,
@@ -365,17 +371,11 @@ impl Driver {
             }
             Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
-            Output::ReadLog { read, after, bytes_max } => {
-                self.read(|rows| Input::LogRead { read, chunk: log::read_log(rows, &after, bytes_max) })
-            }
+            Output::ReadLog { read, after, bytes_max } => self.read_log(read, &after, bytes_max),
             Output::ReadStoreState { asker } => {
                 self.read(|rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
             }
-            Output::ReadSnapshot { read, at, bytes_max } => self.read(|rows| Input::SnapshotRead {
-                read,
-                chunk: snapshot::read_chunk(rows, &at, bytes_max),
-                store_state: commit::store_state(rows),
-            }),
+            Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max),
             Output::ReadDigests { read, after } => {
                 self.read(|rows| Input::DigestsRead { read, digests: log_digest::digests(rows, &after) })
             }

@@ -43,14 +43,14 @@ mod testing;
 mod writer;
 
 #[doc(hidden)]
-pub use backup::{BackupContents, create, restore, verify};
+pub use backup::{BackupContents, create, remove_drafts, restore, verify};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]
 pub use process::run_node_with;
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
 #[doc(hidden)]
-pub use repair::crash::exit_on_crash;
+pub use repair::crash::{exit_on_crash, exit_on_crash_below};
 pub use restart::{LocalNode, OPEN_DOOR};
 
 /// The header of a backup.

@@ -252,6 +252,7 @@ async fn run(
     };
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
+    tasks.driver.last_replica = Some(Arc::clone(&repair.last_replica));
     start_upkeep(&mut tasks, process, &repair, lmdb, history).map_err(start_error)?;
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));

@@ -67,7 +67,7 @@ impl World {
             }
             Some(Damage::SetAside { salvage, .. }) if held.covers(&salvage.vector()) => return,
             Some(Damage::SetAside { salvage, .. }) => {
-                Some(Upkeep::Salvaged(salvage.writes(&held, None))).filter(|_| !self.is(Mutant::NoSalvage))
+                Some(Upkeep::Salvaged(salvage.writes(&held))).filter(|_| !self.is(Mutant::NoSalvage))
             }
         };
         upkeep.iter().for_each(|upkeep| self.tell_host(host, upkeep));

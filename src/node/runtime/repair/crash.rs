@@ -58,3 +58,8 @@ pub fn exit_on_crash(place: &HostPlace, report: impl FnOnce(String) + Send + 'st
         report(message(signal));
     })
 }
+
+/// The same for any store below `data`, such as that of a renamed host. It records nothing.
+pub fn exit_on_crash_below(data: PathBuf, report: impl FnOnce(String) + Send + 'static) -> io::Result<()> {
+    on_crash(move |signal| report(format!("a store in {} is damaged: {}", data.display(), message(signal))))
+}

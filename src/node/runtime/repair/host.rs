@@ -9,17 +9,19 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::crash::{OpenedStore, restart_on_crash};
+use super::last_replica::LastReplica;
 use crate::files::Files;
 use crate::runtime::clock::sleep_until_beat;
 use crate::runtime::place::HostPlace;
 use crate::runtime::restart::try_program;
-use crate::store::{DataFolder, LmdbStore, Scrub, Store, carve_log, disk_bytes, finding_in};
+use crate::store::{DataFolder, LmdbStore, Scrub, Store, carve, disk_bytes, finding_in};
 use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::core::damage::{self, Condition, DamagedStore, Obstacle, Refill};
 use gaggle_engine::service::commit;
-use gaggle_engine::service::salvage::Salvage;
+use gaggle_engine::service::rows::Table;
+use gaggle_engine::service::salvage::{Carved, Salvage, Wanted};
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_net::LocalStatus;
 
@@ -40,8 +42,13 @@ enum Kept {
 /// The entries beyond a vector in the files of a damaged store. Blocks.
 pub(super) fn salvage(store: &Path, held: &VersionVector) -> Salvage {
     let mut salvage = Salvage::beyond(held);
-    carve_log(store, &mut |entry| salvage.add(entry));
+    carve(store, &[Table::Log], &mut |_, _, entry| salvage.add(entry));
     salvage
+}
+
+/// The requests from a key on in the files of a damaged store. Blocks.
+pub(super) fn carve_requests(store: &Path, from: &[u8], wanted: Wanted<'_>) -> Carved {
+    Carved::read(&|visit| carve(store, &Table::ALL, visit), from, wanted, limits::SALVAGE_BYTES_MAX)
 }
 
 /// What a store holds, if that can be read. Blocks.
@@ -65,6 +72,7 @@ pub(in crate::runtime) struct Repair {
     pub(in crate::runtime) folder: DataFolder,
     pub(in crate::runtime) files: Files,
     pub(super) program: PathBuf,
+    pub(in crate::runtime) last_replica: Arc<LastReplica>,
     opened: OpenedStore,
 }
 
@@ -73,7 +81,13 @@ impl Repair {
     pub(in crate::runtime) fn new(me: ProcessId, place: HostPlace, files: Files, program: PathBuf) -> io::Result<Self> {
         let (folder, opened) = (DataFolder(place.folder()), OpenedStore::default());
         restart_on_crash(folder.clone(), opened.clone(), program.clone())?;
-        Ok(Self { me, place: Arc::new(place), folder, files, program, opened })
+        let last_replica = Arc::new(LastReplica::new(folder.clone()));
+        Ok(Self { me, place: Arc::new(place), folder, files, program, last_replica, opened })
+    }
+
+    /// The number of other hosts.
+    pub(super) fn peer_count(&self) -> usize {
+        self.place.topology.hosts.len() - 1
     }
 
     /// Opens the store with `open`. If it is too damaged for that, waits until it can be replaced. A cluster of one host has
@@ -108,7 +122,7 @@ impl Repair {
                     Err(error) => finding_in(&error.to_string()).map(str::to_owned).ok_or(error)?,
                 },
             };
-            if self.place.topology.hosts.len() == 1 {
+            if self.peer_count() == 0 {
                 return Err(failed(format!("{finding}: {REPLACE_DATA}")));
             }
             // Either way, the next round opens whatever is there.
@@ -129,6 +143,7 @@ impl Repair {
             let (folder, store) = (self.folder.clone(), Arc::clone(&store));
             let look = spawn_blocking(move || folder.finding().map(|finding| (finding, held_by(&store))));
             let Ok(Some((finding, held))) = look.await else {
+                self.last_replica.set(None);
                 continue;
             };
             let condition = Condition::Readable(peer_since.map_or(Duration::ZERO, |since| since.elapsed()));
@@ -153,8 +168,11 @@ impl Repair {
         let (this, what, begun) = (self.clone(), found.clone(), Instant::now());
         let work = spawn_blocking(move || {
             let store = this.describe(condition, held)?;
-            let refill = damage::decide(&store, &peers, |held| salvage(&this.folder.store(), held))?;
-            Ok(this.set_aside(what, &refill)?)
+            let candidates = damage::candidates(condition, &peers, this.peer_count());
+            let decision = damage::decide(&store, &candidates, |held| salvage(&this.folder.store(), held));
+            let is_last = decision.as_ref().is_err_and(|why| damage::is_last_replica(*why, &peers, this.peer_count()));
+            this.last_replica.set(is_last.then_some(store.held));
+            Ok(this.set_aside(what, &decision?)?)
         });
         let Err(kept) = work.await.unwrap_or_else(|error| Err(Kept::Io(error.into()))) else { return Ok(()) };
         let done = format!("it stays in place, because {kept}");
@@ -182,7 +200,7 @@ impl Repair {
         let Some(aside) = self.folder.set_aside(id, target)? else { return Ok(()) };
         let mut done = format!("moved it to {}, and began to refill from the other hosts", aside.name());
         if *missing > 0 {
-            done += &format!("; {missing} entries are neither readable nor on a reachable host");
+            done += &format!("; {missing} entries of its log are neither readable nor on a reachable host");
         }
         tracing::warn!("{found}: {done}");
         // Not through the queue, because this process is about to restart.

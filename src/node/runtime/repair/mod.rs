@@ -5,6 +5,7 @@
 //! | [`upkeep`] | the scrub, the probe write and the size alarm |
 //! | [`crash`] | survives a crash inside LMDB |
 //! | [`host`] | sets a damaged store aside, at the start or while it serves |
+//! | [`last_replica`] | fills other hosts from a damaged store, if no host is intact |
 //! | [`refill`] | follows the refill, and commits what only the damaged files had |
 //! | [`watchdog`] | frees the store from a stopped process that blocks its readers |
 //!
@@ -12,6 +13,7 @@
 
 pub(super) mod crash;
 pub(super) mod host;
+pub(super) mod last_replica;
 pub(super) mod refill;
 pub(super) mod upkeep;
 pub(super) mod watchdog;

@@ -1,5 +1,5 @@
 //! Finishes a repair. Replication fills the new store as it would an empty disk. This module says when the store may
-//! serve, and then has the primary commit the entries that only the damaged files had.
+//! serve, and then has the primary commit the entries and rows that only the damaged files had.
 
 use std::io;
 use std::sync::Arc;
@@ -8,12 +8,16 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 
-use super::host::{Repair, held_by, is_writer, salvage};
+use super::host::{Repair, carve_requests, held_by, is_writer, salvage};
 use crate::runtime::event::Event;
-use crate::store::{LmdbStore, SetAside};
+use crate::store::{LmdbStore, SetAside, Store};
 use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
 use gaggle_engine::core::damage::{self, Upkeep};
 use gaggle_engine::core::io::Input;
+use gaggle_engine::service::commit::Write;
+use gaggle_engine::service::rows::Rows;
+use gaggle_engine::service::salvage::{Carved, Wanted};
 use gaggle_engine::wire::events::{self, EventKind};
 
 /// The pause between two steps.
@@ -57,30 +61,88 @@ impl Refiller {
     }
 
     async fn salvage(&self, aside: &SetAside) -> io::Result<()> {
+        let Some(entries) = self.salvage_log(aside).await? else { return Ok(()) };
+        let Some(requests) = self.salvage_rows(aside).await? else { return Ok(()) };
+        self.conclude(aside, entries + requests).await
+    }
+
+    /// Commits entries up to the first that nobody can read, and counts them. `None` if another process has finished.
+    async fn salvage_log(&self, aside: &SetAside) -> io::Result<Option<u64>> {
         let (mut pending, mut count) = (None, 0);
-        while on_disk(aside, SetAside::is_salvage_due).await? {
-            let Some(held) = self.next_step().await? else { continue };
-            let Some(entries) = &pending else {
-                pending = Some(on_disk(aside, move |aside| salvage(&aside.0, &held)).await?);
-                continue;
+        while let Some(held) = self.next_salvage_step(aside).await? {
+            let beyond = held.clone();
+            let entries = match pending.take() {
+                Some(entries) => entries,
+                None => on_disk(aside, move |aside| salvage(&aside.0, &beyond)).await?,
             };
-            if held.covers(&entries.vector()) {
+            let (writes, wanted) = (entries.writes(&held), entries.vector());
+            if held.covers(&wanted) && !entries.is_complete() {
                 count += entries.count();
-                if entries.is_complete() {
-                    return self.conclude(aside, count).await;
-                }
-                pending = None;
+            } else if writes.is_empty() && self.has_all_available(&held, &wanted).await {
+                return Ok(Some(count + entries.count_in(&held)));
+            } else {
+                self.send(Upkeep::Salvaged(writes)).await;
+                pending = Some(entries);
+            }
+        }
+        Ok(None)
+    }
+
+    /// The same for the requests that the store still lacks. Their entries count as held only after all are merged, so that
+    /// readers never see a post without the block before it.
+    async fn salvage_rows(&self, aside: &SetAside) -> io::Result<Option<u64>> {
+        let (mut at, mut range, mut count, mut counted) = (Vec::new(), None::<Arc<Carved>>, 0, None);
+        while let Some(held) = self.next_salvage_step(aside).await? {
+            let (folder, from, known) = (aside.0.clone(), at.clone(), range.filter(|range| range.covers(&at)));
+            let read = self.read(move |rows| {
+                let carved = known.unwrap_or_else(|| Arc::new(carve_requests(&folder, &from, Wanted::LackedBy(rows))));
+                (carved.chunk(&from, limits::BATCH_BYTES_MAX, Some(rows)), carved)
+            });
+            let (chunk, carved) = read.await?;
+            range = Some(Arc::clone(&carved));
+            if !self.has_all_available(&held, carved.vector()).await {
                 continue;
             }
-            let mut writes = entries.writes(&held, None);
-            if writes.is_empty() {
-                let peers = self.repair.files.peer_replicas().await;
-                let elsewhere = damage::held_elsewhere(&peers, self.repair.place.topology.hosts.len() - 1);
-                writes = entries.writes(&held, elsewhere.as_ref());
+            if chunk.rows > 0 {
+                // The primary may drop a write, so a chunk is read again until nothing in it is lacking.
+                count += if counted.as_ref() == Some(&chunk.next) { 0 } else { chunk.rows };
+                counted = Some(chunk.next);
+                self.send(Upkeep::Salvaged(vec![Write::Repair(chunk.bytes)])).await;
+            } else if let Some(next) = chunk.next {
+                at = next;
+            } else if held.covers(carved.vector()) {
+                return Ok(Some(count));
+            } else {
+                self.send(Upkeep::Salvaged(vec![Write::Snapshot(carved.last_part())])).await;
             }
-            self.send(Upkeep::Salvaged(writes)).await;
         }
-        Ok(())
+        Ok(None)
+    }
+
+    /// Whether replication can bring no more of these entries.
+    async fn has_all_available(&self, held: &VersionVector, wanted: &VersionVector) -> bool {
+        held.covers(wanted)
+            || damage::is_nowhere_else(held, wanted, &self.repair.files.peer_replicas().await, self.repair.peer_count())
+    }
+
+    /// Waits until this process is the writer, and returns what the store holds; `None` once the salvage is finished.
+    async fn next_salvage_step(&self, aside: &SetAside) -> io::Result<Option<VersionVector>> {
+        while on_disk(aside, SetAside::is_salvage_due).await? {
+            if let Some(held) = self.next_step().await? {
+                return Ok(Some(held));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn read<T: Send + 'static>(&self, reader: impl FnOnce(&dyn Rows) -> T + Send + 'static) -> io::Result<T> {
+        let store = Arc::clone(&self.store);
+        let work = spawn_blocking(move || {
+            let (mut reader, mut result) = (Some(reader), None);
+            store.read(&mut |rows| result = reader.take().map(|reader| reader(rows))).map_err(io::Error::other)?;
+            result.ok_or_else(|| io::Error::other("the store has read nothing"))
+        });
+        work.await?
     }
 
     async fn conclude(&self, aside: &SetAside, salvaged: u64) -> io::Result<()> {

@@ -1,7 +1,7 @@
-//! Finds the log entries in the files of a damaged store, without LMDB.
+//! Finds the intact rows in the files of a damaged store, without LMDB.
 //!
 //! Every page is tried as a leaf, so this needs neither the tree nor the header of the file, and cannot crash. A row's
-//! checksum covers its table, and so proves that it is an intact entry. Entries never change, so free pages count too.
+//! checksum covers its table, and so shows which one it belongs to. Free pages count too, so a row may be outdated.
 //!
 //! | part of LMDB's layout | fields, with their bytes |
 //! |---|---|
@@ -13,6 +13,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use super::block::Block;
 use super::env::Files;
 use super::journal;
 use super::rows::Newer;
@@ -20,22 +21,23 @@ use super::tables::open_value;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
+use gaggle_engine::service::salvage::VisitRow;
 
 const PAGE_HEADER_BYTES: usize = 16;
 /// LMDB uses the system's page size, up to this.
 const PAGE_BYTES_MAX: usize = 32 << 10;
 /// The flag of a node whose value has pages of its own.
 const BIG_VALUE: u16 = 1;
-/// Bytes of a key of the log: an origin and a sequence number.
-const LOG_KEY_BYTES: usize = 28;
+/// The flag of the first of those pages.
+const OVERFLOW_PAGE: u16 = 4;
 
-/// Visits every intact entry in a store's folder, in any order and possibly several times. Skips what cannot be read.
-pub(crate) fn carve_log(folder: &Path, visit: &mut dyn FnMut(&[u8])) {
+/// Visits every intact row of these tables in a store's folder, in any order and possibly several times.
+pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {
     journal::each_intact_record(folder, |record| {
         // A record can add an entry and withdraw it again.
         let mut rows = Newer::default();
         if rows.add(record).is_ok() {
-            rows.values(Table::Log).for_each(&mut *visit);
+            tables.iter().for_each(|table| rows.of(*table).for_each(|(key, value)| visit(*table, key, value)));
         }
     });
     let Ok(file) = File::open(folder.join(Files::DATA)) else { return };
@@ -44,25 +46,44 @@ pub(crate) fn carve_log(folder: &Path, visit: &mut dyn FnMut(&[u8])) {
         if file.read_exact_at(&mut page, start).is_err() {
             continue;
         }
+        if u16::from_ne_bytes([page[10], page[11]]) == OVERFLOW_PAGE {
+            // The leaf that leads here may be lost, and with it only the length of the block's last row.
+            visit_block(tables, &page[PAGE_HEADER_BYTES..], visit);
+            continue;
+        }
         let end = usize::from(u16::from_ne_bytes([page[12], page[13]]));
         for offset in page.get(PAGE_HEADER_BYTES..end).unwrap_or_default().as_chunks().0 {
-            if let Some((key, stored)) = log_node(&file, &page, u16::from_ne_bytes(*offset).into())
-                && let Some(entry) = open_value(Table::Log, key, &stored)
+            if let Some((key, stored)) = node(&file, &page, u16::from_ne_bytes(*offset).into())
+                && !visit_row(tables, key, &stored, visit)
+                && tables.iter().any(|table| key.starts_with(&[*table as u8]))
             {
-                visit(entry);
+                visit_block(tables, &stored, visit);
             }
         }
     }
 }
 
-/// The key and the stored value of a node, if they have the sizes of a row of the log.
-fn log_node<'p>(file: &File, page: &'p [u8], offset: usize) -> Option<(&'p [u8], Cow<'p, [u8]>)> {
+/// Returns whether this is an intact row of one of the tables.
+fn visit_row(tables: &[Table], key: &[u8], stored: &[u8], visit: &mut VisitRow<'_>) -> bool {
+    let found = tables.iter().find_map(|table| Some((*table, open_value(*table, key, stored)?)));
+    found.inspect(|(table, value)| visit(*table, key, value)).is_some()
+}
+
+fn visit_block(tables: &[Table], bytes: &[u8], visit: &mut VisitRow<'_>) {
+    let Ok(block) = Block::parse(bytes) else { return };
+    for (key, stored) in (0..block.len()).flat_map(|index| block.row(index)) {
+        visit_row(tables, &key, stored, visit);
+    }
+}
+
+/// The key and the stored value of a node, if their sizes are plausible.
+fn node<'p>(file: &File, page: &'p [u8], offset: usize) -> Option<(&'p [u8], Cow<'p, [u8]>)> {
     let (size, rest) = page.get(offset..)?.split_first_chunk()?;
     let (flags, rest) = rest.split_first_chunk()?;
     let (key_size, rest) = rest.split_first_chunk()?;
     let (key, rest) = rest.split_at_checked(u16::from_ne_bytes(*key_size).into())?;
     let size = to_usize(u32::from_ne_bytes(*size));
-    if key.len() != LOG_KEY_BYTES || size > 2 * limits::ENTRY_BYTES_MAX {
+    if key.is_empty() || size > limits::FRAME_BYTES_MAX {
         return None;
     }
     if u16::from_ne_bytes(*flags) != BIG_VALUE {

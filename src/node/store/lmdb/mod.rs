@@ -18,7 +18,7 @@ mod rows;
 mod tables;
 mod trap;
 
-pub(crate) use carve::carve_log;
+pub(crate) use carve::carve;
 pub(super) use env::FORMAT;
 pub use env::StoreIdentity;
 #[cfg(test)]

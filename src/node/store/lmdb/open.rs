@@ -17,6 +17,7 @@ use super::env::{self, Found, IfMissing, Options, StoreEnv, StoreIdentity};
 use super::handle::LmdbStore;
 use super::history::History;
 use super::rows::{FirstError, Newer, RowError, View};
+use super::trap::InStore;
 use crate::store::damage::SUBFOLDER;
 use crate::store::early;
 use crate::store::interface::OpenError;
@@ -111,6 +112,7 @@ fn migrate(
     mixed: Option<&LmdbStore>,
 ) -> Result<(), Box<dyn Error>> {
     tracing::info!(folder = %folder.display(), "migrating the store from the early layout");
+    let _in_store = InStore::enter();
     let tables = env::early_tables(old)?;
     let _write_lock = old.write_txn()?;
     let draft = folder.join(DRAFT);

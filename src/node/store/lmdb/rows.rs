@@ -71,9 +71,9 @@ impl Newer {
         Arc::make_mut(&mut self.0[table as usize]).insert(key.into(), value.map(Into::into));
     }
 
-    /// The values of a table's rows.
-    pub(super) fn values(&self, table: Table) -> impl Iterator<Item = &[u8]> {
-        self.0[table as usize].values().filter_map(Option::as_deref)
+    /// The keys and values of a table's rows.
+    pub(super) fn of(&self, table: Table) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.0[table as usize].iter().filter_map(|(key, value)| Some((&**key, value.as_deref()?)))
     }
 
     /// Adds the rows of a record.

@@ -9,7 +9,8 @@
 use std::cell::Cell;
 use std::ffi::{c_int, c_void};
 use std::io::{self, PipeWriter, Read as _};
-use std::sync::OnceLock;
+use std::marker::PhantomData;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 const SIGNALS: [(c_int, &str); 4] =
     [(libc::SIGBUS, "SIGBUS"), (libc::SIGSEGV, "SIGSEGV"), (libc::SIGABRT, "SIGABRT"), (libc::SIGFPE, "SIGFPE")];
@@ -22,13 +23,18 @@ thread_local! {
 /// Wakes the waiting thread with the index of a signal.
 static WAKER: OnceLock<PipeWriter> = OnceLock::new();
 
-/// Marks a thread as using the memory map, until it is dropped.
-pub(super) struct InStore(());
+/// What the waiting thread does. The handler never takes this lock.
+static REACTION: Mutex<Option<Reaction>> = Mutex::new(None);
+
+type Reaction = Box<dyn FnOnce(&str) + Send>;
+
+/// Marks a thread as using the memory map, until it is dropped. It cannot move to another thread.
+pub(super) struct InStore(PhantomData<*const ()>);
 
 impl InStore {
     pub(super) fn enter() -> Self {
         DEPTH.set(DEPTH.get() + 1);
-        Self(())
+        Self(PhantomData)
     }
 }
 
@@ -38,16 +44,20 @@ impl Drop for InStore {
     }
 }
 
-/// Calls `react` with the name of the signal when a thread crashes in the store, and then exits with status 1. Only the
-/// first call in a process has an effect.
+/// Calls `react` with the name of the signal when a thread crashes in the store, and then exits with status 1. A later
+/// call replaces `react`.
 pub(crate) fn on_crash(react: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
+    let reaction = || REACTION.lock().unwrap_or_else(PoisonError::into_inner);
+    *reaction() = Some(Box::new(react));
     let (mut reader, writer) = io::pipe()?;
     if WAKER.set(writer).is_err() {
         return Ok(());
     }
     std::thread::Builder::new().name("crash".into()).spawn(move || {
         let mut index = [0];
-        if reader.read_exact(&mut index).is_ok() {
+        if reader.read_exact(&mut index).is_ok()
+            && let Some(react) = reaction().take()
+        {
             react(SIGNALS[usize::from(index[0])].1);
             std::process::exit(1);
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{LmdbStore, RowStore, Store, Table, begin, identity, lmdb, requests, with_journal, writer};
-use crate::store::{DataFolder, Scrub, carve_log, finding_in};
+use crate::store::{DataFolder, Scrub, carve, finding_in};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
 use gaggle_engine::service::rows::Walk;
@@ -38,7 +38,7 @@ fn a_store_that_is_set_aside_commits_nothing_and_yields_its_log() {
         assert!(store.commit(epoch, Wall(2), begin(2)).is_err());
         drop(store);
         let mut found = BTreeSet::new();
-        carve_log(&aside.0, &mut |entry| found.extend([entry.to_vec()]));
+        carve(&aside.0, &[Table::Log], &mut |_, _, entry| found.extend([entry.to_vec()]));
         assert_eq!((found.len(), found), (26, log));
 
         drop(lmdb(folder.path()));

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::formats::{self, from_text, shown};
 use super::on_disk::{CHILD_FOLDER, CHILD_MARK, reported, start_child};
 use super::{Found, Options, RowStore, ascending, descending, identity};
-use crate::store::{BackupReader, LmdbStore, Store, StoreError, restore_rows, write_backup};
+use crate::store::{BackupReader, LmdbStore, Store, StoreError, carve, restore_rows, write_backup};
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -200,4 +200,18 @@ fn a_reader_sees_every_row_while_another_process_packs_and_is_killed() {
     }
     assert_eq!((store.format(), store.plain_rows(Table::Topics)), (2, 5));
     assert_eq!(store.take_epoch(&formats::mark()).unwrap().epoch, Epoch(1));
+}
+
+#[test]
+fn packed_rows_are_carved_out_of_the_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let rows = BTreeMap::from_iter((0..=u8::MAX).map(|item| (key((1, item)), vec![item; 20 * usize::from(item)])));
+    let store = packing(folder.path(), 0);
+    store.put(Table::Posts, &Vec::from_iter(rows.iter().map(|(key, value)| (&key[..], &value[..])))).unwrap();
+    assert_eq!(store.plain_rows(Table::Posts), 0);
+    let mut found = BTreeMap::new();
+    carve(&folder.path().join("store"), &[Table::Posts], &mut |_, key, value| {
+        found.extend([(key.to_vec(), value.to_vec())])
+    });
+    assert!(found == rows);
 }

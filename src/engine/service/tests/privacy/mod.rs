@@ -10,6 +10,7 @@ mod live;
 mod moving;
 mod namesakes;
 mod publishing;
+mod salvage;
 mod texts;
 
 use super::{Host, key, refused, user};

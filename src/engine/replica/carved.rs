@@ -1,0 +1,174 @@
+//! Rebuilds requests from the loose rows that were carved out of a damaged store.
+//!
+//! The rows come in any order, and free pages add outdated versions of them. Those are harmless, because versions of a
+//! request merge like those of two replicas. A request survives if its entry is intact, or its row and that of its effect.
+//! The tests are in `service/tests/privacy/salvage.rs`.
+
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+
+use crate::replica::memory_tables::Tables;
+use crate::replica::payload::{Action, Carrier, KnownRevision, Lifetime, Payload};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table};
+use crate::replica::snapshot::{self, Chunk, Part};
+use crate::replica::{cutoff, entry, keys, meta, request_age};
+use gaggle_base::id::VersionVector;
+
+/// Gets the table, the key and the value of a row.
+pub type VisitRow<'a> = dyn FnMut(Table, &[u8], &[u8]) + 'a;
+
+/// Which requests to rebuild.
+#[derive(Clone, Copy)]
+pub enum Wanted<'a> {
+    /// All, with only the entries in this vector.
+    HeldIn(&'a VersionVector),
+    /// Those that would change this replica.
+    LackedBy(&'a dyn Rows),
+}
+
+/// The rebuilt requests in a range of keys.
+#[derive(Debug)]
+pub struct Carved<P> {
+    /// The requests, each with its payload, and the trim.
+    rows: Tables,
+    from: Vec<u8>,
+    /// The first key that did not fit.
+    next: Option<Vec<u8>>,
+    vector: VersionVector,
+    bytes_max: usize,
+    payload: PhantomData<P>,
+}
+
+impl<P: Payload> Carved<P> {
+    /// Rebuilds up to `bytes_max` of the requests from a key on. `scan` visits all intact rows, and runs up to twice.
+    pub fn read(scan: &dyn Fn(&mut VisitRow<'_>), from: &[u8], wanted: Wanted<'_>, bytes_max: usize) -> Self {
+        let (rows, from, vector) = (Tables::default(), from.to_vec(), VersionVector::new());
+        let mut carved = Self { rows, from, next: None, vector, bytes_max, payload: PhantomData };
+        scan(&mut |table, key, value| {
+            if table == Table::Meta && key == meta::TRIM && rows::decode(value) > Some(meta::trim(&carved.rows)) {
+                carved.rows.replace(table, key, Some(value.to_vec()));
+            } else if let Some((key, row)) = request_in(table, key, value) {
+                carved.add_request(&key, row, wanted);
+            }
+        });
+        let effects = carved.missing_effects();
+        if !effects.is_empty() {
+            scan(&mut |table, key, value| {
+                effects.get(&(table, key.to_vec())).into_iter().for_each(|request| carved.add_effect(request, value));
+            });
+        }
+        carved
+    }
+
+    /// The last entry of each origin in the whole store.
+    pub fn vector(&self) -> &VersionVector {
+        &self.vector
+    }
+
+    /// Whether a key is in its range.
+    pub fn covers(&self, key: &[u8]) -> bool {
+        *self.from <= *key && self.next.as_deref().is_none_or(|next| key < next)
+    }
+
+    /// The chunk at a key in its range, without the requests that `replica` has. The next one may be in another range.
+    pub fn chunk(&self, at: &[u8], bytes_max: usize, replica: Option<&dyn Rows>) -> Chunk {
+        let trim = meta::trim(&self.rows);
+        let chunk = snapshot::read_range::<P>(&self.rows, (at, &[]), bytes_max, |key, value| {
+            let known = snapshot::read_request::<P>(&self.rows, None, key, value)?;
+            let row = &known.row;
+            let is_gone = row.is_deleted() || row.entries.first().is_none_or(|first| first.hlc < trim);
+            let is_whole = (is_gone || row.payload.is_some()) && snapshot::check(&known).is_ok();
+            (is_whole && replica.is_none_or(|replica| is_lacked(replica, key, row))).then_some(known)
+        });
+        Chunk { next: chunk.next.or_else(|| self.next.clone()), ..chunk }
+    }
+
+    /// A snapshot without requests, after which all entries of the store count as held.
+    pub fn last_part(&self) -> Part {
+        let bytes = snapshot::read_range::<P>(&self.rows, (&[], &[]), 0, |_, _| None).bytes;
+        Part { at: Vec::new(), bytes, next: None, vector: self.vector.clone() }
+    }
+
+    fn get(&self, key: &[u8]) -> Option<RequestRow<P>> {
+        rows::decode(&self.rows.get(Table::Requests, key)?)
+    }
+
+    /// Stores a request, and shortens the range until it fits.
+    fn put(&mut self, key: &[u8], row: &RequestRow<P>) {
+        self.rows.replace(Table::Requests, key, Some(rows::encode(row)));
+        while self.rows.bytes() > self.bytes_max as u64 && self.rows.count(Table::Requests) > 1 {
+            let last = self.rows.range(Table::Requests, &[], &[]).next_back().map(|(key, _)| key.to_vec());
+            self.rows.replace(Table::Requests, last.as_deref().unwrap_or_default(), None);
+            self.next = last;
+        }
+    }
+
+    fn add_request(&mut self, key: &[u8], row: RequestRow<P>, wanted: Wanted<'_>) {
+        row.carriers().for_each(|carrier| self.vector.raise(carrier.origin, carrier.seq));
+        let row = match wanted {
+            _ if !self.covers(key) => None,
+            Wanted::HeldIn(vector) => row.held_in(&self.rows, vector).ok().flatten(),
+            Wanted::LackedBy(replica) => is_lacked(replica, key, &row).then_some(row),
+        };
+        match (row, self.get(key)) {
+            (Some(row), Some(known)) if known.lifetime() == row.lifetime() => self.put(key, &known.union(row)),
+            (Some(row), Some(known)) if known.lifetime() > row.lifetime() => {}
+            (Some(row), _) => self.put(key, &row),
+            (None, _) => {}
+        }
+    }
+
+    /// The keys of the requests without a payload, by the table and key of their effect.
+    fn missing_effects(&self) -> BTreeMap<(Table, Vec<u8>), Vec<u8>> {
+        let locate = |(key, value): (&[u8], &[u8])| {
+            let row = rows::decode::<RequestRow<P>>(value).filter(|row| row.payload.is_none() && !row.is_deleted())?;
+            Some((P::locate(&row.first_effect(keys::parse_request(key)?.0)?), key.to_vec()))
+        };
+        self.rows.range(Table::Requests, &[], &[]).filter_map(locate).collect()
+    }
+
+    fn add_effect(&mut self, key: &[u8], effect: &[u8]) {
+        let Some(mut row) = self.get(key) else { return };
+        // Another version of the effect may be revised.
+        let is_original = |payload: &P| row.entries.first().map(|first| first.content) == Some(entry::content(payload));
+        if let Some(payload) = P::from_row(row.kind, effect).filter(is_original) {
+            row.payload = Some(payload);
+            self.put(key, &row);
+        }
+    }
+}
+
+/// What a row of the log or of the requests says about a request, and the key of that request.
+fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec<u8>, RequestRow<P>)> {
+    if table == Table::Requests {
+        return Some((key.to_vec(), rows::decode(value)?));
+    }
+    let entry = (table == Table::Log).then(|| entry::parse::<P>(value))?.ok()?;
+    match entry.payload.action() {
+        Action::Effect => Some((keys::request(entry.user, &entry.request), RequestRow::of(&entry))),
+        Action::Revise(user, request, change) => {
+            let (carrier, change) = (entry::carrier(&entry), change.clone());
+            let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
+            Some((keys::request(user, request), RequestRow::of_revisions(vec![revision])))
+        }
+        Action::Trim(_) => None,
+    }
+}
+
+/// Whether a [merge](super::merge::merge) would add an entry of this request to a replica.
+fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) -> bool {
+    let Some((user, id)) = keys::parse_request(key) else { return false };
+    let (trim, lifetime) = (meta::trim(replica), row.lifetime());
+    let is_new = RequestRow::<P>::get(replica, user, &id).is_none_or(|old| {
+        if old.lifetime() != lifetime {
+            return old.lifetime() < lifetime;
+        }
+        // Not by timestamp, which a collision moves.
+        let is_known = |new: &Carrier| old.carriers().any(|old| (old.id(), old.content) == (new.id(), new.content));
+        !old.clone().union(row.clone()).without_gone(trim).carriers().all(is_known)
+    });
+    is_new
+        && (lifetime == Lifetime::Permanent || !request_age::forgotten(&id, trim))
+        && !cutoff::is_void(replica, trim, (user, &id), row)
+}
