@@ -2,6 +2,7 @@
 //! scheduled post, and a name that both sides give away. The sides run one after the other, so neither hears the other.
 
 use std::net::Ipv4Addr;
+use std::process::Stdio;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -222,7 +223,8 @@ async fn the_mirror_corrects_the_dates_that_it_has_copied() {
     ann.post("ahead");
     let mut mirror = tokio::process::Command::new(binary());
     mirror.env("GAGGLE_TOPOLOGY", site.path("a/site.toml")).env("GAGGLE_HOME", site.path("mirror"));
-    let _running = mirror.args(["mirror", &postgres.address()]).kill_on_drop(true).spawn().unwrap();
+    let _running =
+        mirror.args(["mirror", &postgres.address()]).stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
     let database = postgres.client().await;
     let find =
         async |when: &str| database.query_one(&format!("SELECT FROM gaggle_posts WHERE written_at {when}"), &[]).await;

@@ -24,6 +24,6 @@ pub use backup::{
 pub(crate) use damage::{DataFolder, SUBFOLDER, SetAside, StoreId, finding_in};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
 pub use lmdb::{LmdbStore, StoreIdentity};
-pub(crate) use lmdb::{carve, on_crash};
+pub(crate) use lmdb::{carve, carve_requests, on_crash};
 pub use memory::MemoryStore;
 pub(crate) use scrub::Scrub;

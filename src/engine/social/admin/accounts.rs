@@ -1,12 +1,12 @@
 //! Accounts as moderators see them: the public profile, also while it is suspended.
 
-use super::journal::Pager;
 use crate::social::accounts::{profile, ranking};
 use crate::social::model::admin::AccountFilter;
 use crate::social::model::admin_views::{AccountView, Listing};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::{Scope, TimeRange};
 use crate::social::model::text::fold;
+use crate::social::tables::journal::Pager;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use crate::social::{moderation, roles};

@@ -1,7 +1,6 @@
 //! Reads for administration. Only operators and gateways may send them: a gateway checks the user's role first.
 
 mod accounts;
-pub(crate) mod journal;
 mod posts;
 mod reports;
 mod site;
@@ -13,6 +12,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::query::{AdminQuery, TimeRange};
 use crate::social::model::record::{Value, operator_id};
 use crate::social::model::response::QueryResponse;
+use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};

@@ -4,7 +4,6 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use super::journal;
 use crate::replica::rows::Walk;
 use crate::social::model::admin::Report;
 use crate::social::model::admin_views::{Listing, ModeratedPost, SinceReport};
@@ -15,6 +14,7 @@ use crate::social::model::query::{Scope, TimeRange};
 use crate::social::model::quote::QuoteState;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostView, Quote};
+use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::timelines;

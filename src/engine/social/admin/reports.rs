@@ -1,12 +1,13 @@
 //! The queue of reports. A report is gone once its reporter or the reported account is deleted.
 
-use super::{accounts, journal, posts};
+use super::{accounts, posts};
 use crate::social::evidence;
 use crate::social::model::admin::{Report, ReportFilter, Triage};
 use crate::social::model::admin_views::{Listing, ReportView};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::TimeRange;
 use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;

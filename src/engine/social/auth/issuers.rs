@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Walk;
-use crate::social::admin::journal;
 use crate::social::model::access::InviteTerms;
 use crate::social::model::admin::{Event, Role};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::TimeRange;
 use crate::social::model::record::{RecordKey, key_of, operator_id};
 use crate::social::moderation;
+use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;

@@ -9,6 +9,7 @@ pub mod files;
 pub(crate) mod follows;
 pub(crate) mod item;
 pub mod jobs;
+pub(crate) mod journal;
 pub mod lists;
 pub mod names;
 pub(crate) mod newest;

@@ -21,7 +21,7 @@ use gaggle_base::limits;
 use gaggle_engine::core::damage::{self, Condition, DamagedStore, Obstacle, Refill};
 use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Table;
-use gaggle_engine::service::salvage::{Carved, Salvage, Wanted};
+use gaggle_engine::service::salvage::Salvage;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_net::LocalStatus;
 
@@ -44,11 +44,6 @@ pub(super) fn salvage(store: &Path, held: &VersionVector) -> Salvage {
     let mut salvage = Salvage::beyond(held);
     carve(store, &[Table::Log], &mut |_, _, entry| salvage.add(entry));
     salvage
-}
-
-/// The requests from a key on in the files of a damaged store. Blocks.
-pub(super) fn carve_requests(store: &Path, from: &[u8], wanted: Wanted<'_>) -> Carved {
-    Carved::read(&|visit| carve(store, &Table::ALL, visit), from, wanted, limits::SALVAGE_BYTES_MAX)
 }
 
 /// What a store holds, if that can be read. Blocks.

@@ -4,8 +4,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::host::carve_requests;
-use crate::store::DataFolder;
+use crate::store::{DataFolder, carve_requests};
 use gaggle_base::id::{Origin, Seq, VersionVector};
 use gaggle_engine::core::io::{Input, ReadId};
 use gaggle_engine::service::commit;

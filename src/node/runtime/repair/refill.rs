@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 
-use super::host::{Repair, carve_requests, held_by, is_writer, salvage};
+use super::host::{Repair, held_by, is_writer, salvage};
 use crate::runtime::event::Event;
-use crate::store::{LmdbStore, SetAside, Store};
+use crate::store::{LmdbStore, SetAside, Store, carve_requests};
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
 use gaggle_engine::core::damage::{self, Upkeep};

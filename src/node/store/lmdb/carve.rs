@@ -21,7 +21,7 @@ use super::tables::open_value;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
-use gaggle_engine::service::salvage::VisitRow;
+use gaggle_engine::service::salvage::{Carved, VisitRow, Wanted};
 
 const PAGE_HEADER_BYTES: usize = 16;
 /// LMDB uses the system's page size, up to this.
@@ -30,6 +30,11 @@ const PAGE_BYTES_MAX: usize = 32 << 10;
 const BIG_VALUE: u16 = 1;
 /// The flag of the first of those pages.
 const OVERFLOW_PAGE: u16 = 4;
+
+/// The requests from a key on in a store's folder.
+pub(crate) fn carve_requests(folder: &Path, from: &[u8], wanted: Wanted<'_>) -> Carved {
+    Carved::read(&|visit| carve(folder, &Table::ALL, visit), from, wanted, limits::SALVAGE_BYTES_MAX)
+}
 
 /// Visits every intact row of these tables in a store's folder, in any order and possibly several times.
 pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {

@@ -18,7 +18,7 @@ mod rows;
 mod tables;
 mod trap;
 
-pub(crate) use carve::carve;
+pub(crate) use carve::{carve, carve_requests};
 pub(super) use env::FORMAT;
 pub use env::StoreIdentity;
 #[cfg(test)]

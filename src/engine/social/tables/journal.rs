@@ -18,19 +18,19 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 /// Fills a page up to the limit of its range, or of a response.
-pub(super) struct Pager<T> {
+pub(crate) struct Pager<T> {
     range: TimeRange,
     listing: Listing<T>,
     bytes: usize,
 }
 
 impl<T: Encode<()>> Pager<T> {
-    pub(super) fn new(range: TimeRange) -> Self {
+    pub(crate) fn new(range: TimeRange) -> Self {
         Self { range, listing: Listing { found: Vec::new(), is_full: false }, bytes: 0 }
     }
 
     /// Adds the next item in the direction of the range. Returns whether another one fits.
-    pub(super) fn push(&mut self, at: Hlc, item: T) -> bool {
+    pub(crate) fn push(&mut self, at: Hlc, item: T) -> bool {
         self.bytes += tagged::encode(&item).len();
         self.listing.found.push((at, item));
         self.listing.is_full =
@@ -38,7 +38,7 @@ impl<T: Encode<()>> Pager<T> {
         !self.listing.is_full
     }
 
-    pub(super) fn finish(mut self) -> Listing<T> {
+    pub(crate) fn finish(mut self) -> Listing<T> {
         if self.range.from_oldest {
             self.listing.found.reverse();
         }
@@ -77,7 +77,7 @@ pub(crate) fn walk(
 }
 
 /// One page of the writes that `load` accepts.
-pub(super) fn page<T: Encode<()>>(
+pub(crate) fn page<T: Encode<()>>(
     view: View<'_>,
     collection: Collection,
     range: TimeRange,
