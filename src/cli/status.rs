@@ -13,6 +13,7 @@ use crate::wrap::columns;
 use gaggle_base::id::{Digest, ProcessId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
+use gaggle_web::floating_holders;
 
 /// Characters of a digest that people compare.
 const DIGEST_CHARS: usize = 8;
@@ -32,6 +33,7 @@ pub(crate) fn status_json(status: &ClusterStatus) -> Value {
 pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Value {
     let mut value = status_json(status);
     value["gateways"] = health.gateways.iter().map(gateway_json).collect();
+    value["floating_holders"] = json!(floating_holders(health));
     for (at, host) in status.hosts.iter().enumerate() {
         for (index, process) in host.processes.iter().enumerate() {
             let report = health.processes.iter().filter(|report| report.process == process.id);
@@ -122,7 +124,12 @@ pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, 
         return text;
     }
     let rows = health.gateways.iter().map(gateway_row).collect();
-    format!("{text}\n\n{}", table_within(rows, columns(), &["connections", "certificate_until"]))
+    text += &format!("\n\n{}", table_within(rows, columns(), &["connections", "certificate_until"]));
+    let holders: Vec<_> = floating_holders(health).iter().map(ToString::to_string).collect();
+    if !holders.is_empty() {
+        text += &format!("\n\nthe floating address is on {}", holders.join(" and "));
+    }
+    text
 }
 
 /// What the process that maintains a host's media reports. A site without media has no such process.

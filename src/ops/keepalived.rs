@@ -3,21 +3,33 @@
 //! Every machine gets the same base priority and lists no peers (VRRP uses multicast), so the file stays valid when hosts
 //! are added. Three checks raise the priority, and a machine takes the address only from one with a lower priority.
 //! A failed check never withdraws the address, because ACME must reach some machine before any gateway is ready.
+//! Only the guard does, when VRRP is blocked and another machine has the address: see [`veto`].
 //!
 //! `tests/outage` runs this configuration with keepalived.
 
+mod guard;
+mod link;
+mod packets;
+mod veto;
+
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use if_addrs::IfAddr;
 
+use crate::topology_file::{SYSTEM_TOPOLOGY, TopologyFile};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Settings, Topology};
+use gaggle_web::veto_file;
+pub use guard::guard;
 
 /// Seconds between advertisements. A takeover needs three missed ones and a skew, about 0.5 s. That is before TCP's second
 /// retransmission (0.6 s) and its first repeated SYN (1 s).
 const ADVERT_SECONDS: &str = "0.15";
+/// The configuration of keepalived's own service. The package runs another instance, and never writes this file.
+const OPERATORS_FILE: &str = "/etc/keepalived/keepalived.conf";
 
 /// An address of one of this machine's network interfaces.
 #[derive(Debug)]
@@ -54,18 +66,37 @@ pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> 
         None => ("http", gateway.port()),
     };
     let local = if gateway.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
-    Ok(render(floating, interface, &format!("{scheme}://{}/readyz", SocketAddr::new(local, port))))
+    let url = format!("{scheme}://{}/readyz", SocketAddr::new(local, port));
+    Ok(render(host, floating, interface, &url, &std::env::current_exe()?))
 }
 
-/// The lines that tell the operator how to use the configuration in `file`. Empty without a floating address.
-pub fn next_steps(topology: &Topology, settings: &Settings, file: &Path) -> Vec<String> {
+/// The lines that tell the operator how to use the configuration at `path`. Empty without a floating address.
+pub fn next_steps(file: &TopologyFile, path: &Path) -> Vec<String> {
+    let (topology, settings) = (&file.topology, &file.settings);
     let Some(floating) = settings.floating_address else { return Vec::new() };
-    let quoted = file.display().to_string().replace('\'', r"'\''");
-    let mut lines = vec![
-        "Start keepalived on this machine, as root:".to_owned(),
-        "  apt install keepalived curl".to_owned(),
-        format!("  install -b -m 644 '{quoted}' /etc/keepalived/keepalived.conf && systemctl restart keepalived"),
-    ];
+    let mut lines = Vec::new();
+    if !["/usr/sbin/keepalived", "/usr/bin/curl"].iter().all(|program| Path::new(program).exists()) {
+        lines.push("Install keepalived, as root:\n  apt install keepalived curl".to_owned());
+    }
+    if !file.is_of_package() {
+        let quoted = path.display().to_string().replace('\'', r"'\''");
+        lines.push(if Path::new(OPERATORS_FILE).exists() {
+            format!("Merge '{quoted}' into {OPERATORS_FILE}, and restart keepalived.")
+        } else {
+            format!("Start keepalived, as root:\n  install -m 644 '{quoted}' {OPERATORS_FILE} && systemctl restart keepalived")
+        });
+    } else if path.parent() != Path::new(SYSTEM_TOPOLOGY).parent() {
+        lines.push("Configure keepalived, as root:\n  gaggle keepalived > /etc/gaggle/keepalived.conf".to_owned());
+    }
+    let is_roots = |path: &Path| path.metadata().is_ok_and(|found| found.uid() == 0);
+    if std::env::current_exe().is_ok_and(|program| !program.ancestors().all(is_roots)) {
+        lines.push(
+            "keepalived runs Gaggle's guard against firewalls only if root owns the program. Install it in \
+             /usr/local/bin, and use the configuration that `gaggle keepalived` then prints."
+                .to_owned(),
+        );
+    }
+    lines.push("A firewall must admit VRRP (IP protocol 112). `gaggle status` prints any missing rule.".to_owned());
     if let Some(name) = topology.web.host().filter(|_| settings.dns.is_none()) {
         lines.push(format!("Point {name} at {floating}."));
     }
@@ -109,16 +140,13 @@ impl Interface {
     }
 }
 
-fn render(floating: IpAddr, interface: &str, readiness_url: &str) -> String {
-    // Virtual routers on one network need different ids, and their addresses usually differ in the last byte.
-    let last_byte = match floating {
-        IpAddr::V4(ip) => ip.octets()[3],
-        IpAddr::V6(ip) => ip.octets()[15],
-    };
-    let router_id = last_byte.max(1);
-    let curl = "/usr/bin/curl -q --silent --insecure --globoff --noproxy * --max-time 0.9";
+fn render(host: HostId, floating: IpAddr, interface: &str, readiness_url: &str, program: &Path) -> String {
+    let (veto, program) = (veto_file(host, floating), program.display());
+    let fifo = veto.with_extension("fifo");
+    let (veto, fifo, router_id) = (veto.display(), fifo.display(), packets::router_id(floating));
+    let checks = render_checks(readiness_url);
     format!(
-        r#"# Written by `gaggle init`. It stays valid when hosts are added or removed.
+        r#"# Written by Gaggle. It stays valid when hosts are added or removed.
 global_defs {{
     vrrp_version 3
     script_user nobody
@@ -130,9 +158,45 @@ global_defs {{
     vrrp_higher_prio_send_advert true
     vrrp_garp_master_delay 1
     vrrp_garp_lower_prio_delay 1
+    # If no advertisements arrive, the guard asks by ARP whether the holder lives, and vetoes a takeover if it does.
+    vrrp_notify_fifo {fifo} root
+    vrrp_notify_fifo_script "'{program}' keepalived guard {host} {interface} {floating}" root
+    vrrp_notify_priority_changes true
+    fifo_write_vrrp_states_on_reload
 }}
 
-# The gateway runs, so it can answer ACME challenges. This check is slow to fail, because every move resets connections.
+track_file gaggle_veto {{
+    file "{veto}"
+    init_file 0 overwrite
+}}
+
+{checks}
+vrrp_instance gaggle {{
+    state BACKUP
+    interface {interface}
+    virtual_router_id {router_id}
+    priority 100
+    advert_int {ADVERT_SECONDS}
+    virtual_ipaddress {{
+        {floating}
+    }}
+    track_file {{
+        gaggle_veto weight 0
+    }}
+    track_script {{
+        gaggle_listens
+        gaggle_ready
+        gaggle_connected
+    }}
+}}
+"#
+    )
+}
+
+fn render_checks(readiness_url: &str) -> String {
+    let curl = "/usr/bin/curl -q --silent --insecure --globoff --noproxy * --max-time 0.9";
+    format!(
+        r#"# The gateway runs, so it can answer ACME challenges. This check is slow to fail, because every move resets connections.
 vrrp_script gaggle_listens {{
     script "{curl} {readiness_url}"
     interval 3
@@ -148,29 +212,14 @@ vrrp_script gaggle_ready {{
     weight 80
 }}
 
-# The host hears another host. A machine that was cut off believes that it holds the address, and must lose on its return.
+# The host hears another host, and its port is not blocked. A machine that was cut off
+# believes that it holds the address, and must lose on its return.
 vrrp_script gaggle_connected {{
     script "{curl} --fail {readiness_url}?peers"
     interval 1
     fall 3
     rise 5
     weight 40
-}}
-
-vrrp_instance gaggle {{
-    state BACKUP
-    interface {interface}
-    virtual_router_id {router_id}
-    priority 100
-    advert_int {ADVERT_SECONDS}
-    virtual_ipaddress {{
-        {floating}
-    }}
-    track_script {{
-        gaggle_listens
-        gaggle_ready
-        gaggle_connected
-    }}
 }}
 "#
     )
@@ -197,7 +246,9 @@ mod tests {
 
     #[test]
     fn the_router_id_is_valid_for_every_address() {
-        let text = |floating| render(ip(floating), "eth0", "http://127.0.0.1:80/readyz");
+        let text = |floating| {
+            render("a".parse().unwrap(), ip(floating), "eth0", "http://127.0.0.1:80/readyz", Path::new("/g"))
+        };
         assert!(text("10.0.0.200").contains("virtual_router_id 200\n"));
         assert!(text("2001:db8::100").contains("virtual_router_id 1\n"));
     }

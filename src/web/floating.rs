@@ -14,6 +14,7 @@ use socket2::{Domain, Socket, Type};
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::sleep;
 
+use crate::reachability::HOLDER_GAUGE;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
@@ -28,6 +29,7 @@ pub(super) async fn run(me: ProcessId, addr: SocketAddr) {
     let (mut orphans, mut has_clients) = (Orphans::default(), false);
     loop {
         let is_holder = if_addrs::get_if_addrs().is_ok_and(|all| all.iter().any(|one| one.ip() == addr.ip()));
+        LocalStatus::get().set_gauge(HOLDER_GAUGE, is_holder.into());
         // Connections outlive the address, and are then the next holder's to reset.
         if is_holder || has_clients {
             let clients = spawn_blocking(move || connected_clients(addr)).await.unwrap_or_default();

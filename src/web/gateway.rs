@@ -19,7 +19,7 @@ use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
 use crate::server::state::Gateway;
 use crate::server::tls::{Certificate, CurrentCertificate};
-use crate::{api, dns, floating, jobs, oauth, ui};
+use crate::{api, dns, floating, jobs, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::Client;
@@ -64,6 +64,7 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr)
         // Services that run in the gateway even while it cannot serve HTTP start here.
         let mut services = JoinSet::new();
         services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
+        services.spawn(reachability::run(options.topology.clone(), settings.clone(), options.file.clone(), options.id));
         if let Some(ip) = settings.floating_address {
             services.spawn(floating::run(options.id, SocketAddr::new(ip, addr.port())));
         }
@@ -148,7 +149,8 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
     let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
     gateway.provide_time();
-    let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(), Handle::<SocketAddr>::new());
+    let host = options.topology.process(options.id).map(|process| process.host);
+    let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(host), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {

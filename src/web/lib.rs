@@ -15,6 +15,7 @@
 //! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
 //! | `jobs` | runs background jobs |
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
+//! | `reachability` | checks other hosts' ports, and who holds the floating address |
 //! | `api` | the client API: one module per resource, each with its own routes |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
@@ -36,6 +37,7 @@ mod oauth;
 mod outbound;
 mod params;
 mod push;
+mod reachability;
 mod readiness;
 mod response;
 mod retry;
@@ -53,6 +55,8 @@ pub use entities::attachment::original_url;
 #[doc(hidden)]
 pub use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
+#[doc(hidden)]
+pub use reachability::{floating_holders, veto_file};
 pub use server::tls::Certificate;
 #[doc(hidden)]
 pub use server::tls::shown_time;

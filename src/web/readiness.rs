@@ -12,8 +12,10 @@ use axum::routing::get;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::reachability::is_unreachable;
 use crate::server::tls::{CurrentCertificate, unix_now};
 use gaggle_base::build;
+use gaggle_base::id::HostId;
 use gaggle_client::v2::Client;
 use gaggle_client::{Alarm, GatewayReport, LocalStatus};
 
@@ -25,7 +27,10 @@ const FAILOVER_GRACE: Duration = Duration::from_secs(1);
 
 /// The result of the last check of a listening gateway.
 #[derive(Debug, Clone)]
-pub(super) struct Readiness(watch::Sender<Option<Alarm>>);
+pub(super) struct Readiness {
+    problem: watch::Sender<Option<Alarm>>,
+    host: Option<HostId>,
+}
 
 /// The problem of a gateway without a connection to a primary.
 pub(super) fn no_primary() -> Alarm {
@@ -37,8 +42,8 @@ fn starting() -> Alarm {
 }
 
 impl Readiness {
-    pub(super) fn new() -> Self {
-        Self(watch::Sender::new(Some(no_primary())))
+    pub(super) fn new(host: Option<HostId>) -> Self {
+        Self { problem: watch::Sender::new(Some(no_primary())), host }
     }
 
     /// Checks the gateway again and again. `certificate` is `None` for plain HTTP.
@@ -62,7 +67,7 @@ impl Readiness {
             let validity = certificate.as_ref().and_then(|certificate| certificate.get()?.validity);
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
             // First, so that whoever sees `ready` in the status gets the same at `/readyz`.
-            self.0.send_replace(problem.clone());
+            self.problem.send_replace(problem.clone());
             LocalStatus::get().set_gateway(build!(GatewayReport {
                 problem,
                 is_listening: true,
@@ -80,15 +85,20 @@ impl Readiness {
     }
 }
 
-/// `GET /readyz`: 200, or 503 with the problem's code. With `?peers`, another host must be reachable too.
+/// `GET /readyz`: 200, or 503 with the problem's code. With `?peers`, another host must be reachable too, and the
+/// other hosts must not find this gateway's port blocked.
 async fn readyz(
     State(readiness): State<Readiness>,
     Query(query): Query<BTreeMap<String, String>>,
 ) -> impl IntoResponse {
-    let mut code = readiness.0.borrow().as_ref().map(|problem| problem.code.clone());
+    let mut code = readiness.problem.borrow().as_ref().map(|problem| problem.code.clone());
     if code.is_none() && query.contains_key("peers") {
-        let has_peers = LocalStatus::get().cluster().await.is_some_and(|health| health.hosts_up.len() > 1);
-        code = (!has_peers).then(|| "no_peers".to_owned());
+        let health = LocalStatus::get().cluster().await.unwrap_or_default();
+        if health.hosts_up.len() <= 1 {
+            code = Some("no_peers".to_owned());
+        } else if readiness.host.is_some_and(|host| is_unreachable(host, &health)) {
+            code = Some("gateway_blocked".to_owned());
+        }
     }
     let status = if code.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, [(header::CACHE_CONTROL, "no-store")], format!("{}\n", code.as_deref().unwrap_or("ok")))

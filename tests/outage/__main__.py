@@ -4,7 +4,9 @@ Prints the longest time without a post for each client. Fails if a post is lost 
 Needs root, the programs in TOOLS, and a Python with tests/clients/requirements.txt:
 
     python3 -m venv /tmp/venv && /tmp/venv/bin/pip install -r tests/clients/requirements.txt
-    sudo /tmp/venv/bin/python -B tests/outage target/debug/gaggle floating dns
+    sudo /tmp/venv/bin/python -B tests/outage target/debug/gaggle floating dns firewall
+
+`firewall` instead puts a cluster with a floating address behind firewalls: see firewall.py.
 """
 
 import argparse
@@ -22,6 +24,7 @@ from pathlib import Path
 
 from clients import Attempt, Browser, first_post, listen, posters
 from cluster import Cluster
+from firewall import check_firewalls
 from network import MACHINES, Failure, Network, enter_sandbox, wait_for
 
 TOOLS = "chromedriver curl ip keepalived nft node nsenter openssl pebble ss unbound unshare".split()
@@ -130,9 +133,10 @@ def measure(cluster: Cluster, seconds: float, without: list[str]) -> None:
     attempts = {client.name: client.attempts for client in clients} | {"Chromium": browser.attempts()}
     report(attempts, {"Chromium's stream": browser.call("events"), "Mastodon.py's stream": events}, outages)
     check(cluster, attempts)
+    cluster.wait_until_healthy()
 
 
-def test(binary: Path, way: str, seconds: float, without: list[str]) -> int:
+def test(binary: Path, way: str, seconds: float | None, without: list[str]) -> int:
     """Runs one way, as the first process of the sandbox. The logs of a failure are kept."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     folder = Path(tempfile.mkdtemp(prefix="gaggle-outage-"))
@@ -140,7 +144,10 @@ def test(binary: Path, way: str, seconds: float, without: list[str]) -> int:
     print(f"\n== {way} (logs in {folder})", flush=True)
     network = Network(folder)
     try:
-        measure(Cluster(network, binary, way), seconds, without)
+        if way == "firewall":
+            check_firewalls(Cluster(network, binary, "floating"))
+        else:
+            measure(Cluster(network, binary, way), seconds or SECONDS[way], without)
     except Failure as failure:
         print(f"FAILED: {failure}")
         return 1
@@ -153,7 +160,7 @@ def test(binary: Path, way: str, seconds: float, without: list[str]) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=Path, help="the gaggle program")
-    parser.add_argument("ways", nargs="+", choices=SECONDS, help="how the name survives a machine")
+    parser.add_argument("ways", nargs="+", choices=[*SECONDS, "firewall"], help="the scenarios to run")
     parser.add_argument("--seconds", type=int, help="how long each machine stays away (default: 12, with DNS 25)")
     parser.add_argument("--without", action="append", default=[], metavar="CLIENT", help="leave a client out")
     options = parser.parse_args()
@@ -169,7 +176,7 @@ def main() -> int:
         return int(any([subprocess.run([*again, way]).returncode for way in options.ways]))
     enter_sandbox()
     [way] = options.ways
-    return test(options.binary.absolute(), way, options.seconds or SECONDS[way], options.without)
+    return test(options.binary.absolute(), way, options.seconds, options.without)
 
 
 if __name__ == "__main__":

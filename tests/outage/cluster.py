@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 from collections import Counter
 from pathlib import Path
@@ -37,7 +38,10 @@ class Cluster:
     """A cluster whose name survives a machine in one way: "floating" or "dns"."""
 
     def __init__(self, network: Network, binary: Path, way: str) -> None:
-        self.network, self.binary, self.way, self.folder = network, str(binary), way, network.folder
+        self.network, self.way, self.folder = network, way, network.folder
+        # keepalived runs only programs that nobody but root can replace. This /run is the sandbox's own.
+        self.binary = shutil.copyfile(binary, "/run/gaggle")
+        os.chmod(self.binary, 0o755)
         # The root of the certificates that gateways serve.
         self.root = self.folder / "root.pem"
         self.commands: list[str] = []
@@ -66,7 +70,7 @@ class Cluster:
             self.start(machine)
         for machine in MACHINES:
             self.wait_until_ready(machine)
-        wait_for("a healthy cluster", lambda: run("a", *self.command("a", "status")))
+        self.wait_until_healthy()
         self.resolve(printed)
         return json.loads(created)["invite"]
 
@@ -115,6 +119,9 @@ class Cluster:
     def wait_until_ready(self, machine: str) -> None:
         probe = ["curl", "-sSf", "-m", "5", "--resolve", f"{NAME}:443:{MACHINES[machine]}", f"{URL}/readyz"]
         wait_for(f"the gateway of {machine}", lambda: run(None, *probe, "-w", "ready"))
+
+    def wait_until_healthy(self) -> None:
+        wait_for("a healthy cluster", lambda: run("a", *self.command("a", "status")))
 
     def register(self, invite: str) -> None:
         """Registers the user through the form that an invite's link opens."""

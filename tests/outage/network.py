@@ -67,7 +67,7 @@ class Network:
         self.servers: list[subprocess.Popen[bytes]] = []
         (folder / "resolv.conf").write_text(f"nameserver {ROUTER}\n")
         resolv_conf = Path("/etc/resolv.conf").resolve()
-        run(None, "mount", "-t", "tmpfs", "none", "/run")
+        run(None, "mount", "-t", "tmpfs", "-o", "mode=755", "none", "/run")
         if resolv_conf.is_relative_to("/run"):
             resolv_conf.parent.mkdir(parents=True, exist_ok=True)
             resolv_conf.touch()

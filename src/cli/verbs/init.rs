@@ -236,7 +236,7 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, invite: Option<&
         };
         write_keepalived(file, host).inspect_err(not_written).ok()
     });
-    lines.extend(keepalived.iter().flat_map(|path| keepalived::next_steps(topology, settings, path)));
+    lines.extend(keepalived.iter().flat_map(|path| keepalived::next_steps(file, path)));
     let records = delegation(topology, settings);
     if !records.is_empty() {
         lines.push("add these records to the parent DNS zone:".to_owned());

@@ -29,6 +29,7 @@ mod import_own;
 mod init;
 mod invite;
 mod join;
+mod keepalived;
 mod leave;
 mod list;
 mod lists;
@@ -179,7 +180,11 @@ const GROUPS: &[Group] = &[
         rows: &[
             Row {
                 summary: "Set machines up, add and remove them",
-                entries: &[entry::<init::Init>("init"), entry::<host::Host>("host")],
+                entries: &[
+                    entry::<init::Init>("init"),
+                    entry::<host::Host>("host"),
+                    entry::<keepalived::Keepalived>("keepalived"),
+                ],
             },
             Row {
                 summary: "Start and stop processes",
