@@ -17,7 +17,7 @@ use super::block::Block;
 use super::env::Files;
 use super::journal;
 use super::rows::Newer;
-use super::tables::open_value;
+use super::tables::{KEY_PROGRESS, open_value};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
@@ -71,6 +71,8 @@ pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {
 /// Returns whether this is an intact row of one of the tables.
 fn visit_row(tables: &[Table], key: &[u8], stored: &[u8], visit: &mut VisitRow<'_>) -> bool {
     let found = tables.iter().find_map(|table| Some((*table, open_value(*table, key, stored)?)));
+    // The progress of packing has the checksum of its table, but is no row of it.
+    let found = found.filter(|(table, _)| key.split_last() != Some((&(*table as u8), KEY_PROGRESS)));
     found.inspect(|(table, value)| visit(*table, key, value)).is_some()
 }
 

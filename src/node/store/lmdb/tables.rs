@@ -29,7 +29,7 @@ pub(super) const KEY_FORMAT: &[u8] = b"format";
 /// The disk format of a store with packed rows, and the newest that this version reads.
 pub(super) const FORMAT_PACKED: u32 = 2;
 /// The prefix of the key of a table's [`Progress`]; its number follows.
-const KEY_PROGRESS: &[u8] = b"packed";
+pub(super) const KEY_PROGRESS: &[u8] = b"packed";
 /// The tables that have packed rows.
 const PACKED: [Table; 3] = [Table::Requests, Table::Posts, Table::Topics];
 /// By how many bytes a step may pack more than its transaction added, in each table. This is the pace of a migration.
