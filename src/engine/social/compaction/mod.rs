@@ -5,6 +5,7 @@
 
 mod plan;
 pub(crate) mod removed;
+mod streamed;
 
 use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;

@@ -2,6 +2,7 @@
 
 use uuid::Uuid;
 
+use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{keys, request_age};
 use crate::social::auth::invites;
@@ -91,7 +92,9 @@ impl History {
 
     /// The next cutoff, if one is worth its own rows.
     pub(super) fn plan(&self, rows: &dyn Rows, owner: UserId, collection: Collection) -> Option<Plan> {
-        let current = self.settled.checked_sub(1)?;
+        let read = streamed::first_read(rows, owner, collection, self.writes.first()?.at);
+        let unread = self.writes.partition_point(|write| read.is_none_or(|read| write.at <= read));
+        let current = self.settled.min(unread.max(self.len().saturating_sub(streamed::WRITES_MAX))).checked_sub(1)?;
         let Write { at, state, .. } = self.writes[current];
         let is_revoked = is_revocable(collection)
             && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());

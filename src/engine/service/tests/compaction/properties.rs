@@ -74,7 +74,7 @@ fn results(host: &Host) -> Vec<String> {
         [view.text(user(BOB), Collection::HomeRead), format!("{:?}", view.keys_on(user(BOB), Collection::Follow))];
     let notifications = found.iter().map(|one| format!("{:?} {:?}", one.kind, one.timestamp));
     let posts = posts.iter().map(|post| format!("{:?} {:?}", post.post_id(), post.details));
-    records.into_iter().chain(notifications).chain(posts).collect()
+    records.into_iter().chain(notifications).chain(posts).chain([format!("{:?}", streams::streamed(host))]).collect()
 }
 
 proptest! {
