@@ -9,6 +9,7 @@ use crate::replica::rows::{Rows, Walk};
 use crate::social::auth::devices;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
+use crate::social::model::post::{Audience, Visibility};
 use crate::social::model::query::{Scope, StreamKind};
 use crate::social::model::record::RecordKey;
 use crate::social::model::text;
@@ -95,14 +96,18 @@ pub(super) type Slot = u64;
 /// A home stream, and since when it gets what an author or a hashtag brings.
 pub(super) type Listener = (Slot, Option<Timestamp>);
 
+type ByAccount = BTreeMap<UserId, BTreeSet<Slot>>;
+
 /// The streams that are at one cursor.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     pub(super) all: BTreeMap<Slot, Subscriber>,
+    /// All streams, by account.
+    accounts: ByAccount,
     /// Home streams, by account.
-    pub(super) homes: BTreeMap<UserId, BTreeSet<Slot>>,
+    pub(super) homes: ByAccount,
     /// Streams with notifications, by account.
-    notified: BTreeMap<UserId, BTreeSet<Slot>>,
+    notified: ByAccount,
     /// Other streams, by list. `None` is the list of all posts, and hashtags are folded.
     others: BTreeMap<Option<Topic>, BTreeSet<Slot>>,
 }
@@ -111,6 +116,7 @@ impl Subscribers {
     /// Adds a stream, or replaces it.
     pub(super) fn insert(&mut self, slot: Slot, stream: Subscriber) {
         self.remove(slot);
+        self.accounts.entry(stream.user).or_default().insert(slot);
         if stream.kind == StreamKind::Home {
             self.homes.entry(stream.user).or_default().insert(slot);
         }
@@ -125,6 +131,7 @@ impl Subscribers {
 
     pub(super) fn remove(&mut self, slot: Slot) {
         let Some(stream) = self.all.remove(&slot) else { return };
+        remove_from(&mut self.accounts, &stream.user, slot);
         remove_from(&mut self.homes, &stream.user, slot);
         remove_from(&mut self.notified, &stream.user, slot);
         stream.lists.iter().for_each(|list| remove_from(&mut self.others, list, slot));
@@ -157,13 +164,13 @@ impl Subscribers {
             }
             if let Topic::Inbox(user) = topic { Some(*user) } else { None }
         });
-        let subscribed = || records::owners(rows, &[Collection::NotifyOfPosts], &RecordKey::Account(by));
+        let subscribed = || owners_among(rows, Collection::NotifyOfPosts, &RecordKey::Account(by), &self.notified);
         let users = users.chain(topics.contains(&Topic::By(by)).then(subscribed).unwrap_or_default());
         let users: BTreeSet<UserId> = users.filter(|user| self.notified.contains_key(user)).collect();
         if users.is_empty() {
             return Vec::new();
         }
-        let mut silencing = hidden_from(view, by);
+        let mut silencing = self.hiding(view, by);
         silencing.retain(|user| users.contains(user) && !mutes::keeps_notifications(view, *user, by));
         users.difference(&silencing).filter_map(|user| self.notified.get(user)).flatten().copied().collect()
     }
@@ -183,7 +190,7 @@ impl Subscribers {
         let mut hiding = None;
         found.retain(|(slot, filter)| {
             let is_muted =
-                filter.omits_muted() && hiding.get_or_insert_with(|| hidden_from(view, by)).contains(&self.user(*slot));
+                filter.omits_muted() && hiding.get_or_insert_with(|| self.hiding(view, by)).contains(&self.user(*slot));
             !is_muted && (*filter != Filter::Boosts || kind == Kind::Post)
         });
         found
@@ -192,7 +199,9 @@ impl Subscribers {
     /// The streams of likes, bookmarks or pins whose account has marked this post.
     pub(super) fn marked(&self, view: View<'_>, post: &RecordKey) -> Vec<Slot> {
         let is_marked = |list: &Option<Topic>| matches!(list, Some(Topic::Marked(user, collection)) if view.is_on(*user, *collection, post));
-        self.others.iter().filter(|(list, _)| is_marked(list)).flat_map(|(_, streams)| streams).copied().collect()
+        let lists = self.others.range(Some(Topic::Marked(UserId([0; 16]), Collection::Follow))..);
+        let lists = lists.take_while(|(list, _)| matches!(list, Some(Topic::Marked(..))));
+        lists.filter(|(list, _)| is_marked(list)).flat_map(|(_, streams)| streams).copied().collect()
     }
 
     /// The accounts with a home stream whose toggle is on for a key, each with the timestamp since when. It scans the smaller
@@ -208,6 +217,22 @@ impl Subscribers {
             candidates = self.homes.keys().copied().collect();
         }
         candidates.into_iter().filter_map(|user| Some((user, view.on_since(user, collection, key)?))).collect()
+    }
+
+    /// The accounts with a stream that have muted or blocked an account.
+    pub(super) fn hiding(&self, view: View<'_>, account: UserId) -> BTreeSet<UserId> {
+        let owners = |collection| owners_among(view.rows, collection, &RecordKey::Account(account), &self.accounts);
+        let all = Collection::HIDING.into_iter().flat_map(owners);
+        all.filter(|owner| mutes::hides_posts(view.unbounded(), *owner, account)).collect()
+    }
+
+    /// The streams of the accounts that may be in the audience of a restricted post.
+    pub(super) fn audience(&self, rows: &dyn Rows, author: UserId, audience: &Audience) -> Vec<Slot> {
+        let mut users: BTreeSet<UserId> = audience.recipients.iter().copied().chain([author]).collect();
+        if audience.visibility == Visibility::Private {
+            users.extend(owners_among(rows, Collection::Follow, &RecordKey::Account(author), &self.accounts));
+        }
+        users.iter().filter_map(|user| self.accounts.get(user)).flatten().copied().collect()
     }
 
     fn homes_of(&self, user: UserId, since: Option<Timestamp>) -> impl Iterator<Item = Listener> {
@@ -233,9 +258,13 @@ impl Subscribers {
         if followers.len() == 0 {
             return self.homes_of(author, None).collect();
         }
-        let (follows, mut excluded) = (Follows::new(view), hidden_from(view, author));
-        excluded.extend(view.accounts_on(author, Collection::Block).into_iter().map(|(user, _)| user).chain([author]));
-        let followers = followers.filter(|(user, _)| !excluded.contains(user));
+        let (follows, mut excluded) = (Follows::new(view), self.hiding(view, author));
+        let has_more_blocks = view.count_keys(author, Collection::Block, followers.len()) == followers.len();
+        if !has_more_blocks {
+            excluded.extend(view.accounts_on(author, Collection::Block).into_iter().map(|(user, _)| user));
+        }
+        let is_blocked = |user| has_more_blocks && view.is_on(author, Collection::Block, &RecordKey::Account(user));
+        let followers = followers.filter(|(user, _)| *user != author && !excluded.contains(user) && !is_blocked(*user));
         let followers = followers.filter_map(|(user, at)| Some((user, follows.approved_at(user, author, at)?)));
         self.homes_of(author, None)
             .chain(followers.flat_map(|(user, since)| self.homes_of(user, Some(since))))
@@ -270,10 +299,16 @@ impl<'a> Viewers<'a> {
     }
 }
 
-/// The accounts that have muted or blocked an account.
-pub(super) fn hidden_from(view: View<'_>, account: UserId) -> BTreeSet<UserId> {
-    let mut owners = records::owners(view.rows, &Collection::HIDING, &RecordKey::Account(account));
-    let view = view.unbounded();
-    owners.retain(|owner| !mutes::has_expired(view, *owner, account) || mutes::hides_posts(view, *owner, account));
-    owners
+/// Those of these accounts whose toggle is on for a key. It scans the smaller side: the toggle's owners, or the accounts.
+fn owners_among(rows: &dyn Rows, collection: Collection, key: &RecordKey, accounts: &ByAccount) -> Vec<UserId> {
+    let (mut found, mut scanned) = (Vec::new(), 0);
+    records::each_owner(rows, collection, key, &mut |owner| {
+        scanned += 1;
+        found.extend(accounts.contains_key(&owner).then_some(owner));
+        if scanned > accounts.len() { Walk::Stop } else { Walk::On }
+    });
+    if scanned > accounts.len() {
+        found = accounts.keys().copied().filter(|user| records::is_on(rows, *user, collection, key)).collect();
+    }
+    found
 }

@@ -10,14 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::slice;
 
-use super::subscribers::{Listener, Slot, Subscribers, Viewers, hidden_from};
+use super::subscribers::{Listener, Slot, Subscribers, Viewers};
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{KnownRevision, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Entry, Kind, Payload};
-use crate::social::model::post::{Change, Post, PostId, Revision, Visibility};
+use crate::social::model::post::{Audience, Change, Post, PostId, Revision, Visibility};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::{PostView, StreamEvent};
 use crate::social::moderation::{self, Hidden};
@@ -234,7 +234,7 @@ impl<'a> Walk<'a> {
         let view = View::new(rows, &self.reached);
         streams.extend(self.subscribers.marked(view, &key));
         // Whoever got a boost has the post, whatever it replies to.
-        let hiding = hidden_from(self.view, author);
+        let hiding = self.subscribers.hiding(self.view, author);
         for (user, at) in boosts(view, &key) {
             let listeners = self.listeners(user);
             streams.extend(listening(&listeners, at).filter(|slot| !hiding.contains(&self.subscribers.user(*slot))));
@@ -323,17 +323,21 @@ impl<'a> Walk<'a> {
         bytes + boosts.map(|(at, row)| self.emit_gone_boost(user, at, &row.record.key)).sum::<usize>()
     }
 
+    /// The streams whose viewer may know of a post with this audience.
+    fn knowing(&self, author: UserId, audience: Option<&Audience>) -> Vec<Slot> {
+        let Some(restricted) = audience else { return self.subscribers.all.keys().copied().collect() };
+        let mut slots = self.subscribers.audience(self.view.rows, author, restricted);
+        slots.retain(|slot| self.viewers.get(*slot).may_know(author, audience));
+        slots
+    }
+
     /// Reports that these posts are gone, and then their boosts: apps show each boost as a post of its own.
     fn emit_deleted(&mut self, deleted: &[PostId]) -> usize {
         let view = self.view;
         for post in deleted {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
-            let audience = Post::audience_in(&row.subject);
-            for slot in self.subscribers.all.keys().copied() {
-                if !self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
-                    continue;
-                }
+            for slot in self.knowing(post.author, Post::audience_in(&row.subject).as_ref()) {
                 self.emit(
                     slot,
                     StreamEvent::Deleted { post: post.clone(), created: first.hlc, cursor: VersionVector::new() },

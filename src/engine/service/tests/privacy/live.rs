@@ -92,7 +92,7 @@ fn newest_club() -> Host {
 }
 
 #[test]
-fn a_post_visits_no_more_rows_beside_2000_unrelated_streams() {
+fn a_post_and_a_private_delete_visit_no_more_rows_beside_2000_unrelated_streams() {
     let [few, many] = [1, 400].map(|accounts: u32| {
         let (mut host, mut streams) = (newest_club(), vec![(user(BOB), StreamKind::Home)]);
         for number in 0..accounts {
@@ -105,9 +105,33 @@ fn a_post_visits_no_more_rows_beside_2000_unrelated_streams() {
         let mut live = Live::new(&host, streams);
         host.publish(ANN, new_post(Visibility::Public, "hello #geese"));
         assert_eq!(live.step(&host), [(0, Ok(1))]);
+        let of_post = live.visited;
+        let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
+        live.step(&host);
+        host.run(ANN, Operation::delete(private));
+        assert_eq!(live.step(&host), [(0, Ok(1))]);
+        [of_post, live.visited]
+    });
+    assert!(many == few && many[0] < 100, "{few:?} rows beside 5 streams, {many:?} beside 2,000");
+}
+
+#[test]
+fn a_post_visits_no_more_rows_if_its_author_has_many_blocks_mutes_and_subscribers() {
+    let [few, many] = [12, 200].map(|end: u8| {
+        let mut host = newest_club();
+        for who in 10..end {
+            host.register(who, &format!("u{who}"));
+            for collection in [Collection::Follow, Collection::NotifyOfPosts, Collection::Mute, Collection::Block] {
+                host.run(who, Operation::set_account(collection, "ann", Value::On));
+            }
+            host.run(ANN, Operation::set_account(Collection::Block, format!("u{who}"), Value::On));
+        }
+        let mut live = Live::new(&host, [(user(BOB), StreamKind::Home)]);
+        host.publish(ANN, new_post(Visibility::Public, "hello"));
+        assert_eq!(live.step(&host), [(0, Ok(1))]);
         live.visited
     });
-    assert!(many == few && many < 100, "{few} rows beside 5 streams, {many} beside 2,000");
+    assert_eq!(few, many);
 }
 
 #[test]
