@@ -16,6 +16,9 @@ use gaggle_engine::wire::frame;
 use gaggle_engine::wire::multiplex::MultiplexFrame;
 use gaggle_net::{FrameReader, Link};
 
+/// A stream's frames gather and are joined until they have so many bytes, which is far below the limits of its inbox.
+const JOINED_BYTES: usize = 4 << 10;
+
 /// A frame, with the permits for its bytes.
 type Waiting = (FeedFrame, OwnedSemaphorePermit);
 type Senders = BTreeMap<u64, (mpsc::Sender<Waiting>, Arc<Semaphore>)>;
@@ -33,8 +36,21 @@ pub(super) struct Inbox {
 
 impl Inbox {
     /// The next frame, or `None` if that has been lost. Cancel-safe.
+    ///
+    /// Frames that wait are joined. Most of a frame's cost is independent of its size, so a busy gateway does less per event.
     pub(super) async fn next(&mut self) -> Option<FeedFrame> {
-        self.frames.recv().await.map(|(frame, _)| frame)
+        let (mut frame, mut bytes) = self.frames.recv().await?;
+        // Only events are multiplexed.
+        while bytes.num_permits() < JOINED_BYTES
+            && let FeedFrame::Events { events, cursor, token } = &mut frame
+            && let Ok((FeedFrame::Events { events: more, cursor: reached, token: seen }, size)) = self.frames.try_recv()
+        {
+            events.extend(more);
+            cursor.merge(&reached);
+            token.merge(&seen);
+            bytes.merge(size);
+        }
+        Some(frame)
     }
 }
 
@@ -72,8 +88,18 @@ impl Inboxes {
         send.write_all(&frame::encode(&ClientFrame::Multiplex).ok()?).await.ok()?;
         let mut reader = FrameReader::new(receive);
         loop {
-            let frame: MultiplexFrame = reader.read().await.ok()??;
-            frame.unpack(|stream, bytes, frame| self.deliver(stream, bytes, frame)).ok()?;
+            // Deliver what has arrived before the streams' tasks run, so that they find frames to join.
+            let mut gathered = 0;
+            while gathered < JOINED_BYTES {
+                let frame: MultiplexFrame = reader.read().await.ok()??;
+                let mut largest = 2 * JOINED_BYTES / STREAM_INBOX_FRAMES_MAX;
+                let deliver = |stream, bytes, frame| {
+                    largest = largest.max(bytes);
+                    self.deliver(stream, bytes, frame);
+                };
+                frame.unpack(deliver).ok()?;
+                gathered += largest;
+            }
             // If the whole process is overloaded, slow the server down instead of overflowing every inbox.
             tokio::task::yield_now().await;
             drop(driver.reserve().await.ok()?);
@@ -85,11 +111,16 @@ impl Inboxes {
 mod tests {
     use super::*;
     use gaggle_base::id::{SessionToken, VersionVector};
+    use gaggle_base::time::Hlc;
+    use gaggle_engine::social::model::response::StreamEvent;
 
     #[tokio::test]
     async fn a_full_inbox_ends_after_its_frames_and_affects_no_other() {
-        let frame =
-            FeedFrame::Events { events: Vec::new(), cursor: VersionVector::new(), token: SessionToken::default() };
+        let with = |count| {
+            let events = vec![StreamEvent::Gone { created: Hlc(1), cursor: VersionVector::new() }; count];
+            FeedFrame::Events { events, cursor: VersionVector::new(), token: SessionToken::default() }
+        };
+        let frame = with(1);
         for (bytes, fitting) in [(1, STREAM_INBOX_FRAMES_MAX), (to_usize(STREAM_INBOX_BYTES_MAX) + 1, 1)] {
             let all = Inboxes::default();
             let [mut slow, mut quick] = [1, 2].map(|stream| all.open(stream));
@@ -97,9 +128,7 @@ mod tests {
                 (1..=2).for_each(|stream| all.deliver(stream, bytes, frame.clone()));
                 assert!(quick.next().await.is_some());
             }
-            for _ in 0..fitting {
-                assert!(slow.next().await.is_some());
-            }
+            assert_eq!(slow.next().await, Some(with(fitting)), "all its frames, joined");
             all.deliver(1, bytes, frame.clone());
             assert_eq!(slow.next().await, None, "nothing is delivered after a gap");
             drop(quick);

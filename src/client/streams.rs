@@ -24,6 +24,8 @@ const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;
 /// How long a feed's stream waits for a reader who is behind. Then it is closed, and another one goes on at the cursor later: what has
 /// arrived and is not read counts against the window of the whole connection, and a few such streams would stop all answers.
 const READER_PATIENCE: Duration = Duration::from_millis(25);
+/// The same for multiplexed frames.
+const INBOX_PATIENCE: Duration = Duration::from_secs(2);
 /// So often the session is told that a long answer is still arriving.
 const PARTS_TOLD: Duration = Duration::from_millis(50);
 
@@ -136,14 +138,15 @@ impl Following {
 
     async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>, mut inbox: Inbox) -> End {
         loop {
-            let frame = tokio::select! {
+            // An inbox has its own limit and holds up no other stream, so a short overload need not close thousands of them.
+            let (frame, patience) = tokio::select! {
                 biased;
-                frame = inbox.next() => frame,
-                frame = reader.read::<FeedFrame>() => frame.ok().flatten(),
+                frame = inbox.next() => (frame, INBOX_PATIENCE),
+                frame = reader.read::<FeedFrame>() => (frame.ok().flatten(), READER_PATIENCE),
             };
             let Some(frame) = frame else { break };
             // If its reader is gone, `dropped` is about to say so.
-            let Ok(Ok(permit)) = timeout(READER_PATIENCE, self.batches.clone().reserve_owned()).await else {
+            let Ok(Ok(permit)) = timeout(patience, self.batches.clone().reserve_owned()).await else {
                 return End::ReaderIsBehind;
             };
             let input = Input::FeedFrame { feed: self.feed, stream: self.stream, frame };

@@ -7,6 +7,7 @@ use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
+use futures_util::SinkExt;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -23,6 +24,8 @@ use gaggle_base::convert;
 const STREAMS_MAX: usize = 16;
 /// The most events queued for a slow reader. At the limit, its feeds pause.
 const EVENTS_WAITING_MAX: usize = 64;
+/// No further event joins a write of this size. A connection keeps the buffer of its largest write.
+const WRITE_BYTES: usize = 16 << 10;
 /// The most bytes in a message from an app.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 /// A client that answers none of three pings is gone.
@@ -128,10 +131,27 @@ async fn serve(caller: Caller, first: Subscription, mut socket: WebSocket) {
                 }
             }
         };
-        if !matches!(timeout(SILENCE_MAX, socket.send(message)).await, Ok(Ok(()))) {
+        if !matches!(timeout(SILENCE_MAX, send_with_waiting(&mut socket, message, &mut waiting)).await, Ok(Ok(()))) {
             return;
         }
     }
+}
+
+/// Sends a message, and some of the events that wait in the same write.
+async fn send_with_waiting(
+    socket: &mut WebSocket,
+    first: Message,
+    waiting: &mut mpsc::Receiver<String>,
+) -> Result<(), axum::Error> {
+    socket.feed(first).await?;
+    let mut bytes = 0;
+    while bytes < WRITE_BYTES
+        && let Ok(event) = waiting.try_recv()
+    {
+        bytes += event.len();
+        socket.feed(Message::Text(event.into())).await?;
+    }
+    socket.flush().await
 }
 
 /// Delivers the events of one stream to the socket's queue.

@@ -16,6 +16,9 @@ use crate::server::caller::Caller;
 use crate::server::restart::EndlessResponse;
 use gaggle_base::convert;
 
+/// The most events queued for the connection, which sends them in one write.
+const EVENTS_WAITING_MAX: usize = 16;
+
 /// `GET /api/v1/streaming/*stream`. The path `public/local` selects the stream `public:local`.
 pub(super) async fn events(
     caller: Caller,
@@ -33,7 +36,7 @@ pub(super) async fn events(
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let has_ids = subscription.since.is_some() || accepted.contains("text/event-stream");
     let begin = convert::to_text(feed.cursor());
-    let (sender, mut events) = mpsc::channel(1);
+    let (sender, mut events) = mpsc::channel(EVENTS_WAITING_MAX);
     // This runs in its own task, because the body is not polled while its reader is slow.
     caller.gateway.tasks.clone().spawn(async move {
         let _endless = EndlessResponse::begin();
