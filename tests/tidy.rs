@@ -216,8 +216,15 @@ fn holds_word(line: &str, word: &str) -> bool {
 fn check_viewer(path: &str, code: &str) -> Vec<String> {
     let is_checked = path.starts_with("src/engine/social/")
         && !["src/engine/social/viewer/render.rs", "src/engine/social/model/response.rs"].contains(&path);
-    let is_literal =
-        |line: &str| holds_word(line, "PostView {") && !line.contains("-> PostView {") && !line.starts_with("impl ");
+    let mut is_own_impl = false;
+    let mut is_literal = |line: &str| {
+        if line.starts_with("impl") {
+            is_own_impl = line.ends_with(" PostView {");
+            return false;
+        }
+        let builds = |start: &str| holds_word(line, start) && !line.contains(&format!("-> {start}"));
+        builds("PostView {") || (is_own_impl && builds("Self {"))
+    };
     let lines = code.lines().enumerate().filter(|(_, line)| is_checked && is_literal(line));
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }
@@ -430,6 +437,7 @@ fn effects_in_pure_code_are_found() {
 
 #[test]
 fn posts_that_bypass_the_viewer_are_found() {
+    assert_eq!(check_viewer("src/engine/social/dates/mod.rs", "impl From<Row> for PostView {\n Self { id }").len(), 1);
     assert_eq!(check_viewer("src/engine/social/search/mod.rs", "let post = PostView { id, text };").len(), 1);
     assert!(check_viewer("src/engine/social/viewer/render.rs", "let post = PostView { id, text };").is_empty());
     assert!(check_viewer("src/engine/social/search/mod.rs", "fn marked(post: PostView) -> PostView {").is_empty());
