@@ -20,10 +20,10 @@ pub(super) fn avoid<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, r
     };
     // Two replicas may each move the other's request. With equal steps, those would collide again for ever.
     let step = |from: Hlc| 1 + u64::from(blake3::hash(&rows::encode(&(id, from))).as_bytes()[0] % 7);
-    while is_taken(row)
-        && meta::version(rows) >= limits::VERSION_10
-        && row.payload.as_ref().and_then(P::backdated).is_none()
+    while row.payload.as_ref().and_then(P::backdated).is_none()
         && let Some(first) = row.entries.first().filter(|first| !first.is_backdated)
+        && is_taken(row)
+        && meta::version(rows) >= limits::VERSION_10
         && let Some(earlier) = first.hlc.0.checked_sub(step(first.hlc))
     {
         row.entries.insert(0, Carrier { hlc: Hlc(earlier), ..first.clone() });

@@ -16,38 +16,28 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 
-/// Of so many followed accounts, so many follows are looked at.
-const FOLLOWS_MAX: usize = 200;
+/// The follows of each account that count until the derived rows are built.
+const UNINDEXED_FOLLOWS_MAX: usize = 200;
 
 /// Discoverable accounts that the viewer has no relation with: first those that the viewer's followees follow, then those with
 /// the most followers, then the newest.
 pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
-    let (view, me, hidden) = (viewer.view, viewer.user, Hidden::new(viewer.view.rows));
-    let (follows, mut friends) = (Follows::new(view), BTreeMap::<UserId, u32>::new());
+    let (view, me) = (viewer.view, viewer.user);
     let (derived, limit) = (Derived::open(view.rows), to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
-    let followees = |user| match derived {
-        Some(derived) => Vec::from_iter(derived.ids(Index::Keys(user, Collection::Follow)).take(FOLLOWS_MAX)),
-        None => {
-            let is_active = |other: &UserId| {
-                !records::is_on(view.rows, *other, Collection::Block, &RecordKey::Account(user))
-                    && !hidden.has_account(*other)
-            };
-            follows.followees(user).map(|(followee, _)| followee).filter(is_active).take(FOLLOWS_MAX).collect()
-        }
-    };
-    for followee in followees(me) {
-        for user in followees(followee) {
-            *friends.entry(user).or_default() += u32::from(viewer.may_know_follow([followee, user]));
-        }
-    }
-    let friends_of = |user: &UserId| friends.get(user).copied().unwrap_or(0);
+    let friends = followed_by_followees(viewer, derived);
+    let friends_of =
+        |user: &UserId| friends.get(user).copied().filter(|_| viewer.may_know_follow([*user; 2])).unwrap_or(0);
     let is_stranger = |user: &UserId| {
         let relations = [Collection::Follow, Collection::Mute, Collection::Block, Collection::SuggestionDismissal];
         let is_related = relations.into_iter().any(|relation| view.is_on(me, relation, &RecordKey::Account(*user)));
         *user != me && !is_related && !viewer.is_blocked_by(*user) && ranking::is_discoverable(viewer, *user)
     };
     // Only the best by each criterion can be on the page.
-    let mut candidates: BTreeSet<UserId> = friends.keys().copied().filter(|user| friends_of(user) > 0).collect();
+    let mut best = Vec::from_iter(friends.iter().map(|(user, count)| (*count, *user)));
+    best.sort_unstable();
+    let last = best.iter().rev().filter(|(_, user)| friends_of(user) > 0 && is_stranger(user)).nth(limit);
+    let best = best.iter().filter(|(count, _)| last.is_none_or(|(least, _)| count >= least));
+    let mut candidates: BTreeSet<UserId> = best.map(|(_, user)| *user).collect();
     if let Some(derived) = derived {
         candidates.extend(derived.ids(Index::Popular).filter(is_stranger).take(limit));
         candidates.extend(ranking::newest(view.rows).filter(is_stranger).take(limit));
@@ -61,4 +51,28 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     let page = ranked.into_iter().filter(is_stranger);
     let page = page.filter_map(|user| Some((friends_of(&user), profile::read(viewer, user)?)));
     QueryResponse::Suggestions(page.take(limit).collect())
+}
+
+/// How many of the viewer's followees follow each account, except those that hide their follows.
+fn followed_by_followees(viewer: &Viewer<'_>, derived: Option<Derived<'_>>) -> BTreeMap<UserId, u32> {
+    let (rows, follows, hidden) = (viewer.view.rows, Follows::new(viewer.view), Hidden::new(viewer.view.rows));
+    let followees = |user| match derived {
+        Some(derived) => Vec::from_iter(derived.ids(Index::Keys(user, Collection::Follow))),
+        None => {
+            let is_active = |other: &UserId| {
+                !records::is_on(rows, *other, Collection::Block, &RecordKey::Account(user))
+                    && !hidden.has_account(*other)
+            };
+            follows
+                .followees(user)
+                .map(|(followee, _)| followee)
+                .filter(is_active)
+                .take(UNINDEXED_FOLLOWS_MAX)
+                .collect()
+        }
+    };
+    let mut counts = BTreeMap::new();
+    let open = followees(viewer.user).into_iter().filter(|followee| viewer.may_know_follow([*followee; 2]));
+    open.flat_map(followees).for_each(|user| *counts.entry(user).or_default() += 1);
+    counts
 }

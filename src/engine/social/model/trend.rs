@@ -1,4 +1,4 @@
-//! Trends and activity, which are computed from public posts when they are read.
+//! Trends and activity of public posts.
 
 use minicbor::{Decode, Encode};
 

@@ -3,8 +3,6 @@
 //! An effect is visible as soon as the vector holds any entry that carries its request. So a retry that two hosts
 //! accepted during a partition is one effect, whichever entry arrived first.
 
-use std::iter::successors;
-
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
@@ -141,8 +139,16 @@ impl<'a> View<'a> {
 
     /// Since when a toggle is on. Each side of a partition may have turned it on, and then the first write counts.
     pub(crate) fn on_since(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<Timestamp> {
-        let on = |before| self.record_before(owner, collection, key, before).filter(|(_, row)| row.is_on());
-        let (at, row) = successors(on(None), |(at, _)| on(Some(*at))).take(limits::HOSTS_MAX).last()?;
+        let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
+        self.rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+            match self.visible(key, value) {
+                Some((_, row)) if !row.is_on() => return Walk::Stop,
+                Some(write) => (first, writes) = (Some(write), writes + 1),
+                None => {}
+            }
+            if writes < limits::HOSTS_MAX { Walk::On } else { Walk::Stop }
+        });
+        let (at, row) = first?;
         Some(self.first_seen(owner, at, &row.cause))
     }
 

@@ -12,14 +12,13 @@ use crate::replica::{entry, keys};
 use crate::social::model::payload::Payload;
 use crate::social::tables::backdated;
 use crate::social::tables::item::Item;
+use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::topic::IMPORTED;
 use crate::social::tables::view::View;
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Origin, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-
-/// For a cursor that is at most so many entries behind, the log is cheaper to read than the indexes of all imports.
-const LOG_ENTRIES_MAX: u64 = 2_000;
 
 /// Imported items, in the order of their arrival.
 pub(super) struct Arrivals {
@@ -74,11 +73,14 @@ fn span(view: View<'_>, since: &VersionVector) -> Option<(Hlc, Hlc)> {
     let (rows, mut span) = (view.rows, None::<(Hlc, Hlc)>);
     let mut add = |hlc: Hlc| span = Some(span.map_or((hlc, hlc), |(first, last)| (first.min(hlc), last.max(hlc))));
     let indexes = [&[IMPORTED], backdated::PREFIX];
-    if !indexes.iter().any(|prefix| rows.has_any(Table::Topics, prefix, &keys::end(prefix))) {
-        return None;
-    }
     let behind: u64 = view.upto.iter().map(|(origin, seq)| seq.0.saturating_sub(since.get(origin).0)).sum();
-    if behind <= LOG_ENTRIES_MAX && log::is_whole(rows, since, view.upto) {
+    // The log and the indexes of all imports both have the answer, so read the shorter.
+    let all = indexes
+        .iter()
+        .flat_map(|prefix| keys_in(rows, Table::Topics, (prefix.to_vec(), keys::end(prefix)), Direction::Ascending));
+    let mut all = all.peekable();
+    all.peek()?;
+    if all.nth(to_usize(behind)).is_some() && log::is_whole(rows, since, view.upto) {
         let entries = LogReader::between(rows, since, view.upto);
         entries.filter_map(|record| entry::backdated(&entry::parse::<Payload>(&record.bytes).ok()?)).for_each(add);
         return span;

@@ -43,6 +43,7 @@ const DIMENSIONS: &[Dimension] = &[
     Dimension { name: "follow requests", grow: |_, who| vec![(who, Operation::follow(name(0)))] },
     Dimension { name: "follows", grow: |_, who| vec![(0, Operation::follow(name(who))), (who, hello())] },
     Dimension { name: "posts", grow: |_, _| vec![(0, hello())] },
+    Dimension { name: "hashtags", grow: |_, who| vec![(who, Operation::post(text("#vote")))] },
     Dimension { name: "private posts", grow: |_, _| vec![(0, private("hello"))] },
     Dimension { name: "likes", grow: |post, who| vec![(who, mark(Collection::Like, post))] },
     Dimension { name: "boosts", grow: |post, who| vec![(who, mark(Collection::Boost, post))] },
@@ -70,10 +71,6 @@ const DIMENSIONS: &[Dimension] = &[
     },
 ];
 
-/// The dimensions that add posts.
-const POSTING: &[&str] =
-    &["follows", "posts", "private posts", "quotes", "replies", "notifications", "conversations", "messages"];
-
 /// The requests that may grow in proportion to some dimensions. `docs/design/derived-data.md` states their bounds.
 const LINEAR: &[(&[&str], &[&str])] = &[
     // The response is the whole list.
@@ -81,8 +78,7 @@ const LINEAR: &[(&[&str], &[&str])] = &[
     (&["names of followers"], &["followers"]),
     (&["names of followees"], &["follows"]),
     (&["devices"], &["devices"]),
-    // The response ranks a sample of a fixed size.
-    (&["trending posts", "trending tags"], POSTING),
+    // Any of them can change the response.
     (&["suggestions"], &["follows"]),
     (&["thread"], &["replies"]),
     // A list skips its members' direct messages, and after 10,000 says where to continue.

@@ -4,6 +4,8 @@ mod cases;
 mod costs;
 mod counts;
 mod home;
+mod imports;
+mod rankings;
 mod rebuild;
 mod unicode;
 

@@ -1,6 +1,7 @@
 //! Builds the derived rows in bounded steps, between which other writes go on.
 
-use super::index::PREFIX;
+use super::index::{Count, Index, PREFIX};
+use super::read::Derived;
 use super::rules::Keys;
 use super::source::{Source, Span};
 use super::state::State;
@@ -8,9 +9,12 @@ use super::{text_lists, update};
 use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
-use crate::replica::rows::{Rows, RowsMut, Table};
+use crate::replica::rows::{self, Rows, RowsMut, Table};
+use crate::social::model::post::PostId;
+use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 
 /// Whether [`step`] has work, in a cluster of this version.
 pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
@@ -65,7 +69,33 @@ fn sources(rows: &dyn Rows, from: &[u8]) -> impl Iterator<Item = Source> {
 /// The derived rows that a build from scratch gives.
 pub(crate) fn rebuilt(rows: &dyn Rows) -> Tables {
     let mut built = Tables::default();
-    sources(rows, &[]).for_each(|source| update::contribute(&mut built, &source, &Keys::of(rows, &source)));
+    // Posts come last: `built` lacks their rows, so a like could not update their ranks.
+    let (posts, others): (Vec<_>, Vec<_>) = sources(rows, &[]).partition(|source| source.table == Table::Posts);
+    others
+        .into_iter()
+        .chain(posts)
+        .for_each(|source| update::contribute(&mut built, &source, &Keys::of(rows, &source)));
     State::Ready.save(&mut built);
     built
+}
+
+/// Builds the rows of the newest `max` unrestricted posts since a timestamp in memory, for a store that has no derived rows
+/// yet. `marks` counts a post's likes and boosts.
+pub(crate) fn of_newest_posts<'a>(
+    rows: &dyn Rows,
+    built: &'a mut Tables,
+    (since, max): (Hlc, usize),
+    marks: impl Fn(&PostId) -> u32,
+) -> Derived<'a> {
+    let is_unrestricted = |row: Vec<u8>| PostRow::decode(&row).is_some_and(|row| row.extension.audience.is_none());
+    let newest = keys_in(rows, Table::Posts, (keys::timestamp_of(since).to_vec(), Vec::new()), Direction::Descending);
+    for key in newest.filter(|key| rows.get(Table::Posts, key).is_some_and(is_unrestricted)).take(max) {
+        let source = Source { table: Table::Posts, key };
+        let found = Keys::of(rows, &source);
+        if let Some(post) = &found.ranked {
+            built.put(Table::Meta, &Index::Post(&post.id).count(Count::Likes), &rows::encode(&marks(&post.id)));
+        }
+        update::contribute(built, &source, &found);
+    }
+    Derived(built)
 }

@@ -3,6 +3,7 @@
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::{RecordKey, key_of};
+use crate::social::model::trend::TrendKind;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 
@@ -10,6 +11,14 @@ use gaggle_base::time::{DAY, Hlc, Wall, micros};
 pub(crate) const PREFIX: &[u8] = b"x";
 /// The byte after [`PREFIX`] in all keys about one account. They are adjacent, so that a write changes few pages.
 const ACCOUNT: u8 = 0;
+/// The same byte for the keys about a post, and about the uses of hashtags and links.
+const POST: u8 = 1;
+const NAME: u8 = 11;
+/// The tags of the indexes with these names.
+const OWNERS: u8 = 2;
+const POPULAR: u8 = 6;
+const KEYS: u8 = 7;
+const RANKING: u8 = 12;
 /// Longer terms are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: usize = 32;
 
@@ -78,6 +87,14 @@ pub(crate) enum Index<'a> {
     Term(&'a str),
     /// The accounts with an e-mail address: the account.
     Mailbox(&'a str),
+    /// The counts of a day for the hashtag or link with this hash: a [`Count`].
+    Usage(TrendKind, u16, UserId),
+    /// The numbers of those posts: their author.
+    Uses(TrendKind, u16, UserId),
+    /// Those posts: the author and the timestamp.
+    UsedIn(TrendKind, u16, UserId),
+    /// What may trend: the day, the number of authors or the level of a post, and the hash or the post's key.
+    Ranking(TrendKind),
     /// The sources whose keys depend on other rows at present: the source. The value lists the keys.
     Exceptions,
     /// The spans of sources that wait for an update: the span. The value is the next key.
@@ -89,7 +106,10 @@ impl Index<'_> {
     pub(super) fn key(self, rest: &[u8]) -> Vec<u8> {
         let site = |tag: u8, part: &[u8]| [PREFIX, &[tag], part, rest].concat();
         let account = |user: UserId, tag: u8, part: &[u8]| [PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest].concat();
-        let post = |post: &PostId, tag: u8, part: &[u8]| [PREFIX, &[1], &post.key(), &[tag], part, rest].concat();
+        let post = |post: &PostId, tag: u8, part: &[u8]| [PREFIX, &[POST], &post.key(), &[tag], part, rest].concat();
+        let name = |kind: TrendKind, day: u16, hash: UserId, tag: u8| {
+            [PREFIX, &[NAME, kind as u8], &day.to_be_bytes(), &hash.0, &[tag], rest].concat()
+        };
         match self {
             Self::Post(id) => post(id, 0, &[]),
             Self::Votes(id, fingerprint) => post(id, 1, &fingerprint.to_be_bytes()),
@@ -102,18 +122,22 @@ impl Index<'_> {
             Self::Addressed(user, recipient) => account(user, 4, &recipient.0),
             Self::Runs(user, visibility) => account(user, 5, &[u8::from(visibility == Visibility::Direct)]),
             Self::Conversations(user) => account(user, 6, &[]),
-            Self::Keys(user, collection) => account(user, 7, &[collection as u8]),
+            Self::Keys(user, collection) => account(user, KEYS, &[collection as u8]),
             Self::FollowRequests(user) => account(user, 8, &[]),
             Self::Revocations(user) => account(user, 9, &[]),
-            Self::Owners(collection, key) => site(2, &key.subject(collection)),
+            Self::Owners(collection, key) => site(OWNERS, &key.subject(collection)),
             Self::Reactions => site(3, &[]),
             Self::Weeks => site(4, &[]),
             Self::Registered => site(5, &[]),
-            Self::Popular => site(6, &[]),
+            Self::Popular => site(POPULAR, &[]),
             Self::Term(term) => site(7, &term.as_bytes()[..term.len().min(TERM_BYTES_MAX)]),
             Self::Mailbox(address) => site(8, &key_of(address.to_ascii_lowercase()).0),
             Self::Exceptions => site(9, &[]),
             Self::Pending => site(10, &[]),
+            Self::Usage(kind, day, hash) => name(kind, day, hash, 0),
+            Self::Uses(kind, day, hash) => name(kind, day, hash, 1),
+            Self::UsedIn(kind, day, hash) => name(kind, day, hash, 2),
+            Self::Ranking(kind) => site(RANKING, &[kind as u8]),
         }
     }
 
@@ -122,15 +146,55 @@ impl Index<'_> {
         self.key(&[count as u8])
     }
 
+    /// The key of an item in a ranking.
+    pub(super) fn ranked(self, day: u16, number: u32, item: &[u8]) -> Vec<u8> {
+        self.key(&[&day.to_be_bytes()[..], &number.to_be_bytes(), item].concat())
+    }
+
     /// The key of an item in a dated index.
     pub(super) fn dated(self, at: Hlc, id: UserId) -> Vec<u8> {
         self.key(&[&at.0.to_be_bytes()[..], &id.0].concat())
     }
 }
 
+/// Whether a key is known to name its only contributor, so that its number needs no lookup.
+pub(super) fn has_one_contributor(key: &[u8]) -> bool {
+    match key.strip_prefix(PREFIX) {
+        Some([ACCOUNT, rest @ ..]) => rest.get(size_of::<UserId>()) == Some(&KEYS),
+        Some([OWNERS | POPULAR | RANKING, ..]) => true,
+        Some(_) | None => false,
+    }
+}
+
 /// The account that a key is about.
 pub(super) fn account_in(key: &[u8]) -> Option<UserId> {
     key.strip_prefix(PREFIX)?.strip_prefix(&[ACCOUNT])?.first_chunk().copied().map(UserId)
+}
+
+/// The kind, the day and the hash of the hashtag or link that a key is about.
+pub(super) fn name_in(key: &[u8]) -> Option<(TrendKind, u16, UserId)> {
+    let [NAME, kind, high, low, rest @ ..] = key.strip_prefix(PREFIX)? else { return None };
+    let kind = [TrendKind::Tags, TrendKind::Links].into_iter().find(|known| *known as u8 == *kind)?;
+    Some((kind, u16::from_be_bytes([*high, *low]), UserId(*rest.first_chunk()?)))
+}
+
+/// The post whose likes or boosts a key counts, and the other one of those two counts.
+pub(super) fn marked_post_in(key: &[u8]) -> Option<(PostId, Count)> {
+    let [POST, post @ .., 0, count] = key.strip_prefix(PREFIX)? else { return None };
+    let pairs = [[Count::Likes, Count::Boosts], [Count::Boosts, Count::Likes]];
+    let [_, other] = pairs.into_iter().find(|[own, _]| *own as u8 == *count)?;
+    Some((parse_post(post)?, other))
+}
+
+/// The inverse of [`PostId::key`].
+pub(super) fn parse_post(key: &[u8]) -> Option<PostId> {
+    let (author, request) = key.strip_suffix(&[0])?.split_first_chunk()?;
+    Some(PostId { author: UserId(*author), request: std::str::from_utf8(request).ok()?.parse().ok()? })
+}
+
+/// The number of the UTC day that has a time.
+pub(crate) fn day_of(at: Wall) -> u16 {
+    u16::try_from(at.0.min(Hlc(u64::MAX).wall().0) / micros(DAY)).unwrap_or(u16::MAX)
 }
 
 /// The number of the week that has a time. Weeks start on Monday, and 1 January 1970 was a Thursday.

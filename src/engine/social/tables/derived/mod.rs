@@ -7,7 +7,7 @@
 //! The rows exist from cluster version 10, so no older process, which would not update them, can write to their store.
 //! They are built in bounded steps ([`build`]). Until then [`Derived::open`] returns `None`, and reads scan.
 //!
-//! `service/tests/derived.rs` and the simulator compare them with a rebuild and with a recount.
+//! `service/tests/scale` and the simulator compare them with a rebuild and with a recount.
 
 mod build;
 mod index;
@@ -16,11 +16,13 @@ mod rules;
 mod source;
 mod state;
 mod text_lists;
+mod trending;
 mod update;
 
-pub(crate) use build::{is_due, rebuilt, step};
-pub(crate) use index::{Count, Index, PREFIX, week_of};
+pub(crate) use build::{is_due, of_newest_posts, rebuilt, step};
+pub(crate) use index::{Count, Index, PREFIX, day_of, week_of};
 pub(crate) use read::Derived;
 #[cfg(test)]
 pub(crate) use state::STATE_KEY;
+pub(crate) use trending::trend_names;
 pub(super) use update::{add, withdraw};

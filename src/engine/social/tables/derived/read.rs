@@ -6,13 +6,14 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::model::post::PostId;
 use crate::social::model::query::TimeRange;
+use crate::social::model::trend::TrendKind;
 use crate::social::tables::scan::{Direction, Ids, keys_in};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
 /// Derived rows that are completely built.
 #[derive(Clone, Copy)]
-pub(crate) struct Derived<'a>(&'a dyn Rows);
+pub(crate) struct Derived<'a>(pub(super) &'a dyn Rows);
 
 impl<'a> Derived<'a> {
     /// The derived rows of a store; `None` until they are built.
@@ -65,6 +66,35 @@ impl<'a> Derived<'a> {
         let prefix = index.key(&[]);
         let all = keys_in(self.0, Table::Meta, (prefix.clone(), keys::end(&prefix)), Direction::Descending);
         all.filter_map(|key| key.last_chunk().copied().map(UserId))
+    }
+
+    /// The days that have a ranking, the newest first.
+    pub(crate) fn ranked_days(self, kind: TrendKind) -> impl Iterator<Item = u16> + use<'a> {
+        let index = Index::Ranking(kind);
+        let before = move |end: Vec<u8>| {
+            let prefix = index.key(&[]);
+            let key = keys_in(self.0, Table::Meta, (prefix.clone(), end), Direction::Descending).next()?;
+            key[prefix.len()..].first_chunk().copied().map(u16::from_be_bytes)
+        };
+        std::iter::successors(before(keys::end(&index.key(&[]))), move |day| before(index.key(&day.to_be_bytes())))
+    }
+
+    /// The items of a day's ranking with their numbers, the highest first.
+    pub(crate) fn ranking(self, kind: TrendKind, day: u16) -> impl Iterator<Item = (u32, Vec<u8>)> + use<'a> {
+        let prefix = Index::Ranking(kind).key(&day.to_be_bytes());
+        keys_in(self.0, Table::Meta, (prefix.clone(), keys::end(&prefix)), Direction::Descending).filter_map(
+            move |key| {
+                let (number, item) = key[prefix.len()..].split_first_chunk()?;
+                Some((u32::from_be_bytes(*number), item.to_vec()))
+            },
+        )
+    }
+
+    /// The timestamps that follow an author's id in an index, the oldest first.
+    pub(crate) fn posts_by(self, index: Index<'_>, author: UserId) -> impl Iterator<Item = Timestamp> + use<'a> {
+        let prefix = index.key(&author.0);
+        let all = keys_in(self.0, Table::Meta, (prefix.clone(), keys::end(&prefix)), Direction::Ascending);
+        all.filter_map(move |key| keys::parse_timestamp(&key[prefix.len()..]))
     }
 
     /// The accounts that have replied to a post.

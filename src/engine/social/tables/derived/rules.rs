@@ -2,8 +2,9 @@
 //!
 //! The rules see every stored row. `social::counts` states the same rules for counts as scans.
 
-use super::index::{Count, Index, account_in, week_of};
+use super::index::{Count, Index, account_in, day_of, name_in, parse_post, week_of};
 use super::source::{Source, Span};
+use super::trending::{RankedPost, trend_names};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -34,6 +35,8 @@ pub(super) struct Keys {
     pub(super) usual: Vec<Vec<u8>>,
     /// What it contributes, given suspensions, removals, blocks, locks and its author's previous post.
     pub(super) actual: Vec<Vec<u8>>,
+    /// The source, if it is a post that may trend.
+    pub(super) ranked: Option<RankedPost>,
 }
 
 impl Keys {
@@ -107,6 +110,16 @@ impl Keys {
         self.push(Index::Account(author).count(Count::Posts));
         self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || is_hidden);
         self.push_unless(post.reply_to.iter().map(|parent| Index::Post(parent).count(Count::Replies)), || is_hidden);
+        let day = day_of(at.hlc.wall());
+        for (hash, (kind, _)) in trend_names(post) {
+            let keys = [
+                Index::Usage(kind, day, hash).count(Count::Posts),
+                Index::Uses(kind, day, hash).key(&author.0),
+                Index::UsedIn(kind, day, hash).key(&[&author.0[..], &keys::timestamp(at)].concat()),
+            ];
+            self.push_unless(keys, || is_hidden);
+        }
+        self.ranked = RankedPost::of(author, at, post);
         if let Some(quoted) = &post.extension.quote {
             let is_excluded = || is_hidden || records::is_on(rows, quoted.author, Collection::QuoteRevocation, &id);
             self.push_unless([Index::Post(quoted).count(Count::Quotes)], is_excluded);
@@ -186,7 +199,17 @@ impl Keys {
 
 /// The key that a count contributes in turn, while it has this value.
 pub(super) fn key_of_count(key: &[u8], number: u32) -> Option<Vec<u8>> {
-    let user = account_in(key).filter(|_| number > 0)?;
+    if number == 0 {
+        return None;
+    }
+    if let Some((kind, day, hash)) = name_in(key) {
+        let authors = Index::Usage(kind, day, hash).count(Count::Authors);
+        if key == authors {
+            return Some(Index::Ranking(kind).ranked(day, number, &hash.0));
+        }
+        return key.starts_with(&Index::Uses(kind, day, hash).key(&[])).then_some(authors);
+    }
+    let user = account_in(key)?;
     if key == Index::Account(user).count(Count::Followers) {
         return Some(Index::Popular.key(&[&number.to_be_bytes()[..], &user.0].concat()));
     }
@@ -221,8 +244,7 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
 
 /// The post with this [`PostId::key`].
 fn post_with_key(rows: &dyn Rows, key: &[u8]) -> Option<Source> {
-    let (author, request) = key.strip_suffix(&[0])?.split_first_chunk()?;
-    let post = PostId { author: UserId(*author), request: std::str::from_utf8(request).ok()?.parse().ok()? };
+    let post = parse_post(key)?;
     posts::find(rows, &post).map(|(at, _)| Source::post(post.author, at))
 }
 

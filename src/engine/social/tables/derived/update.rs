@@ -4,10 +4,11 @@
 //! source is idempotent, and can wait. A suspension or an unlock, which may concern a million sources, updates the first
 //! few in its own transaction and leaves the others to background steps.
 
-use super::index::Index;
+use super::index::{Index, has_one_contributor};
 use super::rules::{self, Keys};
 use super::source::{Source, Span};
 use super::state::State;
+use super::trending;
 use crate::replica::keys;
 use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
@@ -20,10 +21,10 @@ const IMMEDIATE_SOURCES: usize = 128;
 pub(crate) fn withdraw(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>) {
     let Some(state) = State::load(rows) else { return };
     if let Some(source) = Source::of_effect(effect).filter(|source| state.covers(source)) {
-        let usual = Keys::of(rows, &source).usual;
+        let found = Keys::of(rows, &source);
         // A source without usual keys has no exception.
-        if !usual.is_empty() {
-            subtract(rows, &source, &usual);
+        if !found.usual.is_empty() {
+            subtract(rows, &source, &found);
         }
     }
 }
@@ -45,7 +46,8 @@ pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>) {
 }
 
 /// Adds the keys of a source that has contributed none.
-pub(super) fn contribute(rows: &mut dyn RowsMut, source: &Source, Keys { usual, actual }: &Keys) {
+pub(super) fn contribute(rows: &mut dyn RowsMut, source: &Source, Keys { usual, actual, ranked }: &Keys) {
+    ranked.iter().for_each(|post| post.add(rows));
     actual.iter().for_each(|key| adjust(rows, key, 1));
     if actual != usual {
         rows.put(Table::Meta, &Index::Exceptions.key(&source.id()), &rows::encode(actual));
@@ -56,7 +58,8 @@ fn exception(rows: &dyn Rows, source: &Source) -> Option<Vec<Vec<u8>>> {
     rows::decode(&rows.get(Table::Meta, &Index::Exceptions.key(&source.id()))?)
 }
 
-fn subtract(rows: &mut dyn RowsMut, source: &Source, usual: &[Vec<u8>]) {
+fn subtract(rows: &mut dyn RowsMut, source: &Source, Keys { usual, ranked, .. }: &Keys) {
+    ranked.iter().for_each(|post| post.remove(rows));
     let exception = exception(rows, source);
     exception.as_deref().unwrap_or(usual).iter().for_each(|key| adjust(rows, key, -1));
     if exception.is_some() {
@@ -65,13 +68,15 @@ fn subtract(rows: &mut dyn RowsMut, source: &Source, usual: &[Vec<u8>]) {
 }
 
 fn adjust(rows: &mut dyn RowsMut, key: &[u8], change: i32) {
-    let old: u32 = rows.get(Table::Meta, key).and_then(|row| rows::decode(&row)).unwrap_or(0);
+    let stored = || rows.get(Table::Meta, key).and_then(|row| rows::decode(&row)).unwrap_or(0);
+    let old = if has_one_contributor(key) { u32::from(change < 0) } else { stored() };
     let new = old.saturating_add_signed(change);
     if new == 0 {
         rows.delete(Table::Meta, key);
     } else {
         rows.put(Table::Meta, key, &rows::encode(&new));
     }
+    trending::on_count(rows, key, [old, new]);
     let [before, after] = [old, new].map(|number| rules::key_of_count(key, number));
     if before != after {
         before.iter().for_each(|key| adjust(rows, key, -1));
@@ -89,7 +94,7 @@ fn refresh(rows: &mut dyn RowsMut, state: &State, mut span: Span, max: usize) {
         let Some(source) = span.take(rows) else { return };
         let found = Keys::of(rows, &source);
         if state.covers(&source) && *exception(rows, &source).as_ref().unwrap_or(&found.usual) != found.actual {
-            subtract(rows, &source, &found.usual);
+            subtract(rows, &source, &found);
             contribute(rows, &source, &found);
         }
     }
