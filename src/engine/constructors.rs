@@ -189,6 +189,6 @@ impl Notification {
 #[doc(hidden)]
 impl Dated {
     pub fn from_parts(at: Hlc, write: DatedWrite) -> Self {
-        Self { at, write, post_created: None }
+        Self { at, write, post_created: None, post_audience: None }
     }
 }

@@ -76,6 +76,15 @@ struct InFlight {
     response: AbortOnDropHandle<Result<Outcome, ClientError>>,
 }
 
+/// What the earlier lines have shown.
+#[derive(Default)]
+struct Known {
+    /// The user names that they registered.
+    names: BTreeSet<String>,
+    /// Whether the cluster has a calendar, and so is at version 10 or later.
+    has_calendar: bool,
+}
+
 /// Imports lines through an operator's client.
 pub struct Importer<'a> {
     pub client: &'a Client,
@@ -90,7 +99,7 @@ impl Importer<'_> {
     /// Imports the numbered lines that `next_line` yields, which must be cancel-safe. Run this on a single-threaded runtime,
     /// where requests are sent in the order in which they are spawned.
     pub async fn run(&self, mut next_line: impl AsyncFnMut() -> Option<(u64, String)>) -> Result<Summary, Error> {
-        let (mut summary, mut in_flight, mut names) = (Summary::default(), VecDeque::new(), BTreeSet::new());
+        let (mut summary, mut in_flight, mut known) = (Summary::default(), VecDeque::new(), Known::default());
         let (mut is_input_open, mut next) = (true, None::<(u64, Claims, Request)>);
         let mut claimed = Claimed::default();
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
@@ -116,7 +125,7 @@ impl Importer<'_> {
                 }
                 line = next_line(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
                     Some((_, text)) if text.trim().is_empty() => {}
-                    Some((number, text)) => match self.prepare(number, &text, &mut names, &mut summary).await {
+                    Some((number, text)) => match self.prepare(number, &text, &mut known, &mut summary).await {
                         Ok(request) => next = Some((number, Claims::of(&request), request)),
                         Err(error) => (is_input_open, summary.invalid) = (false, Some(error.at_line(number))),
                     },
@@ -127,12 +136,12 @@ impl Importer<'_> {
         Ok(summary)
     }
 
-    /// Parses a line into its request, and stores its media files. `names` are the user names that earlier lines registered.
+    /// Parses a line into its request, and stores its media files.
     async fn prepare(
         &self,
         number: u64,
         text: &str,
-        names: &mut BTreeSet<String>,
+        known: &mut Known,
         summary: &mut Summary,
     ) -> Result<Request, Error> {
         let hint = match number {
@@ -143,12 +152,15 @@ impl Importer<'_> {
         };
         let line = Line::parse(text).or_else(|error| Line::parse(&respelled(text).ok_or(error)?));
         let mut request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
-        self.check_name(&request, names).await?;
-        // A cluster that is too old for a calendar would reject this field.
-        if let Some(dated) = request.dated.as_mut().filter(|dated| dated.post_created.is_some())
-            && self.client.try_calendar().await?.is_none()
+        self.check_name(&request, &mut known.names).await?;
+        // A cluster that is too old for a calendar would reject these fields.
+        if let Some(dated) =
+            request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_audience.is_some())
         {
-            dated.post_created = None;
+            known.has_calendar = known.has_calendar || self.client.try_calendar().await?.is_some();
+            if !known.has_calendar {
+                (dated.post_created, dated.post_audience) = (None, None);
+            }
         }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {

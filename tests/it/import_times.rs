@@ -34,6 +34,10 @@ reply bob/b2 leaf --id b3 --as bob
 like bob/b1 --as ann
 edit bob/b1 edited --as bob
 delete bob/b2 --as bob
+post top --id c1 --as cat
+reply cat/c1 @ann --id c2 --visibility direct --as cat
+reply cat/c2 bottom --id c3 --visibility public --as cat
+delete cat/c2 --as cat
 post own --as ann
 profile --locked --as bob
 join bob --as cat
@@ -71,7 +75,9 @@ async fn timelines_threads_and_notifications_read_as_before() {
     }
     for (command, count) in [
         ("timeline --as ann", 5),
-        ("timeline --as cat", 1),
+        ("timeline --as cat", 3),
+        ("thread cat/c1 --as ann", 2),
+        ("thread cat/c3 --as bob", 1),
         ("thread bob/b1 --as ann", 2),
         ("thread bob/b3 --as ann", 2),
         ("notifications --all --as bob", 3),

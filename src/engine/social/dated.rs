@@ -13,19 +13,24 @@ use crate::social::model::dated::{Dated, DatedWrite};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::personal::ListMember;
-use crate::social::model::post::{Change, Revision};
+use crate::social::model::post::{Audience, Change, Revision};
 use crate::social::model::record::{Record, RecordKey};
 use crate::social::posts::backdate::{NextEntry, free_timestamp};
 use crate::social::tables::{backdated, names, posts, records};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
-/// The payload of a [tombstone](DatedWrite::Tombstone) whose post is unknown here. `op` is the write with its local ids.
+/// The payload of a delete whose post is unknown here, if the request says who may know of that post. `op` is the write with
+/// its local ids.
 pub(super) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
-    let (DatedWrite::Tombstone(_), Operation::Revision(Revision { post, change })) = (&dated.write, op) else {
+    let Operation::Revision(Revision { post, change }) = op else { return None };
+    let audience = dated.post_audience.clone().filter(|_| change.is_delete());
+    let audience = audience.map(|(visibility, recipients)| Box::new(Audience { visibility, recipients }));
+    if !audience.as_ref().map_or(matches!(dated.write, DatedWrite::Tombstone(_)), |given| given.check(cx.user).is_ok())
+    {
         return None;
-    };
-    let change = Change { parent: change.parent.clone(), ..Change::default() };
+    }
+    let change = Change { parent: change.parent.clone(), audience, ..Change::default() };
     (post.author == cx.user && posts::request(cx.rows, post).is_none())
         .then(|| Payload::Revision(Revision { post: post.clone(), change }))
 }

@@ -4,9 +4,9 @@
 //! post may belong to another post here. The post then gets an *alias*, which derives from the id as the export spells it,
 //! and every later line that names the id finds the alias first.
 
-use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
+use crate::replica::{meta, request_age};
 use crate::social::dates;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Kind, Payload};
@@ -14,8 +14,10 @@ use crate::social::model::post::{NewPost, PostId};
 use crate::social::model::record::{Record, RecordKey, key_of};
 use crate::social::model::references;
 use crate::social::tables::posts;
+use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
 /// An import moves a post by a few microseconds if another one has its time.
@@ -33,9 +35,9 @@ pub(super) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
 
 /// Removes the time of an imported request, and gives it and its posts the ids that they have in this cluster.
 pub(super) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &mut Operation) -> Result<(), Refusal> {
-    let mut created = None;
+    let mut times = None;
     if let Operation::Dated(dated) = &*op {
-        (created, *op) = (dated.post_created, dated.undated());
+        (times, *op) = (Some((dated.at.wall(), dated.post_created)), dated.undated());
     }
     let localize = |post: &mut PostId| post.request = of_post(rows, post.author, &post.request);
     if let Some(post) = referenced_post(op) {
@@ -50,7 +52,9 @@ pub(super) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &m
         // A revision is removed with its post, whatever its own id is.
         Operation::Revision(revision) => {
             revision.change.parent.iter_mut().for_each(localize);
-            created.map_or(Ok(()), |created| check_target(rows, &revision.post, created))?;
+            if let Some((deleted, created)) = times.filter(|_| revision.change.is_delete()) {
+                check_target(rows, &revision.post, created, deleted)?;
+            }
         }
         Operation::Record(record) => {
             references::change_posts(record.collection, &mut record.value, localize);
@@ -110,13 +114,25 @@ fn is_taken(rows: &dyn Rows, user: UserId, id: &RequestId, post: &NewPost) -> bo
     row.kind != Kind::Post || (row.entries.is_empty() && is_deleted_earlier)
 }
 
-/// Rejects the delete of a post that was created at another time than the post with its id here.
-fn check_target(rows: &dyn Rows, post: &PostId, created: Wall) -> Result<(), Refusal> {
-    let row = posts::request(rows, post).filter(|row| !row.is_deleted());
-    if row.is_none_or(|row| has_date(rows, &row, created)) {
-        return Ok(());
-    }
-    let message =
-        format!("the post {} here has another date than the one that this line deletes, and was kept", post.request);
-    Err(Refusal::new(ErrorCode::IdReused, message))
+/// Whether an id has a UUID or a hash in it, so that two posts do not share it by chance.
+fn is_generated(id: &RequestId) -> bool {
+    let digits = id.as_str().replace('-', "");
+    id.uuid().is_some() || digits.split(|char: char| !char.is_ascii_hexdigit()).any(|run| run.len() >= 32)
+}
+
+/// Rejects a delete that may mean another post than the one with its id here.
+///
+/// An older export does not say when its post was `created`. A chosen id then identifies only a post that was imported too,
+/// and is older than the delete. Before version 10, no request has that date.
+fn check_target(rows: &dyn Rows, post: &PostId, created: Option<Wall>, deleted: Wall) -> Result<(), Refusal> {
+    let Some((row, item)) = posts::request(rows, post).zip(View::of_all(rows).post(post)) else { return Ok(()) };
+    let is_older = || dates::of(rows, item.timestamp.hlc).0 < deleted.0.saturating_add(SAME_TIME_US);
+    let reason = match created {
+        Some(created) if has_date(rows, &row, created) => return Ok(()),
+        Some(_) => "has another date than the one that this line deletes, and was kept",
+        None if is_generated(&post.request) || meta::version(rows) < limits::VERSION_10 => return Ok(()),
+        None if item.is_imported(rows) && is_older() => return Ok(()),
+        None => "may not be the one that this line deletes, and was kept: to delete it, import the line without `at`",
+    };
+    Err(Refusal::new(ErrorCode::IdReused, format!("the post {} here {reason}", post.request)))
 }

@@ -114,6 +114,9 @@ pub enum Event {
         /// When the post was created, if another post may have its id.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         created: Option<String>,
+        /// The ids of the accounts that a private or direct post was addressed to.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        recipients: Vec<String>,
     },
     /// A record changed. Its subject is another account, a post, a hashtag, an id or, if none is given, the acting account.
     Set {
@@ -266,6 +269,7 @@ impl Line {
                 post: post_text(post),
                 reply_to: change.parent.as_ref().map(post_text),
                 created: item.post_created.map(rfc3339),
+                recipients: item.post_recipients.iter().flatten().map(ToString::to_string).collect(),
             },
             Payload::Record(record) => Event::of_record(record, &item.about),
             Payload::Trim(_) | _ => return None,
@@ -316,24 +320,29 @@ impl Line {
     /// Converts the line to the write that imports it.
     pub fn request(self) -> Result<Request, String> {
         let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
-        let parent = if let Event::Delete { reply_to, .. } = &self.event { reply_to.as_deref() } else { None };
-        let created = if let Event::Delete { created, .. } = &self.event { created.as_deref() } else { None };
-        let post_created = created.and_then(parse_rfc3339);
-        let (parent, request) = (parent.map(parse_post).transpose()?, self.undated_request()?);
+        let (mut parent, mut post_created, mut post_audience) = (None, None, None);
+        if let Event::Delete { reply_to, created, recipients, .. } = &self.event {
+            parent = reply_to.as_deref().map(parse_post).transpose()?;
+            post_created = created.as_deref().and_then(parse_rfc3339);
+            let ids = recipients.iter().map(|id| id.parse().map_err(|error: InvalidName| error.to_string()));
+            post_audience = self.visibility.zip(Some(ids.collect::<Result<Vec<UserId>, _>>()?));
+        }
+        let request = self.undated_request()?;
         let write = match &request.op {
             Operation::Register(login) => DatedWrite::Register(login.clone()),
             Operation::Record(record) => DatedWrite::Record(record.clone()),
-            // A tombstone has no audience, so it would reveal that a restricted post existed.
-            Operation::Revision(Revision { post, change, .. }) if change.is_delete() && is_public => {
-                DatedWrite::Tombstone(Revision::from_parts(
-                    post.clone(),
-                    build!(Change { parent, ..Change::default() }),
-                ))
+            Operation::Revision(Revision { post, change, .. }) if change.is_delete() => {
+                let delete = Revision::from_parts(post.clone(), build!(Change { parent, ..Change::default() }));
+                // An older cluster gets no audience, so a tombstone would reveal there that a restricted post existed.
+                if is_public { DatedWrite::Tombstone(delete) } else { DatedWrite::Revision(delete) }
             }
             Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),
             Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
         };
-        Ok(Request { dated: at.map(|at| build!(Dated { post_created, ..Dated::from_parts(at, write) })), ..request })
+        Ok(Request {
+            dated: at.map(|at| build!(Dated { post_created, post_audience, ..Dated::from_parts(at, write) })),
+            ..request
+        })
     }
 
     fn undated_request(self) -> Result<Request, String> {

@@ -146,6 +146,8 @@ impl Page<'_> {
         if let Payload::Post(post) = &mut payload {
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
+            // An older reader would reject it.
+            change.audience = None;
             change.parent.take_if(|id| posts::request(view.rows, id).is_none() || !self.viewer.may_know_post(id));
         }
         // A post that retention has forgotten may have been restricted.
@@ -161,9 +163,11 @@ impl Page<'_> {
         }
         let name = if key.is_some() { names::shown_or_id(view.rows, user) } else { String::new() };
         let about = payload.concerns(view.rows, user);
-        self.bytes += timelines::item_bytes(rows::encode(&payload).len(), 2 * view.upto.len());
-        let restricted = audience.map(|audience| audience.visibility);
+        let restricted = audience.as_ref().map(|audience| audience.visibility);
+        let post_recipients = deleted(&payload).and(audience).map(|audience| audience.recipients);
+        self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
         self.items.push(ExportItem {
+            post_recipients,
             post_created: deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post)),
             at,
             user,

@@ -3,8 +3,9 @@
 use minicbor::{Decode, Encode};
 
 use super::account::Login;
-use super::post::Revision;
+use super::post::{Revision, Visibility};
 use super::record::Record;
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
 /// An imported registration, record or revision with its original time.
@@ -22,6 +23,10 @@ pub struct Dated {
     #[n(150)]
     #[doc(hidden)]
     pub post_created: Option<Wall>,
+    /// The visibility and the recipients of the restricted post that it deletes. Since version 10.
+    #[n(190)]
+    #[doc(hidden)]
+    pub post_audience: Option<(Visibility, Vec<UserId>)>,
 }
 
 /// The writes that can be dated. It does not hold an operation, so that a request cannot nest without limit.

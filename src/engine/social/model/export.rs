@@ -70,4 +70,8 @@ pub struct ExportItem {
     #[n(150)]
     #[doc(hidden)]
     pub post_created: Option<Wall>,
+    /// The recipients of the restricted post that it deletes. Since version 10.
+    #[n(190)]
+    #[doc(hidden)]
+    pub post_recipients: Option<Vec<UserId>>,
 }

@@ -144,7 +144,7 @@ impl FromStr for Visibility {
 }
 
 /// The readers of a restricted post. It is fixed when the post is written.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]
 pub struct Audience {
@@ -167,7 +167,7 @@ impl Audience {
     }
 
     /// Rejects an audience that admission never creates.
-    fn check(&self, author: UserId) -> Result<(), &'static str> {
+    pub(crate) fn check(&self, author: UserId) -> Result<(), &'static str> {
         let is_valid = self.visibility.is_restricted()
             && self.recipients.len() <= limits::POST_RECIPIENTS_MAX
             && self.recipients.is_sorted_by(|one, next| one < next)
@@ -450,6 +450,10 @@ pub struct Change {
     #[n(22)]
     #[doc(hidden)]
     pub parent: Option<PostId>,
+    /// Who may know of a restricted post that was imported only as its delete. Since version 10.
+    #[n(190)]
+    #[doc(hidden)]
+    pub audience: Option<Box<Audience>>,
 }
 
 impl Change {
@@ -461,18 +465,21 @@ impl Change {
     /// The change as a client requested it, without what admission adds or consumes.
     #[doc(hidden)]
     pub fn requested(&self) -> Self {
-        Self { redraft: None, syntax: None, notifies: None, parent: None, ..self.clone() }
+        Self { redraft: None, syntax: None, notifies: None, parent: None, audience: None, ..self.clone() }
     }
 
     /// Whether it has a field that the version 1 format lacks.
     fn is_tagged(&self) -> bool {
         let is_added = self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some();
-        is_added || self.attachments.is_some() || self.poll.is_some()
+        is_added || self.audience.is_some() || self.attachments.is_some() || self.poll.is_some()
     }
 
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.audience.is_some() {
+            return limits::VERSION_10;
+        }
         if self.poll.is_some() {
             return limits::VERSION_7;
         }
@@ -529,6 +536,8 @@ struct ReadableChange {
     notifies: Option<Vec<UserId>>,
     #[serde(skip)]
     parent: Option<PostId>,
+    #[serde(skip)]
+    audience: Option<Box<Audience>>,
 }
 
 impl Serialize for Change {

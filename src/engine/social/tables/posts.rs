@@ -68,9 +68,15 @@ pub fn key(author: UserId, at: Timestamp) -> Vec<u8> {
     keys::listed(&[], at, author)
 }
 
-/// The request that created a post. It outlives a delete.
+/// The request that created a post. It outlives a delete. If only that was imported, it supplies the audience.
 pub(crate) fn request(rows: &dyn Rows, post: &PostId) -> Option<RequestRow<Payload>> {
-    RequestRow::get(rows, post.author, &post.request).filter(|row| row.kind == Kind::Post)
+    let mut row = RequestRow::<Payload>::get(rows, post.author, &post.request).filter(|row| row.kind == Kind::Post)?;
+    if row.entries.is_empty()
+        && let Some(audience) = row.revisions.iter().find_map(|known| known.change.audience.as_deref())
+    {
+        row.subject = tagged::encode(audience);
+    }
+    Some(row)
 }
 
 /// The audience of a post, also of a deleted one; `None` if it is unrestricted or unknown.

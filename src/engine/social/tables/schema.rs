@@ -97,7 +97,8 @@ impl payload::Payload for Payload {
                 require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
             }
             Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
-                .and(revision.change.check()),
+                .and(revision.change.check())
+                .and(revision.change.audience.iter().try_for_each(|audience| audience.check(user))),
         }
     }
 

@@ -178,6 +178,7 @@ fn responses() -> Vec<QueryResponse> {
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {
         post_created: None,
+        post_recipients: None,
         at: Hlc(400),
         user: user(),
         name: NAME.into(),

@@ -5,6 +5,7 @@ use super::{check, host, sample, user, vector};
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
 use crate::social::model::collection::Collection;
 use crate::social::model::job::Task;
+use crate::social::model::post::{Audience, Change};
 use crate::social::model::query::Query;
 use crate::social::model::record::Value;
 use crate::wire::files::{FileRequest, FileResponse, Replica};
@@ -31,6 +32,7 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("FileRequest.Replica", Value::of(&FileRequest::Replica)),
         sample("FileResponse.Replica", Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true }))),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
+        sample("Change.audience", Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() }),
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),
     ];

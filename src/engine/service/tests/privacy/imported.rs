@@ -4,6 +4,7 @@ use super::*;
 use crate::service::admission::AdmissionRules;
 use crate::service::snapshot;
 use crate::social::model::dated::{Dated, DatedWrite};
+use crate::social::model::export::ExportCursor;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -171,7 +172,7 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
         let post = PostId { author: user(ANN), request: id.parse().unwrap() };
         let Operation::Revision(revision) = Operation::delete(post.clone()) else { panic!() };
         let (at, write) = (Hlc::at(Wall(THEN + 9)), DatedWrite::Tombstone(revision));
-        let delete = Operation::Dated(Dated { at, write, post_created: Some(Wall(THEN)) }.into());
+        let delete = Operation::Dated(Dated { at, write, post_created: Some(Wall(THEN)), post_audience: None }.into());
         assert_eq!(refused(host.try_run(ANN, delete.clone())), ErrorCode::IdReused);
         for _ in 0..2 {
             host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
@@ -182,4 +183,56 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
         host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
         assert_eq!(host.sees(CAT, Timeline::Public), ["here"], "{id}");
     }
+}
+
+fn dated_delete(micros: u64, post: &PostId, parent: Option<&PostId>) -> Dated {
+    let Operation::Revision(mut revision) = Operation::delete(post.clone()) else { panic!() };
+    revision.change.parent = parent.cloned();
+    Dated::from_parts(Hlc::at(Wall(micros)), DatedWrite::Revision(revision))
+}
+
+#[test]
+fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
+    let mut host = upgraded_club();
+    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.rules = AdmissionRules::of_import();
+    let (native, hashed) = (new_post(Visibility::Public, "native"), format!("app-{}", user(ANN)));
+    for (id, post, deleted, is_same) in [
+        ("native", native.clone(), NOW + 9_000_000, false),
+        ("later", public(THEN, "later"), THEN - 5_000, false),
+        ("earlier", public(THEN, "earlier"), THEN + 5_000, true),
+        (&hashed, native, NOW + 9_000_000, true),
+    ] {
+        host.request(ANN, id, Operation::Post(post)).unwrap();
+        let post = PostId { author: user(ANN), request: id.parse().unwrap() };
+        let result = host.try_run(ANN, Operation::Dated(dated_delete(deleted, &post, None).into()));
+        assert_eq!((result.is_ok(), host.view(CAT, &post).is_none()), (is_same, is_same), "{id}");
+    }
+}
+
+#[test]
+fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_audience() {
+    let mut host = upgraded_club();
+    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.rules = AdmissionRules::of_import();
+    let root = host.publish(ANN, public(THEN, "root"));
+    let gone = PostId { author: user(ANN), request: "gone".parse().unwrap() };
+    let leaf = host.publish(ANN, dated(THEN + 5, reply(&gone, Visibility::Public, "leaf")));
+    let post_audience = Some((Visibility::Private, vec![user(CAT)]));
+    host.run(ANN, Operation::Dated(Dated { post_audience, ..dated_delete(THEN + 9, &gone, Some(&root)) }.into()));
+    for (post, alone) in [(root, "root"), (leaf.clone(), "leaf")] {
+        let seen = [BOB, CAT, DAN].map(|who| host.sees(who, Timeline::Thread(post.clone())).join(" "));
+        assert_eq!(seen, ["root leaf", "root leaf", alone]);
+    }
+    assert_eq!(host.view(DAN, &leaf).unwrap().details.reply_to, None);
+    let exported = [Scope::All, Scope::Unrestricted].map(|scope| {
+        let response = host.evaluate(
+            crate::social::model::record::operator_id(),
+            scope,
+            Query::Export(ExportCursor::default(), scope),
+        );
+        let Ok(QueryResponse::Exported { mut items, .. }) = response else { panic!("{response:?}") };
+        items.pop().filter(|item| item.about == "gone").map(|item| item.post_recipients)
+    });
+    assert_eq!(exported, [Some(Some(vec![user(CAT)])), None]);
 }

@@ -223,14 +223,14 @@ impl From<Exported> for ExportItem {
             cursor,
             restricted: None,
             post_created: None,
+            post_recipients: None,
         }
     }
 }
 
 impl ExportItem {
     fn into_v1(self) -> Option<Exported> {
-        let Self { at, user, name, key, request, payload, about, cursor, restricted: None, post_created: _ } = self
-        else {
+        let Self { at, user, name, key, request, payload, about, cursor, restricted: None, .. } = self else {
             return None;
         };
         Some(Exported { at, user, name, key, request, payload: payload.within_v1_limits()?.into_v1()?, about, cursor })
