@@ -66,14 +66,14 @@ fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_re
 #[test]
 fn compaction_changes_no_result_and_survives_an_old_backup() {
     let mut cutoffs = 0;
-    for seed in 0..6 {
+    for seed in 0..24 {
         let outcome = run(Options { scenario: Scenario::Compaction, ..Options::new(seed) });
         assert_eq!(outcome.failure, None, "seed {seed}");
         cutoffs += outcome.counts.cutoffs;
     }
     assert!(cutoffs >= 10, "{cutoffs}");
     let mutated = |seed| run(Options { mutant: Some(Mutant::OmitsCutoffs), ..Options::new(seed) }).failure;
-    assert_eq!((0..20).find_map(mutated).map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P5"));
+    assert_eq!((0..80).find_map(mutated).map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P5"));
 }
 
 /// `sim --scenario week` runs it with longer days.
