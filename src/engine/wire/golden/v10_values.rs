@@ -56,6 +56,7 @@ pub(super) fn dates() -> Vec<Sample> {
     let dated = Dated::from_parts(Hlc(400), DatedWrite::Revision(delete.clone()));
     let item = ExportItem {
         post_created: date,
+        post_recipients: None,
         at: Hlc(400),
         user: user(),
         name: "ann".into(),
