@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use gaggle::id::VersionVector;
+use gaggle::id::{Origin, Seq, VersionVector};
 use gaggle::limits;
 use gaggle::service::admission::WriteOp;
 use gaggle::service::revision::Revision;
@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::ports::Ports;
-use gaggle_testkit::processes::store::{fill, origin};
+use gaggle_testkit::processes::store::{fill, fill_log, origin};
 use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, new_request_id};
 
 /// The host that has the accidents.
@@ -97,16 +97,25 @@ async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
         fill(&cluster, host, end, |seq| if seq == end - 5 { branch } else { "same" }.to_owned(), None);
     }
     cluster.start_what_can();
-    // The number varies, because a fetched range can include writes that are still being replicated.
-    wait_for_event(&cluster, " from lenss4").await;
+    wait_for_event(&cluster, "copied 1 write from lenss4").await;
     wait_for_event(&cluster, &format!("different entries of {} in the block that ends at {end}", origin())).await;
     cluster.wait_converged(&VersionVector::new()).await;
     assert_everywhere(&cluster, &Person::login(&cluster, "bob").await, &["same", "ours", "theirs"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone() {
-    let (cluster, ports) = (Cluster::start(Ups::ForEachHost).await, Ports::reserve());
+async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_over_its_writes() {
+    let (mut cluster, ports) = (Cluster::prepare(Ups::ForEachHost), Ports::reserve());
+    // As after a copy with the memory, the clone has reused one sequence number, and gone beyond the original.
+    let own = Origin::new(HOST.parse().unwrap(), 2, 0);
+    let texts = |all: &'static [&str]| move |seq| all[usize::try_from(seq).unwrap() - 1].to_owned();
+    fill_log(&cluster, (HOST, own), 4, texts(&["", "same", "forked", "beyond"]), None);
+    std::fs::rename(cluster.path("data"), cluster.path("cloned")).unwrap();
+    for host in HOSTS {
+        fill_log(&cluster, (host, own), 3, texts(&["", "same", "original"]), None);
+    }
+    cluster.start_what_can();
+    cluster.wait_converged(&VersionVector::new()).await;
     let mut topology = cluster.lenss().replace("\"data\"", "\"cloned\"");
     for (number, addr) in (1..).zip([8, 9, 10].map(|number| cluster.addr(number)).into_iter().chain(cluster.doors())) {
         topology = topology.replace(&addr, &format!("127.0.0.1:{}", ports.get(number)));
@@ -115,7 +124,10 @@ async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone() {
     let clone = Up::start(&[], &cluster.path("clone.toml"), &[HOST], cluster.path("clone.log"));
     let says = |status: &Status, text: &str| status.alarms.iter().any(|alarm| alarm.contains(text));
     cluster.wait("named", |status| says(status, "lenss4 was cloned") && !says(status, "packets")).await;
+    wait_for_event(&cluster, "handed all of them over").await;
     drop(clone);
     ports.wait_until_free();
     wait_for_event(&cluster, "lenss4 was cloned").await;
+    cluster.wait_converged(&VersionVector::from(vec![(own, Seq(4))])).await;
+    assert_everywhere(&cluster, &Person::login(&cluster, "bob").await, &["same", "original", "forked", "beyond"]).await;
 }

@@ -14,13 +14,19 @@ pub const REPAIR_WAIT: Duration = Duration::from_secs(1);
 pub const REPAIR_WAIT_MAX: Duration = Duration::from_secs(600);
 /// A primary compares its replica with every other this long after its election, and then daily.
 pub const REPAIR_ROUTINE_DELAY: Duration = Duration::from_secs(3_600);
-/// A host with so many origins continues a retired one. More would make a collision rarer, and every vector longer.
+/// Entries per origin that are compared when a replication stream opens. The last one alone may have left no row.
+pub const FORK_CHECK_ENTRIES: u64 = 4;
+/// A host with so many origins returns to the one that it left at its start, if its peers confirm that in time.
 pub const HOST_ORIGINS_MAX: usize = 8;
-/// Half of what a token holds. With so many origins, even a host that has lost its disk continues a retired one.
+/// Half of what a token holds. With so many origins, a host returns to any of its own that all peers confirm.
 pub const CROWDED_ORIGINS: usize = 128;
+/// With so many origins, a host continues a retired one without confirmation. The rest are for empty disks.
+pub const EXHAUSTED_ORIGINS: usize = 192;
 /// A new primary keeps the logs of retired origins this long: jobs and streams from before a restart still read them.
 pub const RETIRED_LOG_KEPT: Duration = Duration::from_secs(600);
 /// Two starts of one process that are both heard for this long run on two machines. No packet is that late.
 pub const CLONE_OVERLAP: Duration = Duration::from_secs(3);
 /// The alarm about a cloned machine ends this long after one of the two falls silent.
 pub const CLONE_MEMORY: Duration = Duration::from_secs(10);
+/// How often a primary that hears no other host tries to hand its writes over.
+pub const HANDOVER_INTERVAL: Duration = Duration::from_secs(2);

@@ -49,7 +49,7 @@ impl Clones {
         starts.retain(|start| start.boot_id != boot_id && now.since(start.last) < limits::CLONE_MEMORY);
         let twin = starts.iter().find(|other| other.last >= first.max(other.first) + limits::CLONE_OVERLAP);
         if twin.is_some_and(|twin| self.cloned.insert(host, twin.last).is_none()) {
-            let done = "raised an alarm; only the machine at the topology's address replicates";
+            let done = "raised an alarm; the copy hands over its writes, but receives none";
             out.push(Output::Record(Event::new(EventKind::Repair, problem(host), done)));
         }
         starts.insert(0, Start { boot_id, first, last: now });
@@ -59,12 +59,8 @@ impl Clones {
     /// The alarms about the hosts that still run twice.
     pub(crate) fn alarms(&mut self, now: Instant) -> Vec<Alarm> {
         self.cloned.retain(|_, last| now.since(*last) < limits::CLONE_MEMORY);
-        let next = "stop Gaggle on the copy. If users wrote there, first save their posts with `gaggle export`";
+        let next = "stop Gaggle on the machine whose address is not in the topology";
         self.cloned.keys().map(|host| Alarm::new(CLONED, problem(*host), next)).collect()
-    }
-
-    pub(crate) fn is_cloned(&self, host: HostId) -> bool {
-        self.cloned.contains_key(&host)
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::service::commit::Write;
 use crate::service::salvage::Salvage;
 use crate::wire::files::Replica;
+use crate::wire::repair::Handover;
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
 
@@ -25,6 +26,8 @@ pub enum Upkeep {
     Refilled,
     /// The primary should commit these writes. They are repeated until their entries are held.
     Salvaged(Vec<Write>),
+    /// A machine that replication does not reach has sent these writes.
+    Handover(Handover),
 }
 
 /// How usable a damaged store is.

@@ -23,6 +23,7 @@ use crate::core::pending_acks::PendingAcks;
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
 use crate::core::repair::Repairs;
+use crate::core::repair::gate::{ForkGate, Incoming};
 use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
@@ -72,6 +73,7 @@ pub(crate) struct Primary {
     progress: ReplicaProgress,
     receiver: ReplicationReceiver,
     repairs: Repairs,
+    gate: ForkGate,
     elected_at: Instant,
     feeds: Feeds,
     at_store: BTreeMap<WriteId, AtStore>,
@@ -109,6 +111,7 @@ impl Primary {
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
             receiver: ReplicationReceiver::new(&store_state),
             repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
+            gate: ForkGate::new(epoch),
             elected_at: now.mono,
             feeds: Feeds::new(epoch, settings.readers),
             at_store: BTreeMap::new(),
@@ -454,19 +457,31 @@ impl Primary {
     pub(crate) fn handle_sender(
         &mut self,
         now: Instant,
-        from: (ProcessId, HostId),
+        (relay, host): (ProcessId, HostId),
         stream: u64,
         message: SenderMessage,
         out: &mut Outputs,
     ) {
+        let incoming = Incoming { relay, host, stream, message };
+        if self.store_state.version < limits::VERSION_10 || !self.takes_entries() {
+            return self.receive(now, incoming, out);
+        }
+        if let Some(incoming) = self.gate.admit(now, incoming, &self.store_state.vector, out) {
+            self.receive(now, incoming, out);
+        }
+        self.release_gated(now, out);
+    }
+
+    fn receive(&mut self, now: Instant, Incoming { relay, host, stream, message }: Incoming, out: &mut Outputs) {
         if !self.takes_entries() {
             // Their relays ask again.
             return self.receiver.close_all(out);
         }
-        self.receiver.handle_message(now, from, stream, message, &mut self.writer, out);
+        self.receiver.handle_message(now, (relay, host), stream, message, &mut self.writer, out);
     }
 
     pub(crate) fn on_link_up(&mut self, peer: ProcessId, out: &mut Outputs) {
+        self.gate.on_link_up(peer, out);
         self.receiver.on_link_up(peer, out);
     }
 
@@ -514,5 +529,7 @@ impl Primary {
     }
 }
 
+#[cfg(test)]
+mod fork_tests;
 #[cfg(test)]
 mod tests;

@@ -84,6 +84,12 @@ impl ProcessReports {
         }
     }
 
+    /// Whether any process hears a cloned machine.
+    pub(crate) fn has_clone(&self, now: Instant) -> bool {
+        let others = self.others.keys().filter_map(|process| self.get(now, *process));
+        others.flat_map(|report| &report.alarms).chain(&self.clones).any(|alarm| alarm.code == CLONED)
+    }
+
     /// The version that a primary has reported for its store.
     pub(crate) fn store_version(&self, now: Instant, primary: ProcessId) -> Option<u64> {
         version_in(self.get(now, primary)?)

@@ -6,6 +6,7 @@
 //!
 //! Nothing here outlives an epoch: a new primary sees the mismatch again. See `docs/design/repair.md`.
 
+pub(crate) mod gate;
 mod round;
 #[cfg(test)]
 mod tests;
@@ -92,7 +93,13 @@ impl Repairs {
     pub(crate) fn on_hint(&mut self, now: Instant, host: HostId) {
         if let Some(schedule) = self.schedules.get_mut(&host) {
             schedule.due = now;
+            schedule.not_before = schedule.not_before.min(now + limits::REPAIR_WAIT);
         }
+    }
+
+    /// Whether a repair from a host has yet to start, as after a hint.
+    pub(crate) fn is_due(&self, now: Instant, host: HostId) -> bool {
+        self.schedules.get(&host).is_some_and(|schedule| now >= schedule.due)
     }
 
     /// Starts a repair from a host if one is due, or repeats a request that may be lost. Called about once a second
@@ -146,7 +153,15 @@ impl Repairs {
     /// The store has committed a write, or had no space for it.
     pub(crate) fn on_outcome(&mut self, now: Instant, id: WriteId, outcome: Option<&WriteOutcome>, out: &mut Outputs) {
         let awaits = |running: &Running| matches!(running.awaited, Awaited::Commit(awaited) if awaited == id);
-        let Some((&host, running)) = self.running.iter_mut().find(|(_, running)| awaits(running)) else { return };
+        let Some((&host, running)) = self.running.iter_mut().find(|(_, running)| awaits(running)) else {
+            if let Some(&WriteOutcome::Repaired(gained @ 1..)) = outcome
+                && self.finished.iter().all(|one| one.gained == 0)
+            {
+                // The rows were handed over to this host alone, so the others need a hint.
+                self.finished.push(Finished { with: self.host, mismatches: Vec::new(), gained });
+            }
+            return;
+        };
         if let Some(WriteOutcome::Repaired(gained)) = outcome {
             running.gained += gained;
             self.continue_round(now, host, out);
@@ -197,8 +212,8 @@ impl Repairs {
         if gained > 0 {
             self.record(&Finished { with: host, mismatches: pairing.mismatches, gained }, out);
         }
-        self.pause(now, host, gained);
         self.on_hint(now, host);
+        self.pause(now, host, gained);
     }
 
     fn pause(&mut self, now: Instant, host: HostId, gained: u64) {

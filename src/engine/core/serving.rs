@@ -17,6 +17,7 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
+use self::origins::Confirmation;
 use crate::core::blockers;
 use crate::core::health::Monitor;
 use crate::core::io::{Output, Outputs};
@@ -72,6 +73,8 @@ struct Leadership {
     primary: Primary,
     /// While the other hosts are asked what they hold.
     comparison: Option<Comparison>,
+    /// Until the first entry after the start of the host.
+    confirmation: Option<Confirmation>,
     disk: Disk,
     /// Clients are sent here once this is held.
     wanted: VersionVector,
@@ -249,6 +252,7 @@ impl Serving {
         });
         let mut leadership = Leadership {
             held_at_start: comparison.as_ref().and(store_state.origin).map(|_| store_state.vector.clone()),
+            confirmation: comparison.as_ref().map(|_| Confirmation::new(&store_state)),
             primary: Primary::new(now, self.settings.clone(), store_state),
             comparison,
             disk: Disk::Works,
@@ -301,6 +305,9 @@ impl Serving {
     /// Another host says what it holds.
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector, out: &mut Outputs) {
         let Some(leadership) = self.leadership_mut() else { return };
+        if let Some(confirmation) = &mut leadership.confirmation {
+            confirmation.on_held(host, vector);
+        }
         let is_settled = leadership.comparison.is_none() && leadership.primary.has_begun();
         if is_settled && leadership.holds_more(vector) {
             // They do not count as copies yet: they may be other entries with the same ids.
@@ -312,6 +319,7 @@ impl Serving {
                 leadership.wanted.merge(vector);
             }
             leadership.primary.on_held(host, vector, out);
+            self.resume_confirmed_origin(out);
         }
     }
 
@@ -328,6 +336,7 @@ impl Serving {
         let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
         if is_put_back {
             Leadership::record_rollback(self.settings.host, out);
+            leadership.confirmation = None;
             // It may have reused sequence numbers already.
             let hints = heard.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
             out.extend(hints.map(|message| Output::Send { to: self.me, message }));
@@ -335,10 +344,11 @@ impl Serving {
         } else {
             heard.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
         }
-        if is_put_back || self.has_wrong_lane() || self.has_needless_origin() {
+        if is_put_back || self.has_wrong_lane() {
             self.primary_mut().into_iter().for_each(|primary| primary.hand_back(&refusal, out));
             self.begin_incarnation(out);
         }
+        self.resume_confirmed_origin(out);
         self.note_incarnation();
     }
 

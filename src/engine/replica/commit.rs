@@ -11,12 +11,13 @@ use uuid::Uuid;
 use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry, EntryError};
+use crate::replica::fork::Gained;
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::RunningSums;
 use crate::replica::meta::{Cursor, Meta, StoreState};
 use crate::replica::payload::Payload;
 use crate::replica::rows::{RowsMut, Table};
-use crate::replica::snapshot::{self, ChunkError, Part};
+use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::{self, RetentionLimits};
 use crate::replica::{fork, keys, merge, sweep};
 use gaggle_base::convert::to_usize;
@@ -202,16 +203,18 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Merges a part of a snapshot, and records in the same transaction where the next part begins, so that any later
     /// primary can continue there. After the last part, each log continues after what all parts held.
-    pub(crate) fn apply_part(&mut self, part: &Part) -> Result<(), ChunkError> {
+    pub(crate) fn apply_part(&mut self, part: &Part) -> Result<Gained, ChunkError> {
         let vector = part.vector_after(self.meta.snapshot.as_ref())?;
         if let Some((origin, _)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
             return Err(ChunkError::EndlessLog(origin));
         }
-        snapshot::merge_chunk::<P>(&mut self.rows, &mut self.meta, &part.bytes)?;
+        // The sender may have another branch of what is held here.
+        let held = self.meta.vector.clone();
+        let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, &part.bytes, |one| held.holds(one.id()))?;
         self.meta.unheld.add(&part.vector);
         if let Some(at) = &part.next {
             self.meta.snapshot = Some(Cursor { at: at.clone(), vector });
-            return Ok(());
+            return Ok(gained);
         }
         self.meta.snapshot = None;
         for (origin, seq) in vector.iter() {
@@ -221,14 +224,14 @@ impl<'a, P: Payload> Commit<'a, P> {
                 self.meta.news.raise(origin, seq);
             }
         }
-        Ok(())
+        Ok(gained)
     }
 
-    /// Merges a chunk that a repair has fetched. Returns the number of requests that this replica lacked.
-    pub(crate) fn repair(&mut self, chunk: &[u8]) -> Result<u64, ChunkError> {
-        let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, chunk)?;
+    /// Merges a chunk that a repair has fetched.
+    pub(crate) fn repair(&mut self, chunk: &[u8]) -> Result<Gained, ChunkError> {
+        let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, chunk, |_| true)?;
         self.truncate_fork(&gained.unlogged);
-        Ok(gained.requests)
+        Ok(gained)
     }
 
     /// Truncates logs that have only one branch of a fork, so that their readers use the tables. Their digests would

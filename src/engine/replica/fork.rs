@@ -3,7 +3,10 @@
 //! A machine that is reverted or cloned together with its memory does that. The tables can hold both branches, because
 //! they are keyed by request. A log holds only one, so it is truncated past the fork.
 
+use serde::{Deserialize, Serialize};
+
 use crate::replica::digest::Digested;
+use crate::replica::entry::Entry;
 use crate::replica::meta::Meta;
 use crate::replica::payload::{Carrier, Payload};
 use crate::replica::requests::RequestRow;
@@ -12,33 +15,73 @@ use crate::replica::snapshot::{self, ChunkError};
 use crate::replica::{entry, keys};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 
+/// An entry that has reached the tables after the vector had passed its id, so that readers of the log have missed it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Missed {
+    /// The key of the row that has it.
+    pub(crate) user: UserId,
+    pub(crate) request: RequestId,
+    pub(crate) carrier: Carrier,
+}
+
+impl Missed {
+    /// Rebuilds the entry, unless its content has not arrived here, or is gone.
+    pub(crate) fn entry<P: Payload>(&self, rows: &dyn Rows) -> Option<Entry<P>> {
+        let Self { user, request, carrier } = self.clone();
+        let row = RequestRow::<P>::get(rows, user, &request)?.with_payload(rows, user);
+        let (request, payload, hlc) = match row.revisions.into_iter().find(|known| known.entry == carrier) {
+            Some(known) => (known.request, P::revision(user, request, known.change), carrier.hlc),
+            None => (request, row.payload.filter(|_| row.entries.contains(&carrier))?, row.entries.first()?.hlc),
+        };
+        let backdated = carrier.is_backdated.then_some(hlc);
+        Some(Entry { id: carrier.id(), hlc, user, request, after: VersionVector::new(), payload, backdated })
+    }
+}
+
 /// What a replica has gained from a chunk.
 #[derive(Debug, Default)]
-pub(super) struct Gained {
-    /// The requests that have gained an entry or their payload.
-    pub(super) requests: u64,
+pub(crate) struct Gained {
+    /// The requests that have gained an entry or their payload. A [move](super::collision) does not count.
+    pub(crate) requests: u64,
+    /// In the order of their timestamps.
+    pub(crate) missed: Vec<Missed>,
     /// Of each origin, the last gained entry that the log does not have.
     pub(super) unlogged: VersionVector,
 }
 
-/// Merges a chunk of entries that this replica should have held already.
-pub(super) fn merge<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta, bytes: &[u8]) -> Result<Gained, ChunkError> {
+/// Merges a chunk. Returns what the requests with a carrier that `is_watched` have gained.
+pub(super) fn merge<P: Payload>(
+    rows: &mut Digested<'_>,
+    meta: &mut Meta,
+    bytes: &[u8],
+    is_watched: impl Fn(&Carrier) -> bool,
+) -> Result<Gained, ChunkError> {
     let read = |rows: &dyn Rows, (user, id): &(UserId, RequestId)| {
         let row = RequestRow::<P>::get(rows, *user, id).map(|row| row.with_payload(rows, *user));
         row.unwrap_or_else(|| RequestRow::of_revisions(Vec::new()))
     };
-    let requests = snapshot::requests_in::<P>(bytes)?;
+    let chunk = snapshot::decode_chunk::<P>(bytes)?;
+    let requests = chunk.requests_with(is_watched);
     let before: Vec<_> = requests.iter().map(|request| read(rows, request)).collect();
-    snapshot::merge_chunk::<P>(rows, meta, bytes)?;
+    chunk.merge(rows, meta);
     let mut gained = Gained::default();
     for (request, old) in requests.iter().zip(before) {
         let new = read(rows, request);
-        let added: Vec<_> = new.carriers().filter(|carrier| old.carriers().all(|known| known != *carrier)).collect();
-        gained.requests += u64::from(!added.is_empty() || (old.payload.is_none() && new.payload.is_some()));
-        for carrier in added.into_iter().filter(|carrier| !is_logged::<P>(rows, carrier)) {
+        let is_added = |carrier: &&Carrier| old.carriers().all(|known| known != *carrier);
+        for carrier in new.carriers().filter(is_added).filter(|carrier| !is_logged::<P>(rows, carrier)) {
             gained.unlogged.raise(carrier.origin, carrier.seq);
         }
+        // Readers have ignored the revisions of an effect that was missing.
+        let has_appeared = old.payload.is_none() && new.payload.is_some();
+        let revisions = new.revisions.iter().map(|known| &known.entry).filter(|one| has_appeared || is_added(one));
+        let news: Vec<_> = new.entries.first().filter(|_| has_appeared).into_iter().chain(revisions).collect();
+        let has_new_entry = new.entries.iter().any(|one| old.entries.iter().all(|known| known.id() != one.id()));
+        gained.requests += u64::from(has_new_entry || !news.is_empty());
+        let missed =
+            |carrier: &Carrier| Missed { user: request.0, request: request.1.clone(), carrier: carrier.clone() };
+        gained.missed.extend(news.into_iter().filter(|carrier| meta.vector.holds(carrier.id())).map(missed));
     }
+    gained.missed.sort_by_key(|missed| missed.carrier.hlc);
     Ok(gained)
 }
 

@@ -12,7 +12,7 @@ pub(crate) mod dependencies;
 pub(crate) mod digest;
 pub mod entry;
 mod forgotten;
-mod fork;
+pub(crate) mod fork;
 pub mod keys;
 pub mod log;
 pub mod log_digest;

@@ -10,11 +10,14 @@
 use minicbor::{Decode, Encode};
 
 use crate::replica::digest::row_hash;
-use crate::replica::meta::Meta;
-use crate::replica::payload::Payload;
+use crate::replica::log::{LogReader, LogRecord};
+use crate::replica::meta::{self, Meta};
+use crate::replica::payload::{Action, Carrier, Lifetime, Payload};
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::snapshot::{self, KnownRequest};
-use gaggle_base::id::VersionVector;
+use crate::replica::{entry, keys};
+use gaggle_base::id::{Seq, VersionVector};
 use gaggle_base::limits;
 
 /// The keys `from..to` of the table of requests. An empty key is the table's start or end.
@@ -50,6 +53,15 @@ pub enum RepairQuery {
     /// Reads the requests at the start of a span.
     #[n(2)]
     Fetch(#[n(0)] Span),
+    /// The same for the requests that never expire. They include all that decide who may read the others.
+    #[n(3)]
+    FetchPermanent(#[n(0)] Span),
+    /// Fingerprints so many of each origin's last common entries, the oldest first. Each span has one request.
+    #[n(4)]
+    Fingerprint(#[n(0)] u64),
+    /// Finds the fingerprints whose entries are not in the tables here.
+    #[n(5)]
+    Verify(#[n(0)] Vec<SpanHash>),
 }
 
 /// The result of a [`RepairQuery`].
@@ -87,19 +99,49 @@ pub struct RepairRequest {
 /// Evaluates a request.
 pub(crate) fn evaluate<P: Payload>(rows: &dyn Rows, request: &RepairRequest) -> Finding {
     let meta = Meta::load(rows);
-    if meta.snapshot.is_some() || !meta.unheld.vector.is_empty() {
-        return Finding::Unavailable;
-    }
+    let is_whole = meta.snapshot.is_none() && meta.unheld.vector.is_empty();
     let replica = Replica { rows, meta, common: &request.common };
     match &request.query {
+        RepairQuery::Fingerprint(count) => {
+            Finding::Summary(fingerprints::<P>(rows, &request.common.common(&replica.meta.vector), *count), None)
+        }
+        RepairQuery::Verify(theirs) => {
+            let missing = theirs.iter().take(limits::REPAIR_ROWS_MAX).filter(|one| !is_merged::<P>(rows, one));
+            Finding::Differing(missing.map(|one| one.span.clone()).collect())
+        }
+        _ if !is_whole => Finding::Unavailable,
         RepairQuery::Summarize(span, width) => replica.summarize::<P>(span, *width),
         RepairQuery::Compare(theirs) => replica.compare::<P>(theirs),
-        RepairQuery::Fetch(span) => {
-            let read = |key: &[u8], value: &[u8]| replica.settled::<P>(key, value);
-            let chunk = snapshot::read_range(rows, (&span.from, &span.to), limits::SNAPSHOT_BYTES_MAX, read);
-            Finding::Rows(chunk.bytes, chunk.next.map(|from| Span { from, to: span.to.clone() }))
-        }
+        RepairQuery::Fetch(span) => replica.fetch::<P>(span, Lifetime::Expiring),
+        RepairQuery::FetchPermanent(span) => replica.fetch::<P>(span, Lifetime::Permanent),
     }
+}
+
+/// The fingerprints of each origin's last `count` entries up to a vector. Those that have left no row are omitted.
+fn fingerprints<P: Payload>(rows: &dyn Rows, upto: &VersionVector, count: u64) -> Vec<SpanHash> {
+    let mut from: VersionVector = upto.iter().map(|(origin, seq)| (origin, Seq(seq.0.saturating_sub(count)))).collect();
+    from.merge(&meta::cut(rows));
+    let fingerprint = |record: LogRecord| {
+        let entry = entry::parse::<P>(&record.bytes).ok()?;
+        let key = match entry.payload.action() {
+            Action::Effect => keys::request(entry.user, &entry.request),
+            Action::Revise(user, request, _) => keys::request(user, request),
+            Action::Trim(_) => return None,
+        };
+        let hash = carrier_hash(&key, &entry::carrier(&entry));
+        Some(SpanHash { span: Span { to: keys::after(&key), from: key }, hash }).filter(|one| is_merged::<P>(rows, one))
+    };
+    LogReader::between(rows, &from, upto).take(limits::REPAIR_ROWS_MAX).filter_map(fingerprint).collect()
+}
+
+fn carrier_hash(key: &[u8], carrier: &Carrier) -> [u8; 16] {
+    row_hash(Table::Requests, key, &rows::encode(carrier)).to_be_bytes()
+}
+
+/// Whether the tables have the entry with this fingerprint, or a delete has made it irrelevant.
+fn is_merged<P: Payload>(rows: &dyn Rows, SpanHash { span, hash }: &SpanHash) -> bool {
+    let row = keys::parse_request(&span.from).and_then(|(user, id)| RequestRow::<P>::get(rows, user, &id));
+    row.is_some_and(|row| row.is_deleted() || row.carriers().any(|carrier| carrier_hash(&span.from, carrier) == *hash))
 }
 
 /// A replica as a repair reads it.
@@ -119,6 +161,14 @@ impl Replica<'_> {
         let is_in_flight = |id| self.meta.vector.holds(id) && !self.common.holds(id);
         let is_settled = !known.row.carriers().any(|carrier| is_in_flight(carrier.id()));
         (is_settled && snapshot::check(&known).is_ok()).then_some(known)
+    }
+
+    /// Reads the requests at the start of a span that are kept at least so long.
+    fn fetch<P: Payload>(&self, span: &Span, shortest: Lifetime) -> Finding {
+        let read =
+            |key: &[u8], value: &[u8]| self.settled::<P>(key, value).filter(|one| one.row.lifetime() >= shortest);
+        let chunk = snapshot::read_range(self.rows, (&span.from, &span.to), limits::SNAPSHOT_BYTES_MAX, read);
+        Finding::Rows(chunk.bytes, chunk.next.map(|from| Span { from, to: span.to.clone() }))
     }
 
     /// Hashes the requests of a span while `left` lasts. Returns the key at which it ran out, if it did.

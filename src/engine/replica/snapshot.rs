@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, HLC_MAX};
 use crate::replica::meta::{self, Cursor, Meta};
-use crate::replica::payload::{Action, Lifetime, Payload};
+use crate::replica::payload::{Action, Carrier, Lifetime, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, merge};
@@ -80,7 +80,7 @@ impl Part {
 /// A chunk, decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "")]
-struct ChunkRows<P: Payload> {
+pub(crate) struct ChunkRows<P: Payload> {
     /// Expiring effects before this timestamp were trimmed. Without this, they would count as missing.
     trim: Hlc,
     requests: Vec<KnownRequest<P>>,
@@ -146,33 +146,29 @@ pub(super) fn read_request<P: Payload>(
     Some(KnownRequest { user, request, row })
 }
 
-/// Merges a chunk. Rejects bytes that are not one, and then changes nothing.
-pub(crate) fn merge_chunk<P: Payload>(
-    rows: &mut Digested<'_>,
-    meta: &mut Meta,
-    bytes: &[u8],
-) -> Result<(), ChunkError> {
-    let chunk = decode_chunk::<P>(bytes)?;
-    merge::raise_trim::<P>(rows, &mut meta.trim, chunk.trim);
-    meta.hlc = meta.hlc.max(chunk.trim);
-    for KnownRequest { user, request, row } in chunk.requests {
-        for entry in row.carriers() {
-            meta.hlc = meta.hlc.max(entry.hlc);
-            meta.version = meta.version.max(if entry.is_backdated { limits::VERSION_9 } else { 0 });
+impl<P: Payload> ChunkRows<P> {
+    pub(crate) fn merge(self, rows: &mut Digested<'_>, meta: &mut Meta) {
+        merge::raise_trim::<P>(rows, &mut meta.trim, self.trim);
+        meta.hlc = meta.hlc.max(self.trim);
+        for KnownRequest { user, request, row } in self.requests {
+            for entry in row.carriers() {
+                meta.hlc = meta.hlc.max(entry.hlc);
+                meta.version = meta.version.max(if entry.is_backdated { limits::VERSION_9 } else { 0 });
+            }
+            meta.version = meta.version.max(row.payload.as_ref().map_or(0, P::since));
+            merge::merge(rows, meta.trim, user, &request, row);
         }
-        meta.version = meta.version.max(row.payload.as_ref().map_or(0, P::since));
-        merge::merge(rows, meta.trim, user, &request, row);
     }
-    Ok(())
-}
 
-/// The requests in a chunk.
-pub(super) fn requests_in<P: Payload>(bytes: &[u8]) -> Result<Vec<(UserId, RequestId)>, ChunkError> {
-    Ok(decode_chunk::<P>(bytes)?.requests.into_iter().map(|known| (known.user, known.request)).collect())
+    /// The requests that have such a carrier.
+    pub(super) fn requests_with(&self, is_wanted: impl Fn(&Carrier) -> bool) -> Vec<(UserId, RequestId)> {
+        let wanted = self.requests.iter().filter(|known| known.row.carriers().any(&is_wanted));
+        wanted.map(|known| (known.user, known.request.clone())).collect()
+    }
 }
 
 /// Reads a chunk and checks all of it.
-fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, ChunkError> {
+pub(crate) fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, ChunkError> {
     if bytes.len() > limits::FRAME_BYTES_MAX {
         return Err(ChunkError::TooLong(bytes.len()));
     }

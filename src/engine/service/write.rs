@@ -20,6 +20,7 @@ use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
+use crate::social::repair_notices;
 use crate::social::tables::derived;
 use crate::social::tables::search_state::SearchState;
 use crate::wire::v1::write::{Entry, WriteOp};
@@ -185,9 +186,15 @@ impl Writer<'_> {
                 Ok(Some(missing)) => return WriteOutcome::Waits { on: missing },
                 result => result.map(drop),
             },
-            Write::Snapshot(part) => commit.apply_part(part).map_err(|error| error.to_string()),
+            Write::Snapshot(part) => {
+                let gained = commit.apply_part(part).map_err(|error| error.to_string());
+                gained.map(|gained| repair_notices::create(commit, &gained.missed))
+            }
             Write::Repair(chunk) => match commit.repair(chunk) {
-                Ok(gained) => return WriteOutcome::Repaired(gained),
+                Ok(gained) => {
+                    repair_notices::create(commit, &gained.missed);
+                    return WriteOutcome::Repaired(gained.requests);
+                }
                 Err(error) => Err(error.to_string()),
             },
             Write::TruncateFork(upto) => {

@@ -36,6 +36,7 @@ mod personal;
 mod posts;
 pub mod query;
 pub mod records;
+pub(crate) mod repair_notices;
 mod reports;
 mod roles;
 mod scheduled;

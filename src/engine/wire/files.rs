@@ -5,8 +5,10 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::replica::repair::{Finding, RepairRequest};
 use crate::social::model::files::{FileHash, FileRef};
 use crate::wire::events::EventExchange;
+use crate::wire::repair::Handover;
 use gaggle_base::id::VersionVector;
 
 /// The ALPN of connections that carry files.
@@ -98,6 +100,12 @@ pub enum FileRequest {
     /// Describe the host's store. A process before version 10 responds with `Failed`.
     #[n(131)]
     Replica,
+    /// Read this in the host's store. Since version 10.
+    #[n(170)]
+    Repair(#[n(0)] RepairRequest),
+    /// Pass these writes on to the primary. Since version 10.
+    #[n(171)]
+    Handover(#[n(0)] Handover),
 }
 
 /// The response to a [`FileRequest`].
@@ -128,6 +136,12 @@ pub enum FileResponse {
     /// The state of the host's store.
     #[n(131)]
     Replica(#[n(0)] Replica),
+    /// The result of a read for a repair.
+    #[n(170)]
+    Finding(#[n(0)] Finding),
+    /// A handover is on its way to the primary, which may still drop it.
+    #[n(171)]
+    Forwarded,
 }
 
 impl From<&FileRef> for Content {

@@ -19,6 +19,7 @@ mod error;
 mod events;
 mod gossip;
 mod handle;
+pub(crate) mod handover;
 pub mod http_client;
 mod maintenance;
 mod peers;

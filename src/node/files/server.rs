@@ -14,6 +14,7 @@ use gaggle_base::limits;
 use gaggle_engine::replica::rows::Rows;
 use gaggle_engine::service::commit;
 use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal, Replica};
+use gaggle_engine::wire::repair::Handover;
 use gaggle_net::{Link, RecvStream, SendStream};
 
 /// A host's files together with its tables.
@@ -36,15 +37,16 @@ impl FileServer {
     }
 
     /// Serves a connection until it ends. The caller has checked that the other side has the key of a process.
-    pub(crate) async fn serve(&self, link: &Link) {
+    /// `forward` passes a handover to the node, and returns whether there was space for it.
+    pub(crate) async fn serve(&self, link: &Link, forward: impl Fn(Handover) -> bool + Clone + Send + 'static) {
         link.widen();
         link.limit_sent(limits::FILE_WINDOW_BYTES);
         let mut requests = JoinSet::new();
         while let Ok((mut out, mut input)) = link.accept_bi().await {
             while requests.try_join_next().is_some() {}
-            let server = self.clone();
+            let (server, forward) = (self.clone(), forward.clone());
             requests.spawn(async move {
-                if let Err(error) = server.respond(&mut out, &mut input).await {
+                if let Err(error) = server.respond(&mut out, &mut input, forward).await {
                     tracing::debug!(%error, "a file request failed");
                     // The other side may be gone.
                     let _ = transfer::send(&mut out, &FileResponse::Failed(error.to_string())).await;
@@ -53,7 +55,12 @@ impl FileServer {
         }
     }
 
-    async fn respond(&self, out: &mut SendStream, input: &mut RecvStream) -> io::Result<()> {
+    async fn respond(
+        &self,
+        out: &mut SendStream,
+        input: &mut RecvStream,
+        forward: impl Fn(Handover) -> bool,
+    ) -> io::Result<()> {
         let storage = &self.files.0.storage;
         let response = match transfer::receive(input).await? {
             FileRequest::Get(content) => return self.send_file(out, content).await,
@@ -75,6 +82,13 @@ impl FileServer {
             FileRequest::Replica => {
                 let server = self.clone();
                 FileResponse::Replica(blocking(move || server.replica()).await?)
+            }
+            FileRequest::Repair(request) => {
+                let store = Arc::clone(&self.store);
+                FileResponse::Finding(blocking(move || read(&*store, |rows| request.evaluate(rows))).await?)
+            }
+            FileRequest::Handover(handover) => {
+                forward(handover).then_some(FileResponse::Forwarded).ok_or(ErrorKind::ResourceBusy)?
             }
             FileRequest::Push(content) => FileResponse::Pushed(self.files.push(content).await?),
             FileRequest::Pull(content) => match self.files.pull(content).await {

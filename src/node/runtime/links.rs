@@ -46,8 +46,8 @@ struct Peer {
     /// The peer has just connected to us: try again at once.
     retry: Arc<Notify>,
     lanes: Option<Lanes>,
-    /// The boot id with which it last connected to us.
-    last_boot_id: Option<u64>,
+    /// The last two boot ids with which it connected to us. Those of a clone and its original alternate.
+    boot_ids: [Option<u64>; 2],
 }
 
 /// All links of a process. The driver owns them.
@@ -132,7 +132,10 @@ impl Links {
     pub(super) fn on_arrived(&mut self, id: ProcessId, boot_id: u64) -> Option<Input> {
         let peer = self.peers.get_mut(&id)?;
         // Once for each boot id: two processes that start together must not keep interrupting each other's attempts.
-        let is_new = peer.last_boot_id.replace(boot_id) != Some(boot_id);
+        let is_new = !peer.boot_ids.contains(&Some(boot_id));
+        if is_new {
+            peer.boot_ids = [Some(boot_id), peer.boot_ids[0]];
+        }
         if !is_new || peer.lanes.as_ref().is_some_and(|lanes| lanes.boot_id == boot_id) {
             return None;
         }
@@ -167,7 +170,7 @@ impl Links {
                 distrusted: false,
             };
             self.shared.tasks.spawn(connector.run());
-            self.peers.insert(id, Peer { wanted, retry, lanes: None, last_boot_id: None });
+            self.peers.insert(id, Peer { wanted, retry, lanes: None, boot_ids: [None; 2] });
         }
         let peer = self.peers.get(&id)?;
         if peer.lanes.is_none() {

@@ -299,6 +299,8 @@ fn start_upkeep(
     watchdog::start(&store, siblings.map(|other| pids::pid_path(&process.data, other.host, other.id)).collect())?;
     first.extend(repair.folder.is_refilling().then_some(Input::Upkeep(Upkeep::Refilling)));
     let checks = Checks::new(repair.clone(), Arc::clone(&store), history);
+    let isolation = super::repair::isolation::watch(repair.clone(), Arc::<LmdbStore>::clone(&store), events.clone());
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(isolation));
     let refiller = Refiller { repair: repair.clone(), store: Arc::clone(&store), node: events.clone() };
     let all = futures_util::future::join3(checks.run(events.clone()), refiller.run(), repair.clone().watch(store));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(all));

@@ -13,7 +13,8 @@ use super::event::Event;
 use crate::files::FileServer;
 use gaggle_base::id::{ClientId, FeedId, HostId, ProcessId, PublicKey};
 use gaggle_base::topology::Topology;
-use gaggle_engine::core::io::Rank;
+use gaggle_engine::core::damage::Upkeep;
+use gaggle_engine::core::io::{Input, Rank};
 use gaggle_engine::wire::client::ServerFrame;
 use gaggle_engine::wire::peer::PeerHello;
 use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
@@ -101,8 +102,10 @@ impl Shared {
     /// Serves a connection of the file protocol, if its key is that of a process.
     pub(super) async fn serve_files(&self, link: &Link) {
         let process = link.peer_key().and_then(|key| self.find(|keyring| keyring.process(&key)));
+        let node = self.events.clone();
+        let forward = move |handover| node.try_send(Event::Input(Input::Upkeep(Upkeep::Handover(handover)))).is_ok();
         match self.files.as_ref().filter(|_| process.is_some_and(|id| self.topology.process(id).is_some())) {
-            Some(files) => files.serve(link).await,
+            Some(files) => files.serve(link, forward).await,
             None => link.close(CloseCode::WrongIdentity, "no process of this cluster has this key"),
         }
     }

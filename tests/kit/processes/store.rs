@@ -17,14 +17,14 @@ pub fn origin() -> Origin {
 }
 
 /// The first entry is ann's name, all others are posts of hers.
-fn entry(seq: u64, text: &str) -> Entry {
+fn entry(origin: Origin, seq: u64, text: &str) -> Entry {
     let key = PublicKey([1; 32]);
     let payload = match seq {
         1 => Payload::Register(Register { key, name: "ann".parse().unwrap() }),
         _ => Payload::Post(Post::new(text.parse().unwrap())),
     };
     Entry {
-        id: EntryId { origin: origin(), seq: Seq(seq) },
+        id: EntryId { origin, seq: Seq(seq) },
         hlc: Hlc::at(Wall(1_780_000_000_000_000 + seq)),
         user: UserId::of(&key),
         // Another text at the same place is another request.
@@ -41,12 +41,23 @@ pub fn open(cluster: &Cluster, host: &str) -> LmdbStore {
 
 /// Commits so many entries with these texts, and perhaps something else.
 pub fn fill(cluster: &Cluster, host: &str, entries: u64, text: impl Fn(u64) -> String, last: Option<Write>) {
+    fill_log(cluster, (host, origin()), entries, text, last);
+}
+
+/// [`fill`] for the log of any origin.
+pub fn fill_log(
+    cluster: &Cluster,
+    (host, origin): (&str, Origin),
+    entries: u64,
+    text: impl Fn(u64) -> String,
+    last: Option<Write>,
+) {
     let store = open(cluster, host);
     let mark = WriterMark { process: "W0".parse().unwrap(), pid: std::process::id(), version: 1 };
     let epoch = store.take_epoch(&mark).unwrap().epoch;
-    let entries = (1..=entries).map(|seq| entry(seq, &text(seq)).encode()).collect();
-    let mut writes = vec![Write::Batch(EntryBatch { origin: origin(), from: Seq(1), entries })];
+    let entries = (1..=entries).map(|seq| entry(origin, seq, &text(seq)).encode()).collect();
+    let mut writes = vec![Write::Batch(EntryBatch { origin, from: Seq(1), entries })];
     writes.extend(last);
-    writes.extend((host == "lenss3").then(|| Write::SetOrigin(origin())));
+    writes.extend((host == origin.host.to_string()).then_some(Write::SetOrigin(origin)));
     store.commit(epoch, Wall(0), (1..).map(WriteId).zip(writes).collect()).unwrap();
 }

@@ -411,7 +411,7 @@ impl World {
         let runs: Vec<_> = places.flat_map(|place| log::read_log(rows, &[place], usize::MAX).batches).collect();
         let (mut entries, mut all) = (Vec::new(), Vec::new());
         for bytes in runs.iter().flat_map(|run| &run.entries) {
-            if super::clock_leaps::is_correction(bytes) {
+            if super::clock_leaps::is_correction(bytes) || super::rollbacks::is_notice(bytes) {
                 continue;
             }
             if let Some(Ok(entry)) = self.has_members().then(|| gaggle_base::convert::decode::<AnyEntry>(bytes)) {
@@ -428,7 +428,8 @@ impl World {
             }
         }
         let verdict = self.history.on_entries(host, &entries, self.clock);
-        let verdict = verdict.and_then(|()| self.history.privacy.on_entries(&all, holding));
+        self.judge(verdict);
+        let verdict = self.history.privacy.on_entries(&all, holding);
         self.judge(verdict);
     }
 

@@ -11,6 +11,7 @@ use super::Mutant;
 use super::disk::Disk;
 use super::faults::Undo;
 use super::history::Facts;
+use super::history::privacy::Falsified;
 use super::world::{Proc, State, World};
 
 /// No other fault comes before the host is back and the others have answered it, in microseconds.
@@ -56,7 +57,9 @@ impl World {
             self.undo_after(2_000_000, Undo::Light { host: other });
         }
         // A single host has no peer from which it could learn of the rollback.
-        self.rollbacks.is_forked |= self.disks.len() == 1;
+        if self.disks.len() == 1 {
+            self.falsify_vectors(Falsified::All);
+        }
         self.kill_host(host);
         self.replace_disk(host, disk, facts);
     }

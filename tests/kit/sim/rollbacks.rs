@@ -2,11 +2,13 @@
 //!
 //! Some of them fork a log or falsify a version vector. The checks that rely on vectors end there, and P13 takes over:
 //! all hosts converge, and keep every entry that one of their disks ever logged. In all other runs, a repair that finds
-//! anything is a failure, because it would hide a bug of replication.
+//! anything is a failure, because it would hide a bug of replication. P12 is still checked, against every subset of
+//! the writes of which a vector no longer says whether a host has them.
 
 use std::collections::BTreeSet;
 
 use gaggle_base::id::{ProcessId, VersionVector};
+use gaggle_client::v2::{Collection, Payload};
 use gaggle_engine::core::io::Input;
 use gaggle_engine::service::commit::{self, Committed, WriteOutcome};
 use gaggle_engine::service::rows::{Rows, Table, Walk};
@@ -15,6 +17,7 @@ use gaggle_engine::wire::peer::PeerMessage;
 
 use super::dice::SeededRng;
 use super::faults::{Fault, Kind};
+use super::history::privacy::{AnyEntry, Falsified};
 use super::history::{Guarantee, Verdict, Violation};
 use super::losses::Backup;
 use super::world::{Event, World};
@@ -53,7 +56,7 @@ pub(crate) struct Rollbacks {
 impl Rollbacks {
     /// Whether the checker for a guarantee no longer applies.
     pub(crate) fn excuses(&self, guarantee: Guarantee) -> bool {
-        self.is_forked && !matches!(guarantee, Guarantee::P6 | Guarantee::P7 | Guarantee::P13)
+        self.is_forked && !matches!(guarantee, Guarantee::P6 | Guarantee::P7 | Guarantee::P12 | Guarantee::P13)
     }
 }
 
@@ -78,6 +81,12 @@ pub(crate) fn draw(options: &Options, hosts: usize) -> Vec<Fault> {
     plan.filter(|fault| options.faults.as_ref().is_none_or(|only| only.contains(&fault.index))).collect()
 }
 
+/// Whether an entry is the notice of a repaired write. The history's model has no such entries.
+pub(super) fn is_notice(bytes: &[u8]) -> bool {
+    let payload = gaggle_base::convert::decode::<AnyEntry>(bytes).map(|entry| entry.payload);
+    matches!(payload, Ok(Payload::Record(record)) if record.collection == Collection::RepairNotice)
+}
+
 fn unhealed(what: String) -> Verdict {
     Err(Violation { promise: Guarantee::P13, what })
 }
@@ -100,8 +109,10 @@ impl World {
             self.rollbacks.resumes_until = self.clock + RESTART;
         }
         // Peers cannot know of entries that only the lost state had, so their sequence numbers may be used again.
-        self.rollbacks.is_forked |=
-            accident != Accident::Rollback || self.history.has_gone_of(self.topology.hosts[host].id);
+        let name = self.topology.hosts[host].id;
+        if accident != Accident::Rollback || self.history.has_gone_of(name) {
+            self.falsify_vectors(Falsified::OriginsOf(name));
+        }
         if dice.chance(700) {
             let others = (0..self.disks.len()).filter(|other| *other != host);
             self.cut(
@@ -109,6 +120,11 @@ impl World {
                 dice.between(RESTART, 2 * RESTART),
             );
         }
+    }
+
+    pub(crate) fn falsify_vectors(&mut self, part: Falsified) {
+        self.rollbacks.is_forked = true;
+        self.history.privacy.falsified = self.history.privacy.falsified.max(Some(part));
     }
 
     fn lose_rows(&mut self, host: usize, dice: &mut SeededRng) {
@@ -124,7 +140,7 @@ impl World {
             let disk = &mut self.disks[host];
             faults::lose_request(&mut disk.tables, &key);
             disk.store_state = Some(commit::store_state(&disk.tables));
-            self.rollbacks.is_forked = true;
+            self.falsify_vectors(Falsified::All);
         }
     }
 

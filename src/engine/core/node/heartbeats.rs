@@ -175,15 +175,17 @@ impl Node {
         {
             let mut heard = self.hearing.report(now.mono);
             // Two machines take the connection from each other, which is no fault of the network.
-            heard.retain(|heard| !self.clones.is_cloned(heard.host));
+            if self.process_reports.has_clone(now.mono) {
+                heard.iter_mut().for_each(|heard| heard.lost_percent = 0);
+            }
             heard.extend(self.members.silent_hosts(now.mono).map(HeardHost::silent));
             out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
         }
         if self.serving.primary().is_some() {
-            self.conclude_repairs(out);
+            self.conclude_repairs(now.mono, out);
             let own = self.own_record(now);
+            self.compare_states(now.mono, &own);
             let others = self.members.views().filter(|view| view.up).map(|view| &view.record);
-            self.reports.compare_states(now.mono, &own, others.clone());
             self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
             self.start_repairs(now.mono, out);
             self.report_own(now);

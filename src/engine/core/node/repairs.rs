@@ -4,10 +4,11 @@ use super::Node;
 use crate::core::io::{Output, Outputs};
 use crate::core::repair::Pairing;
 use crate::service::repair::Finding;
-use crate::wire::heartbeat::Duty;
+use crate::wire::heartbeat::{Duty, HostRecord};
 use crate::wire::peer::PeerMessage;
-use crate::wire::repair::RepairMessage;
+use crate::wire::repair::{Handover, RepairMessage};
 use gaggle_base::id::ProcessId;
+use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
 impl Node {
@@ -19,8 +20,15 @@ impl Node {
     pub(super) fn on_repair(&mut self, now: Instant, from: ProcessId, message: RepairMessage, out: &mut Outputs) {
         match (message, self.serving.primary_mut()) {
             (RepairMessage::Request(request), _) => out.push(Output::ReadRepair { asker: from, request }),
-            (RepairMessage::Response(id, finding), Some(primary)) => primary.on_repair_response(now, id, finding, out),
+            (RepairMessage::Response(id, finding), Some(primary)) => {
+                primary.on_repair_response(now, self.config.me, (id, finding), out)
+            }
             (RepairMessage::Response(..), None) => {}
+            (RepairMessage::Handover(handover), _) => {
+                if let Some(primary) = self.serving.open_primary() {
+                    primary.on_handover(handover, out);
+                }
+            }
             (RepairMessage::Hint(host), Some(primary)) => primary.on_repair_hint(now, host),
             (hint @ RepairMessage::Hint(_), None) => {
                 let primary = self.duties.leader(Duty::Serve).filter(|_| self.host_of(from) != Some(self.host));
@@ -29,10 +37,29 @@ impl Node {
         }
     }
 
+    /// Passes a handover on to the primary. Its sender repeats what is dropped.
+    pub(super) fn forward_handover(&self, handover: Handover, out: &mut Outputs) {
+        let understands = |to: &ProcessId| *to == self.config.me || self.reports.version_of(*to) >= limits::VERSION_10;
+        let message = PeerMessage::Repair(RepairMessage::Handover(handover));
+        out.extend(self.duties.leader(Duty::Serve).filter(understands).map(|to| Output::Send { to, message }));
+    }
+
+    /// As the primary: compares digests with the reachable hosts. A long vector does not fit into a heartbeat, so
+    /// replication supplies it, if both agree on the number of entries.
+    pub(super) fn compare_states(&mut self, now: Instant, own: &HostRecord) {
+        let mut others: Vec<_> = self.members.views().filter(|view| view.up).map(|view| view.record.clone()).collect();
+        for other in others.iter_mut().filter(|other| other.vector.is_empty() && other.entries == own.entries) {
+            if self.serving.primary().and_then(|primary| primary.held_by(other.host)) == Some(&own.vector) {
+                other.vector.clone_from(&own.vector);
+            }
+        }
+        self.reports.compare_states(now, own, others.iter());
+    }
+
     /// As the primary: forgets the mismatches that repairs have dealt with. One that remains is found again.
-    pub(super) fn conclude_repairs(&mut self, out: &mut Outputs) {
+    pub(super) fn conclude_repairs(&mut self, now: Instant, out: &mut Outputs) {
         let Some(primary) = self.serving.primary_mut() else { return };
-        for finished in primary.take_finished_repairs(out) {
+        for finished in primary.take_finished_repairs(now, out) {
             self.reports.on_repaired(finished.with, &finished.mismatches);
             if finished.gained > 0 {
                 let hint = PeerMessage::Repair(RepairMessage::Hint(self.host));

@@ -22,6 +22,7 @@ impl Node {
                 self.serving.is_refilling = upkeep == Upkeep::Refilling;
                 self.serving.compare_with_others(&self.members);
             }
+            Upkeep::Handover(handover) => self.forward_handover(handover, out),
             Upkeep::Salvaged(writes) => {
                 if let Some(primary) = self.serving.open_primary() {
                     primary.commit_salvage(writes, out);

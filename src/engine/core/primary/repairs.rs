@@ -3,8 +3,10 @@
 use super::Primary;
 use crate::core::io::Outputs;
 use crate::core::repair::{Finished, Pairing};
+use crate::service::commit::Write;
 use crate::service::repair::Finding;
-use gaggle_base::id::{HostId, VersionVector};
+use crate::wire::repair::Handover;
+use gaggle_base::id::{HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
@@ -23,16 +25,54 @@ impl Primary {
     }
 
     pub(crate) fn on_repair_hint(&mut self, now: Instant, host: HostId) {
-        self.repairs.on_hint(now, host);
+        if self.settings.hosts.contains(&host) {
+            self.gate.suspect(now, host);
+            self.repairs.on_hint(now, host);
+        }
     }
 
-    pub(crate) fn on_repair_response(&mut self, now: Instant, id: u64, finding: Finding, out: &mut Outputs) {
+    pub(crate) fn on_repair_response(
+        &mut self,
+        now: Instant,
+        me: ProcessId,
+        (id, finding): (u64, Finding),
+        out: &mut Outputs,
+    ) {
+        if let Some(forked) = self.gate.on_response(me, id, &finding, out) {
+            self.on_repair_hint(now, forked);
+        }
+        self.release_gated(now, out);
         // The last space of a disk is not for repairs.
         let finding = if self.is_writable() { finding } else { Finding::Unavailable };
         self.repairs.on_response(now, (id, finding), &mut self.writer, out);
     }
 
-    pub(crate) fn take_finished_repairs(&mut self, out: &mut Outputs) -> Vec<Finished> {
-        self.repairs.take_finished(&mut self.writer, out)
+    pub(crate) fn take_finished_repairs(&mut self, now: Instant, out: &mut Outputs) -> Vec<Finished> {
+        let finished = self.repairs.take_finished(&mut self.writer, out);
+        for one in finished.iter().filter(|one| !self.repairs.is_due(now, one.with)) {
+            self.gate.on_repaired(one.with);
+        }
+        self.release_gated(now, out);
+        finished
+    }
+
+    /// Receives what the gate releases. After a snapshot that is everything, because repairs then wait for the log.
+    pub(super) fn release_gated(&mut self, now: Instant, out: &mut Outputs) {
+        let can_repair = self.store_state.unheld.is_empty();
+        let released = if can_repair { self.gate.take_released(now) } else { self.gate.take_all() };
+        for incoming in released {
+            self.receive(now, incoming, out);
+        }
+    }
+
+    /// Commits the writes of a machine that replication does not reach.
+    pub(crate) fn on_handover(&mut self, handover: Handover, out: &mut Outputs) {
+        let writes = match handover {
+            Handover::Entries(batches) => batches.into_iter().take(limits::BATCH_PARTS_MAX).map(Write::Batch).collect(),
+            Handover::Rows(chunk) => vec![Write::Repair(chunk)],
+        };
+        if self.store_state.version >= limits::VERSION_10 {
+            self.commit_salvage(writes, out);
+        }
     }
 }

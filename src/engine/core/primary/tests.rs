@@ -24,7 +24,7 @@ fn alone_but_for(others: &[HostId], store_state: StoreState) -> Primary {
     Primary::new(at(0), settings(others), store_state)
 }
 
-fn settings(others: &[HostId]) -> PrimarySettings {
+pub(super) fn settings(others: &[HostId]) -> PrimarySettings {
     let host = origin().host;
     PrimarySettings {
         host,

@@ -1,4 +1,7 @@
 //! One pass over the table of requests: a depth-first search for the spans in which two replicas differ.
+//!
+//! The table is not in causal order. So the search fetches only permanent requests, such as blocks, and posts follow after
+//! its end (P12).
 
 use crate::service::repair::{Finding, RepairQuery, Span};
 use gaggle_base::limits;
@@ -8,6 +11,7 @@ use gaggle_base::limits;
 enum Stage {
     Coarse,
     Fine,
+    FetchPermanent,
     Fetch,
 }
 
@@ -28,24 +32,38 @@ pub(super) enum Next {
 pub(super) struct Round {
     /// The spans that are left, the next one last. It holds the findings of at most one comparison per stage.
     stack: Vec<(Stage, Span)>,
+    /// The differing spans, in order, whose posts are not fetched yet.
+    deferred: Vec<Span>,
     /// The stage of the span that is being read.
     stage: Stage,
 }
 
 impl Round {
     pub(super) fn new() -> Self {
-        Self { stack: vec![(Stage::Coarse, Span::default())], stage: Stage::Coarse }
+        Self { stack: vec![(Stage::Coarse, Span::default())], deferred: Vec::new(), stage: Stage::Coarse }
     }
 
     /// The query for the next span; `None` at the end of the table.
     pub(super) fn next_query(&mut self) -> Option<RepairQuery> {
+        if self.stack.is_empty() {
+            self.stack.extend(self.deferred.drain(..).rev().map(|span| (Stage::Fetch, span)));
+        }
         let (stage, span) = self.stack.pop()?;
         self.stage = stage;
         Some(match stage {
             Stage::Coarse => RepairQuery::Summarize(span, limits::REPAIR_COARSE_ROWS),
             Stage::Fine => RepairQuery::Summarize(span, limits::REPAIR_FINE_ROWS),
+            Stage::FetchPermanent => RepairQuery::FetchPermanent(span),
             Stage::Fetch => RepairQuery::Fetch(span),
         })
+    }
+
+    /// Beyond the limit, the last span grows instead, which transfers equal rows too.
+    fn defer(&mut self, span: &Span) {
+        match self.deferred.get_mut(limits::REPAIR_ROWS_MAX - 1) {
+            Some(last) => last.to.clone_from(&span.to),
+            None => self.deferred.push(span.clone()),
+        }
     }
 
     pub(super) fn on_finding(&mut self, finding: Finding) -> Next {
@@ -55,8 +73,11 @@ impl Round {
                 self.stack.extend(rest.map(|rest| (stage, rest)));
                 Next::Compare(RepairQuery::Compare(parts))
             }
-            Finding::Differing(spans) if stage != Stage::Fetch && spans.len() <= limits::REPAIR_ROWS_MAX => {
-                let deeper = if stage == Stage::Coarse { Stage::Fine } else { Stage::Fetch };
+            Finding::Differing(spans)
+                if matches!(stage, Stage::Coarse | Stage::Fine) && spans.len() <= limits::REPAIR_ROWS_MAX =>
+            {
+                let deeper = if stage == Stage::Coarse { Stage::Fine } else { Stage::FetchPermanent };
+                spans.iter().filter(|_| stage == Stage::Fine).for_each(|span| self.defer(span));
                 self.stack.extend(spans.into_iter().rev().map(|span| (deeper, span)));
                 Next::Continue
             }

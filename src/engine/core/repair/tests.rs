@@ -152,6 +152,7 @@ fn branches_that_drew_the_same_timestamps_both_survive() {
     one.apply("a", [post(160, "a"), post(320, "b"), delete(480, "b")]);
     other.apply("a", [post(160, "x"), post(320, "y"), post(480, "z")]);
     assert_heals(&one, &other, &["a", "x", "y", "z"]);
+    assert_eq!([one.pull(&other).0, other.pull(&one).0], [3, 2], "a moved timestamp is not a copied write");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Which origin a host writes under.
 //!
-//! A host that cannot confirm its position leaves its origin, which thereby retires. Every vector names every origin
-//! with an entry, so a host that has many continues a retired one instead of adding another. It draws that at random:
-//! a disk that was rolled back then collides only if its lost future drew the same one, and a repair merges both.
+//! A host that cannot confirm its position retires its origin and draws a new one. A stored confirmation would not do,
+//! because it is rolled back with the disk. An origin costs nothing until its first entry, and then stays in every vector.
+//! So a host with many returns to a retired one, if all peers confirm its end before that entry.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,33 @@ use rand_chacha::rand_core::RngCore;
 
 use super::{Leadership, Serving, State};
 use crate::core::io::{Output, Outputs};
+use crate::service::commit::StoreState;
 use crate::wire::events::{Event, EventKind};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{HostId, Origin, Seq, VersionVector};
 use gaggle_base::limits;
+
+/// What the other hosts have reported since this one started.
+#[derive(Debug)]
+pub(super) struct Confirmation {
+    /// The origin that the store had at the start, and its length.
+    left: Option<(Origin, Seq)>,
+    reported: BTreeSet<HostId>,
+    /// The entries that any of them holds.
+    held: VersionVector,
+}
+
+impl Confirmation {
+    pub(super) fn new(at_start: &StoreState) -> Self {
+        let left = at_start.origin.map(|origin| (origin, at_start.vector.get(origin)));
+        Self { left, reported: BTreeSet::new(), held: VersionVector::new() }
+    }
+
+    pub(super) fn on_held(&mut self, host: HostId, vector: &VersionVector) {
+        self.reported.insert(host);
+        self.held.merge(vector);
+    }
+}
 
 impl Serving {
     /// The lanes in which other hosts have written, with their names.
@@ -42,11 +65,29 @@ impl Serving {
         self.taken_lanes().any(has_to_leave) && self.free_lane() != origin.lane()
     }
 
-    /// Whether this host should give up an origin without entries. An empty disk learns of the retired ones only later.
-    pub(super) fn has_needless_origin(&self) -> bool {
-        let unused = self.current_origin().filter(|(_, length)| *length == Seq::ZERO);
-        let is_crowded = self.leadership().is_some_and(Leadership::is_crowded);
-        is_crowded && unused.is_some_and(|(origin, _)| !self.retired_origins(origin.lane()).is_empty())
+    /// Exchanges an origin without entries for a retired one that all peers have confirmed, if vectors are long.
+    pub(super) fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
+        let Some((current, length)) = self.current_origin() else { return };
+        // A damaged store may have entries that no peer knows of, which are salvaged later.
+        let is_over = length > Seq::ZERO || self.is_refilling;
+        let confirmed = if is_over { None } else { self.confirmed_origin(current.lane()) };
+        let Some(leadership) = self.leadership_mut().filter(|_| is_over || confirmed.is_some()) else { return };
+        leadership.confirmation = None;
+        if let Some(origin) = confirmed {
+            tracing::info!(%origin, "all hosts have confirmed a retired log: continuing it");
+            leadership.primary.begin(origin, out);
+        }
+    }
+
+    fn confirmed_origin(&self, lane: u32) -> Option<Origin> {
+        let leadership = self.leadership()?;
+        let is_complete = |one: &&Confirmation| self.others.keys().all(|host| one.reported.contains(host));
+        let Confirmation { left, held, .. } = leadership.confirmation.as_ref().filter(is_complete)?;
+        let (own, mut retired) = (&leadership.primary.store_state().vector, self.retired_origins(lane));
+        retired.retain(|origin| held.get(*origin) <= own.get(*origin));
+        let left = retired.iter().find(|origin| *left == Some((**origin, own.get(**origin))));
+        let left = left.filter(|_| retired.len() >= limits::HOST_ORIGINS_MAX);
+        left.or(retired.first().filter(|_| own.len() >= limits::CROWDED_ORIGINS)).copied()
     }
 
     /// This host's former origins in a lane, except those of which another host is known to hold more.
@@ -65,9 +106,8 @@ impl Serving {
         let retired = self.retired_origins(lane);
         let State::Leading(leadership) = &mut self.state else { return };
         let own = leadership.primary.store_state();
-        // A restored backup has no origin. It is known to be old, so any of its origins may have continued.
-        let has_many = own.origin.is_some() && retired.len() + 1 >= limits::HOST_ORIGINS_MAX;
-        let origin = if has_many || (leadership.is_crowded() && !retired.is_empty()) {
+        // The alternative is to reject writes. At random, a collision needs a lost state that drew the same one.
+        let origin = if own.vector.len() >= limits::EXHAUSTED_ORIGINS && !retired.is_empty() {
             retired[to_usize(self.incarnations.next_u32()) % retired.len()]
         } else {
             loop {
@@ -84,10 +124,6 @@ impl Serving {
 }
 
 impl Leadership {
-    fn is_crowded(&self) -> bool {
-        self.primary.store_state().vector.len() >= limits::CROWDED_ORIGINS
-    }
-
     /// Records a rollback once other hosts have returned entries that this host made and did not have at its start.
     pub(super) fn notice_rollback(&mut self, host: HostId, out: &mut Outputs) {
         let own = self.primary.store_state();

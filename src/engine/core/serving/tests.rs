@@ -102,16 +102,39 @@ fn started(seed: u64) -> Rig {
 }
 
 #[test]
-fn any_number_of_unconfirmed_starts_leaves_a_bounded_vector() {
+fn unconfirmed_starts_reuse_no_origin_until_vectors_are_full() {
     let mut state = store_state(1, Some(origin()));
-    for seed in 0..1_000 {
+    for (seed, count) in (0..300).zip(2..) {
         let mut rig = started(seed);
         rig.leads(state.clone());
         let next = begun(&rig.timeout(1_000)).unwrap();
         assert_ne!(state.origin.replace(next), Some(next));
         state.vector.raise(next, state.vector.get(next).next());
+        assert_eq!(state.vector.len(), limits::EXHAUSTED_ORIGINS.min(count));
     }
-    assert_eq!(state.vector.len(), limits::HOST_ORIGINS_MAX);
+}
+
+/// A store with so many origins of this host, each with three entries.
+fn with_origins(count: usize) -> StoreState {
+    let origins = (0..).take(count).map(|number| Origin::new(host("a"), 7, number * Origin::LANES));
+    StoreState { vector: origins.map(|origin| (origin, Seq(3))).collect(), ..store_state(1, Some(origin())) }
+}
+
+#[test]
+fn a_retired_origin_is_continued_only_after_all_peers_have_confirmed_it() {
+    let resumed = |count, seq, is_refilling| {
+        let (mut rig, mut out) = (Rig::new(), Outputs::new());
+        rig.serving.is_refilling = is_refilling;
+        rig.leads(with_origins(count));
+        let state = StoreState { origin: begun(&rig.timeout(1_000)), ..with_origins(count) };
+        rig.serving.on_persisted(at(1_001), committed(Vec::new(), state), &mut out);
+        assert_eq!(begun(&out), None, "the other host has not responded");
+        begun(&rig.answered(2_000, seq))
+    };
+    assert_eq!(resumed(limits::HOST_ORIGINS_MAX, 3, false), Some(origin()));
+    assert_eq!(resumed(limits::HOST_ORIGINS_MAX, 4, false), None);
+    assert_ne!(resumed(limits::CROWDED_ORIGINS, 4, false).unwrap(), origin());
+    assert_eq!(resumed(limits::CROWDED_ORIGINS, 3, true), None, "salvage may bring more entries");
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), crate::replica::sn
     let before = Meta::load(rows);
     let mut after = before.clone();
     let mut digested = Digested::new(rows, Table::Posts);
-    crate::replica::snapshot::merge_chunk::<model::Payload>(&mut digested, &mut after, bytes)?;
+    crate::replica::snapshot::decode_chunk::<model::Payload>(bytes)?.merge(&mut digested, &mut after);
     after.digest = digested.after(before.digest);
     after.save(&before, rows);
     Ok(())

@@ -23,7 +23,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::{Follows, Viewer};
-use crate::social::{dates, imported_ids, moderation, timelines, withdrawal};
+use crate::social::{dates, imported_ids, moderation, repair_notices, timelines, withdrawal};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -88,6 +88,12 @@ fn is_internal(rows: &dyn Rows, request: &RequestId, payload: &Payload) -> bool 
     })
 }
 
+/// Whether an entry edits a post that a repair has yet to bring, so that its audience is unknown.
+fn edits_missing_post(rows: &dyn Rows, payload: &Payload) -> bool {
+    let Payload::Revision(Revision { post, change }) = payload else { return false };
+    !change.is_delete() && posts::request(rows, post).is_none_or(|row| row.entries.is_empty())
+}
+
 /// The audience of the restricted post that an entry creates, revises or marks.
 fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
     match payload {
@@ -121,6 +127,10 @@ impl Page<'_> {
 
     fn push(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
         let view = self.viewer.view;
+        // A reader that had not passed the repaired entry gets it from the tables.
+        if let Some(entry) = repair_notices::resolve(view.rows, &payload).filter(|entry| cursor.held.holds(entry.id)) {
+            return self.push(entry.hlc, entry.user, (entry.request, entry.payload), cursor);
+        }
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
         let Some((user, mut payload)) = exported(user, payload).filter(|(user, payload)| {
             !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
@@ -140,7 +150,7 @@ impl Page<'_> {
             return;
         }
         let audience = audience(view.rows, &payload);
-        if !self.viewer.may_know(user, audience.as_ref()) {
+        if edits_missing_post(view.rows, &payload) || !self.viewer.may_know(user, audience.as_ref()) {
             return;
         }
         if let Payload::Post(post) = &mut payload {

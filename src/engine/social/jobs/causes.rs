@@ -6,10 +6,13 @@ use super::twins;
 use crate::replica::entry::backdated;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::Entry;
+use crate::social::repair_notices;
 use crate::social::tables::view::View;
 
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
+    let repaired = repair_notices::resolve(view.rows, &entry.payload);
+    let entry = repaired.as_ref().unwrap_or(entry);
     let mut jobs = embeds::jobs(view, entry);
     if backdated(entry).is_some() {
         // An imported write is not news, but a poll must end.

@@ -21,6 +21,7 @@ use super::preview::LinkPreview;
 use super::quote::QuotePolicy;
 use super::tagged::{self, positional};
 use crate::replica::cutoff::Scope;
+use crate::replica::fork::Missed;
 use crate::replica::rows;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -85,6 +86,9 @@ const fn large<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
 
 /// The value type of cutoffs.
 const CUTOFF: ValueType = ValueType::Typed(|bytes| rows::decode::<Scope>(bytes).is_some());
+
+/// The value type of repair notices.
+const NOTICE: ValueType = ValueType::Typed(|bytes| rows::decode::<Missed>(bytes).is_some());
 
 /// Who may write the records of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -348,6 +352,8 @@ collections! {
     DependentCutoff: Own, CUTOFF, Owner(ANY), Local, ("store", "stored"), limits::VERSION_10;
     /// The point from which dates follow the clock again, after one was ahead. Only the primary writes it.
     ClockCorrection: Id, typed::<super::calendar::Correction>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
+    /// Refers readers of the log to a write that a repair has brought. Only the primary writes it.
+    RepairNotice: Id, NOTICE, Operators, Local, ("store", "stored"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

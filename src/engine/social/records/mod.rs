@@ -110,6 +110,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             | Collection::Evidence
             | Collection::Cutoff
             | Collection::DependentCutoff
+            | Collection::RepairNotice
             | Collection::ClockCorrection,
             _,
             _,

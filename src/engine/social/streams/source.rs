@@ -15,7 +15,7 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Walk;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Entry, Payload};
-use crate::social::model::record::RecordKey;
+use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
@@ -88,6 +88,7 @@ impl<'a> TableReader<'a> {
                 }
             }
         }
+        reader.take_writes(operator_id(), Collection::RepairNotice);
         let lists = followed.into_iter().map(Some).chain(subscribers.lists(view.rows));
         let first = keys::timestamp_of(log::first_clock_after::<Payload>(view.rows, from));
         for topic in lists.chain([Some(Topic::Revisions)]) {

@@ -26,7 +26,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{lists, posts, records};
 use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
-use crate::social::{notifications, timelines};
+use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 
@@ -67,6 +67,8 @@ impl<'a> Walk<'a> {
         let origin = entry.id.origin;
         self.before = Some((origin, self.reached.get(origin)));
         self.reached.raise(origin, entry.id.seq);
+        let repaired = repair_notices::resolve(self.view.rows, &entry.payload);
+        let entry = repaired.as_ref().unwrap_or(entry);
         match &entry.payload {
             Payload::Post(_) => self.pass_item(entry),
             Payload::Record(record) => self.pass_record(entry, record),

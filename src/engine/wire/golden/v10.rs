@@ -2,6 +2,9 @@
 
 use super::v10_values::{dates, events, records};
 use super::{check, host, sample, user, vector};
+use crate::replica::fork::Missed;
+use crate::replica::log::EntryBatch;
+use crate::replica::payload::Carrier;
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
 use crate::social::model::collection::Collection;
 use crate::social::model::job::Task;
@@ -10,13 +13,17 @@ use crate::social::model::query::Query;
 use crate::social::model::record::Value;
 use crate::wire::files::{FileRequest, FileResponse, Replica};
 use crate::wire::peer::PeerMessage;
-use crate::wire::repair::RepairMessage;
+use crate::wire::repair::{Handover, RepairMessage};
 
 #[test]
 fn version_10_messages_have_their_golden_bytes() {
     let span = || Span { from: vec![1], to: vec![2] };
     let hashes = || vec![SpanHash { span: span(), hash: [3; 16] }];
-    let request = |query| PeerMessage::Repair(RepairMessage::Request(RepairRequest { id: 4, common: vector(), query }));
+    let (origin, seq) = vector().iter().next().unwrap();
+    let batch = EntryBatch { origin, from: seq, entries: vec![vec![7]] };
+    let carrier = Carrier { hlc: gaggle_base::time::Hlc(8), origin, seq, content: [9; 8], is_backdated: false };
+    let read = |query| RepairRequest { id: 4, common: vector(), query };
+    let request = |query| PeerMessage::Repair(RepairMessage::Request(read(query)));
     let response = |finding| PeerMessage::Repair(RepairMessage::Response(4, finding));
     let collections =
         [Collection::AppSlot, Collection::Cutoff, Collection::DependentCutoff, Collection::ClockCorrection];
@@ -24,6 +31,18 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("Repair.Summarize", request(RepairQuery::Summarize(span(), 5))),
         sample("Repair.Compare", request(RepairQuery::Compare(hashes()))),
         sample("Repair.Fetch", request(RepairQuery::Fetch(span()))),
+        sample("Repair.FetchPermanent", request(RepairQuery::FetchPermanent(span()))),
+        sample("Repair.Fingerprint", request(RepairQuery::Fingerprint(5))),
+        sample("Repair.Verify", request(RepairQuery::Verify(hashes()))),
+        sample("Repair.Handover", PeerMessage::Repair(RepairMessage::Handover(Handover::Rows(vec![6])))),
+        sample("FileRequest.Handover", Value::of(&FileRequest::Handover(Handover::Entries(vec![batch])))),
+        sample("FileRequest.Repair", Value::of(&FileRequest::Repair(read(RepairQuery::Fingerprint(5))))),
+        sample("FileResponse.Finding", Value::of(&FileResponse::Finding(Finding::Unavailable))),
+        sample("FileResponse.Forwarded", Value::of(&FileResponse::Forwarded)),
+        sample(
+            "RepairNotice",
+            (Collection::RepairNotice, Missed { user: user(), request: "r".parse().unwrap(), carrier }),
+        ),
         sample("Repair.Summary", response(Finding::Summary(hashes(), Some(span())))),
         sample("Repair.Differing", response(Finding::Differing(vec![span()]))),
         sample("Repair.Rows", response(Finding::Rows(vec![6], Some(span())))),

@@ -106,12 +106,13 @@ impl Graph {
         possible: &VersionVector,
     ) -> Option<BTreeSet<Relation>> {
         let writes = self.writes(reader, author);
-        let entries = writes.iter().map(|write| write.entry);
-        let uncertain: Vec<EntryId> = entries.filter(|entry| !sure.holds(*entry) && possible.holds(*entry)).collect();
+        let is_uncertain = |write: &&Write| !sure.holds(write.entry) && possible.holds(write.entry);
+        let uncertain: Vec<&Write> = writes.iter().copied().filter(is_uncertain).collect();
         let with = |subset: u32| {
-            let is_chosen =
-                |entry| uncertain.iter().position(|id| *id == entry).is_some_and(|at| subset >> at & 1 == 1);
-            replay(writes.iter().copied().filter(|write| sure.holds(write.entry) || is_chosen(write.entry)))
+            // After a fork, two writes may have one id.
+            let place = |write: &Write| uncertain.iter().position(|other| std::ptr::eq(*other, write));
+            let is_chosen = |write: &Write| place(write).is_some_and(|at| subset >> at & 1 == 1);
+            replay(writes.iter().copied().filter(|write| sure.holds(write.entry) || is_chosen(write)))
         };
         (uncertain.len() <= UNCERTAIN_MAX).then(|| (0..1 << uncertain.len()).map(with).collect())
     }

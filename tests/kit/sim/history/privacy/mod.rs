@@ -12,7 +12,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::AddAssign;
 
-use gaggle_base::id::{EntryId, UserId, VersionVector};
+use gaggle_base::id::{EntryId, HostId, UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{Collection, Payload, Post, PostId, Record, RecordKey, Scope, Value, Visibility};
 use gaggle_engine::service::commit::StoreState;
@@ -58,6 +58,13 @@ impl HostState {
         holding.possible.merge(&after.unheld);
         holding
     }
+}
+
+/// The part of version vectors that an accident has made meaningless.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Falsified {
+    OriginsOf(HostId),
+    All,
 }
 
 /// A post as its author asked for it.
@@ -148,7 +155,12 @@ pub(crate) struct Privacy {
     pub(crate) posts: BTreeMap<PostId, KnownPost>,
     pub(crate) graph: Graph,
     pub(crate) tally: Tally,
+    pub(crate) falsified: Option<Falsified>,
     archive: BTreeMap<EntryId, AnyEntry>,
+    /// The entries whose id is that of another one in the archive.
+    forked: Vec<AnyEntry>,
+    /// All entries so far.
+    made: VersionVector,
     /// The posts that a timestamp belongs to: as that of the post, or of a like or boost of it.
     timestamps: BTreeMap<Hlc, Vec<PostId>>,
     /// The entries of the members' acknowledged writes.
@@ -158,6 +170,14 @@ pub(crate) struct Privacy {
 impl Privacy {
     pub(crate) fn is_member(&self, user: UserId) -> bool {
         self.members.values().any(|member| *member == user)
+    }
+
+    /// What is still certain about a host after the accidents so far.
+    fn discounted(&self, host: &HostState) -> HostState {
+        let Some(falsified) = self.falsified else { return host.clone() };
+        let is_true = |maker| matches!(falsified, Falsified::OriginsOf(forked) if forked != maker);
+        let sure = host.sure.iter().filter(|(origin, _)| is_true(origin.host)).collect();
+        HostState { sure, possible: self.made.clone(), visible: VersionVector::new(), trim: host.trim }
     }
 
     /// A member asks for a post.
@@ -198,13 +218,20 @@ impl Privacy {
     pub(crate) fn on_entries(&mut self, entries: &[AnyEntry], host: &HostState) -> Verdict {
         let mut admitted = Vec::new();
         for entry in entries {
-            if let Some(known) = self.archive.get(&entry.id) {
-                never(known != entry, Guarantee::P5, || format!("two entries have one id: {known:?} and {entry:?}"))?;
-            } else {
-                self.archive.insert(entry.id, entry.clone());
-                admitted.push((entry, self.add(entry)?));
+            match self.archive.get(&entry.id) {
+                Some(known) if known == entry || self.forked.contains(entry) => continue,
+                Some(known) => {
+                    never(self.falsified.is_none(), Guarantee::P5, || {
+                        format!("two entries have one id: {known:?} and {entry:?}")
+                    })?;
+                    self.forked.push(entry.clone());
+                }
+                None => drop(self.archive.insert(entry.id, entry.clone())),
             }
+            self.made.raise(entry.id.origin, entry.id.seq);
+            admitted.push((entry, self.add(entry)?));
         }
+        let host = &self.discounted(host);
         for (entry, target) in admitted {
             // Accepting a reply or a like says that the post exists.
             let mut check = Check::new(self, Reader { user: entry.user, scope: Scope::All }, host);

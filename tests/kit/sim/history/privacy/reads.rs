@@ -59,6 +59,7 @@ impl Privacy {
         query: Option<&Query>,
         result: &Result<QueryResponse, Refusal>,
     ) -> Verdict {
+        let host = &self.discounted(host);
         // Gateways share these profiles among their users.
         let anonymous = Reader { user: UserId::NOBODY, scope: Scope::Unrestricted };
         let mut check =
@@ -71,6 +72,7 @@ impl Privacy {
 
     /// A reader gets the events of a stream.
     pub(crate) fn on_events(&mut self, reader: Reader, host: &HostState, events: &[StreamEvent]) -> Verdict {
+        let host = &self.discounted(host);
         let mut check = Check::new(self, reader, host);
         events.iter().try_for_each(|event| check.event(event))?;
         self.tally += Tally { permitted: 0, streamed: check.tally.permitted, ..check.tally };
@@ -102,7 +104,7 @@ impl<'a> Check<'a> {
         let Some(KnownPost { intent, .. }) = self.history.posts.get(id) else { return false };
         if !self.relations.contains_key(&id.author) {
             let relations = self.relations_between(id.author, &self.host.sure);
-            self.tally.unjudged += u64::from(relations.is_none());
+            self.tally.unjudged += u64::from(relations.is_none() && self.history.falsified.is_none());
             self.relations.insert(id.author, relations);
         }
         let role = if intent.recipients.contains(&self.reader.user) { Role::Recipient } else { Role::Other };
@@ -247,6 +249,9 @@ impl<'a> Check<'a> {
     /// A whole list of an author's posts holds each one to which every state that the host may have had gives access.
     fn complete(&mut self, author: UserId, shown: &[PostView]) -> Verdict {
         let (host, reader) = (self.host, self.reader);
+        if host.visible.is_empty() {
+            return Ok(());
+        }
         let Some(relations) = self.relations_between(author, &host.visible) else { return Ok(()) };
         for (id, post) in self.posts_of(author).filter(|(_, post)| post.must_be_at(host)) {
             let is_recipient = post.carriers.iter().all(|carrier| carrier.recipients.contains(&reader.user));
