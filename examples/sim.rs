@@ -1,5 +1,7 @@
 //! Runs simulated clusters, seed after seed: `cargo run --release --example sim -- --seeds 1000 --start 0`.
 //!
+//! Seeds run on all cores, or on `--jobs N` threads, and are reported in order.
+//!
 //! `--verbose` shows the last lines of each run (`--lines N` of them, `--heartbeats` too). A failing seed is replayed
 //! with its last lines, and the run goes on with `--keep-going`. The exit status is 1 if any seed failed.
 //!
@@ -11,15 +13,32 @@
 
 #![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stderr};
+use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::process::ExitCode;
 use std::str::FromStr;
+use std::sync::mpsc;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
 use gaggle_testkit::sim::minimise::{minimise, plan};
 use gaggle_testkit::sim::{Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
+
+/// The server's allocator. That of the C library takes a seventh of a run.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The outcomes by which a thread may be ahead of the report.
+const OUTCOMES_AHEAD: usize = 64;
+
+thread_local! {
+    /// The seed that this thread runs. In a release build a panic ends the process, so only its hook can name it.
+    static SEED: Cell<u64> = const { Cell::new(0) };
+}
 
 /// Simulates clusters under faults.
 #[expect(clippy::struct_excessive_bools, reason = "flags of a command")]
@@ -31,6 +50,9 @@ struct Arguments {
     /// The first.
     #[arg(long, default_value_t = 0)]
     start: u64,
+    /// How many seeds run at once [default: one per core].
+    #[arg(long)]
+    jobs: Option<NonZeroUsize>,
     /// Show the lines of runs that succeed, too.
     #[arg(long)]
     verbose: bool,
@@ -180,16 +202,43 @@ fn main() -> ExitCode {
     if arguments.mutants {
         return hunt_mutants(arguments.start);
     }
+    std::panic::set_hook(Box::new(|panic| eprintln!("seed {}: {panic}", SEED.get())));
+    let count = arguments.seeds.unwrap_or(if arguments.scenario == Scenario::Week { 1 } else { 100 });
+    let seeds = arguments.start..arguments.start + count;
+    thread::scope(|scope| report(&arguments, count, run_seeds(scope, &arguments, seeds)))
+}
+
+/// Deals the seeds to threads, and yields their outcomes in order. The threads end when the iterator is dropped.
+fn run_seeds<'scope>(
+    scope: &'scope thread::Scope<'scope, '_>,
+    arguments: &'scope Arguments,
+    seeds: Range<u64>,
+) -> impl Iterator<Item = (u64, Outcome)> {
+    let jobs = arguments.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
+    let start = |job| {
+        let ((sender, outcomes), mut own) = (mpsc::sync_channel(OUTCOMES_AHEAD), seeds.clone().skip(job).step_by(jobs));
+        scope.spawn(move || {
+            own.all(|seed| {
+                SEED.set(seed);
+                sender.send(run(arguments.options(seed))).is_ok()
+            })
+        });
+        outcomes
+    };
+    let outcomes: Vec<_> = (0..jobs).map(start).collect();
+    // A thread's panic ends the iterator, and the scope passes it on.
+    seeds.enumerate().map_while(move |(index, seed)| Some((seed, outcomes[index % jobs].recv().ok()?)))
+}
+
+/// Prints the failures among so many seeds, and a summary.
+fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64, Outcome)>) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
     let begun = Instant::now();
     let (mut failures, mut runs, mut events, mut micros, mut longest) = (0_u64, 0_u64, 0, 0, 0);
     let (mut repaired, mut privacy, mut private_runs) = (0, Tally::default(), 0);
-    let seeds = arguments.seeds.unwrap_or(if arguments.scenario == Scenario::Week { 1 } else { 100 });
-    for seed in arguments.start..arguments.start + seeds {
-        // Known before the run: in release a panic of the node ends the process.
-        std::panic::set_hook(Box::new(move |panic| eprintln!("seed {seed}: {panic}")));
+    for (seed, outcome) in outcomes {
+        SEED.set(seed);
         let options = arguments.options(seed);
-        let outcome = run(options.clone());
         runs += 1;
         if runs % 100 == 0 && stderr().is_terminal() {
             eprint!("\r{runs} of {seeds} seeds, {failures} failed\r");
@@ -204,7 +253,7 @@ fn main() -> ExitCode {
             println!("{case}");
         }
         if outcome.failure.is_some() || arguments.verbose {
-            show(&arguments, &options, &outcome);
+            show(arguments, &options, &outcome);
         }
         if outcome.failure.is_some() {
             failures += 1;

@@ -2,6 +2,9 @@
 
 use gaggle_testkit::sim::{Mutant, Options, Scenario, Tally, run};
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// How these tests run a seed. Few have members, who take most of the time.
 fn options(seed: u64) -> Options {
     Options { members: seed % 12 == 1, ..Options::new(seed) }
