@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::io::{BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
 use std::process::{Child, Command};
@@ -117,8 +118,7 @@ impl Cluster {
 
 fn copy(from: &Path, to: &Path) -> Result<()> {
     if from.is_file() {
-        fs::copy(from, to)?;
-        return Ok(());
+        return copy_file(from, to);
     }
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -126,6 +126,17 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
         copy(&from.join(&name), &to.join(&name))?;
     }
     Ok(())
+}
+
+/// Leaves a file as a running host would have it: synced, and cached page by page. After `fs::copy`, the first commit
+/// would sync all of it, and later ones whole folios.
+fn copy_file(from: &Path, to: &Path) -> Result<()> {
+    let (mut from, mut to) = (BufReader::with_capacity(1 << 20, fs::File::open(from)?), fs::File::create(to)?);
+    let mut page = vec![0; rustix::param::page_size()];
+    while let length @ 1.. = from.read(&mut page)? {
+        to.write_all(&page[..length])?;
+    }
+    Ok(to.sync_all()?)
 }
 
 /// Returns the addresses of the gateways.

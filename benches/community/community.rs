@@ -60,7 +60,7 @@ async fn measure(options: &Options, accounts: u64) -> Result<[Phase; 2]> {
         );
         Phase { rate, errors, row }
     };
-    report("warm-up", start(&cluster, duration / 3).finish(&cluster).await?);
+    report("warm-up", start(&cluster, duration).finish(&cluster).await?);
     let steady = report("three hosts", start(&cluster, duration).finish(&cluster).await?);
     let load = start(&cluster, duration);
     tokio::time::sleep(duration / 10).await;
