@@ -16,7 +16,7 @@ use gaggle_client::v2::{Client, Query, SitePictures};
 
 /// How long an account stays in the cache.
 const TTL: Duration = Duration::from_secs(5);
-/// The most accounts in the cache. At the limit, the cache is cleared.
+/// The most accounts in the cache. At the limit, the half that was looked up longest ago is dropped.
 const ACCOUNTS_MAX: usize = 10_000;
 /// The most accounts in one query.
 const QUERY_MAX: usize = 50;
@@ -96,7 +96,10 @@ impl AccountCache {
     fn remember(&self, base: &Arc<str>, names: &[String], found: &Accounts) {
         let mut known = self.lock();
         if known.len() + names.len() > ACCOUNTS_MAX {
-            known.clear();
+            // Clearing it would also invalidate every cached status.
+            let mut times: Vec<Instant> = known.values().map(|(at, _)| *at).collect();
+            let (_, median, _) = times.select_nth_unstable(known.len() / 2);
+            known.retain(|_, (at, _)| at > median);
         }
         for name in names {
             let user = found.get(name).cloned().flatten().map(|user| (Instant::now(), user));
@@ -107,6 +110,7 @@ impl AccountCache {
     /// Drops an account whose profile has changed.
     pub(crate) fn forget(&self, name: &str) {
         let name = name.to_lowercase();
-        self.lock().retain(|(known, _), _| *known != name);
+        let all_urls = (name.clone(), Arc::default())..(name + "\0", Arc::default());
+        self.lock().extract_if(all_urls, |_, _| true).for_each(drop);
     }
 }

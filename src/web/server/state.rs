@@ -221,13 +221,19 @@ impl Gateway {
 
     /// Drops the cached tokens of an account whose name the caller does not know.
     pub(crate) fn forget_tokens_of(&self, user: UserId) {
-        self.tokens.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, (_, owner)| owner.user != user);
+        self.forget_tokens(|owner| owner.user == user);
+    }
+
+    /// Also drops the expired tokens, so that the next scan visits only those of the last second.
+    fn forget_tokens(&self, is_changed: impl Fn(&Profile) -> bool) {
+        let (mut tokens, now) = (self.tokens.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        tokens.retain(|_, (at, owner)| now - *at < TOKEN_TTL && !is_changed(owner));
     }
 
     /// Drops a user from the caches, after a profile change or a revoked token.
     pub(crate) fn forget(&self, name: &str) {
         self.accounts.forget(name);
-        self.tokens.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, (_, user)| user.name != name);
+        self.forget_tokens(|owner| owner.name == name);
     }
 }
 
