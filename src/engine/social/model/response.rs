@@ -435,6 +435,7 @@ pub enum QueryResponse {
     Posts {
         /// The posts, the oldest first.
         #[n(0)]
+        #[cbor(decode_with = "super::tagged::decode_page")]
         posts: Vec<PostView>,
         /// Whether a response limit cut the page short. Continue before the first post, or after the last cursor.
         #[n(1)]

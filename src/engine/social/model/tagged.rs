@@ -4,9 +4,12 @@
 //! their meaning and their canonical form. A reader of a response skips tags that it does not know. A reader of a
 //! request or an entry rejects them ([`decode_exact`]): to ignore a field there could widen an audience.
 
-use minicbor::{Decode, Encode};
+use minicbor::{Decode, Decoder, Encode};
 
-use gaggle_base::convert::USUAL_BYTES;
+use gaggle_base::convert::{USUAL_BYTES, to_usize};
+
+/// The most items of a page for which memory is reserved in advance. Its stated length comes from the network.
+pub(crate) const PAGE_RESERVED_MAX: usize = 80;
 
 /// Encodes a value.
 #[expect(clippy::expect_used, reason = "writing to a Vec cannot fail, and our types have no fallible encoder")]
@@ -25,6 +28,18 @@ pub fn decode<'a, T: Decode<'a, ()>>(bytes: &'a [u8]) -> Result<T, String> {
 pub fn decode_exact<'a, T: Decode<'a, ()> + Encode<()>>(bytes: &'a [u8]) -> Result<T, String> {
     let value = decode(bytes)?;
     if encode(&value) == bytes { Ok(value) } else { Err("it has a field that this version does not know".to_owned()) }
+}
+
+/// For `#[cbor(decode_with)]`: decodes a list of large items into one allocation, where a growing vector would move them.
+pub(super) fn decode_page<'a, C, T: Decode<'a, C>>(
+    input: &mut Decoder<'a>,
+    context: &mut C,
+) -> Result<Vec<T>, minicbor::decode::Error> {
+    let mut items = Vec::with_capacity(to_usize(input.probe().array()?.unwrap_or(0)).min(PAGE_RESERVED_MAX));
+    for item in input.array_iter_with(context)? {
+        items.push(item?);
+    }
+    Ok(items)
 }
 
 /// Defines a module for `#[serde(with)]` that embeds a tagged value in postcard, as a byte string.

@@ -15,6 +15,7 @@ use crate::replica::log;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::PostsQuery;
 use crate::social::model::response::{PostView, QueryResponse};
+use crate::social::model::tagged::PAGE_RESERVED_MAX;
 use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::viewer::Reader;
@@ -98,7 +99,7 @@ pub(crate) fn newest_of(
 ) -> QueryResponse {
     let origins = reader.viewer.view.upto.len();
     let (mut capacity, mut more) = (Capacity::new(limit), false);
-    let (mut posts, mut below) = (Vec::new(), cursor.clone());
+    let (mut posts, mut below) = (Vec::with_capacity(to_usize(limit).min(PAGE_RESERVED_MAX)), cursor.clone());
     let (mut scanned, mut last) = (0, Hlc::ZERO);
     let readable = items.take(limits::ANSWER_EFFECTS_MAX).filter_map(|item| {
         (scanned, last) = (scanned + 1, item.timestamp.hlc);
