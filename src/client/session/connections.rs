@@ -17,6 +17,12 @@ const PROBE_AFTER: Duration = Duration::from_millis(150);
 const _: () = assert!(PROBE_AFTER.as_millis() * 2 <= limits::SERVER_TIMEOUT.as_millis());
 /// A server of feeds that is silent for this long is probed: nobody else would notice its death.
 const FEED_PROBE: Duration = Duration::from_secs(1);
+/// A longer silence that ends with a response means overload: a server that only waits would have answered the probe.
+const LAG_MIN: Duration = Duration::from_millis(200);
+/// The most that counts of such a silence.
+const LAG_MAX: Duration = Duration::from_secs(3);
+/// A lag is forgotten after so many times its own length.
+const LAG_MEMORY: u32 = 8;
 
 /// A call: the session's own come first, so that a lost write is repeated before what was asked after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,6 +94,8 @@ pub(super) struct Connection {
     waiting_from: Instant,
     /// How long an answer takes that waits for nothing. Known once the server has greeted.
     round_trip: Option<Estimate>,
+    /// How long the handshake or the last response was waited for.
+    last_silence: Duration,
 }
 
 impl Connection {
@@ -103,6 +111,7 @@ impl Connection {
             heard: at,
             waiting_from: at,
             round_trip: None,
+            last_silence: Duration::ZERO,
         }
     }
 
@@ -175,7 +184,15 @@ impl Connection {
 
     /// A longer silence is suspicious. With a fixed bound, clients far away would change servers at each request.
     fn patience(&self) -> Duration {
-        (PROBE_AFTER + self.answers_within()).clamp(limits::SERVER_TIMEOUT, limits::SERVER_TIMEOUT_MAX)
+        let usual = (PROBE_AFTER + self.answers_within()).clamp(limits::SERVER_TIMEOUT, limits::SERVER_TIMEOUT_MAX);
+        usual.max(3 * self.lag(self.waiting_from))
+    }
+
+    /// How slow the server has just been, or zero. Clients must not leave an overloaded server at the usual pace: their
+    /// handshakes would add to the load, until no request is served at all.
+    fn lag(&self, at: Instant) -> Duration {
+        let lag = self.last_silence.min(LAG_MAX);
+        if lag >= LAG_MIN && at <= self.heard + LAG_MEMORY * lag { lag } else { Duration::ZERO }
     }
 
     fn measure(&mut self, took: Duration) {
@@ -217,6 +234,11 @@ impl Connections {
     pub(super) fn to(&self, process: ProcessId) -> Option<ConnId> {
         let trusted = || self.iter().filter(|(_, conn)| conn.process == process && conn.is_trusted());
         trusted().find(|(_, conn)| conn.is_open()).or_else(|| trusted().next()).map(|(id, _)| id)
+    }
+
+    /// How long a search waits for one process before it asks the next.
+    pub(super) fn stagger(&self, at: Instant) -> Duration {
+        self.all.values().map(|conn| 3 * conn.lag(at)).fold(limits::DIRECTOR_STAGGER, Duration::max)
     }
 
     /// Whether a connection was opened, lost, suspected or trusted again since this was last asked.
@@ -292,6 +314,13 @@ impl Connections {
     /// Something came from the server: any suspicion was wrong.
     pub(super) fn on_heard(&mut self, at: Instant, id: ConnId) {
         let Some(conn) = self.all.get_mut(&id) else { return };
+        let silence = match conn.state {
+            State::Open { .. } if conn.is_idle() => Duration::ZERO,
+            State::Open { .. } => at.since(conn.waiting_from),
+            State::Dialing | State::Greeting { .. } => at.since(conn.since),
+        };
+        // Halved and not replaced, because a late response and that to its probe arrive together.
+        conn.last_silence = silence.max(conn.lag(at) / 2);
         (conn.heard, conn.waiting_from) = (at, at);
         self.changed |= conn.trust != Trust::Trusted;
         conn.trust = Trust::Trusted;

@@ -144,7 +144,7 @@ impl Directors {
                 Step::Begin => self.begin_round(cx),
                 Step::Ask(process) => {
                     if let Some(id) = cx.connect(process)
-                        && search.note_asked(cx.at, id)
+                        && search.note_asked(id, cx.at + cx.connections.stagger(cx.at))
                         && cx.connections.get(id).is_some_and(|conn| conn.is_connected())
                     {
                         cx.ask_assignment(id);
@@ -167,7 +167,7 @@ impl Directors {
         search.begin(cx.at, order);
         let is_trusted = |id: &ConnId| cx.connections.get(*id).is_some_and(|conn| conn.is_trusted());
         if let Some(id) = self.current.filter(is_trusted) {
-            search.note_asked(cx.at, id);
+            search.note_asked(id, cx.at + cx.connections.stagger(cx.at));
             cx.ask_assignment(id);
         }
     }

@@ -112,9 +112,9 @@ impl Search {
         self.next_at = at;
     }
 
-    /// Notes that this one is asked; says whether it was not yet.
-    pub(super) fn note_asked(&mut self, at: Instant, id: ConnId) -> bool {
-        self.next_at = at + limits::DIRECTOR_STAGGER;
+    /// Notes that a connection is asked, and when the next one is due. Returns whether it had not been asked yet.
+    pub(super) fn note_asked(&mut self, id: ConnId, next_at: Instant) -> bool {
+        self.next_at = next_at;
         self.asked.insert(id)
     }
 

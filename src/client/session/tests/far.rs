@@ -38,6 +38,17 @@ fn a_server_that_is_far_away_is_suspected_once_and_then_waited_for() {
 }
 
 #[test]
+fn an_overloaded_server_causes_no_further_handshakes_until_its_lag_is_forgotten() {
+    let mut rig = Rig::served(|_| {});
+    assert_ne!(told_while_the_way_takes(&mut rig, 1_500, (1, 1)), []);
+    for turn in 1..5 {
+        assert_eq!(told_while_the_way_takes(&mut rig, 1_500, (1 + turn, 1 + 2 * turn)), [], "in turn {turn}");
+    }
+    rig.ms += 10_000;
+    assert!(told_while_the_way_takes(&mut rig, 1_500, (6, 11)).contains(&Output::Notice(Notice::Reconnecting)));
+}
+
+#[test]
 fn patience_is_earned_back_by_fast_answers() {
     let mut rig = Rig::served(|_| {});
     told_while_the_way_takes(&mut rig, 400, (1, 1));
