@@ -170,6 +170,8 @@ impl Journal {
     /// The end of the journal after this transaction, for whoever holds the write lock.
     pub(super) fn last(&self, txn: usize) -> io::Result<Place> {
         let written = self.written().take();
+        // A new primary's readers need the same records next, and clients wait for both.
+        let written = if written.is_some() { written } else { self.over(txn)? };
         let mut known = written.unwrap_or_else(|| self.known().clone());
         if known.txn != txn as u64 {
             known = Place::after(txn as u64);
