@@ -18,6 +18,7 @@ const NAME: u8 = 11;
 const OWNERS: u8 = 2;
 const POPULAR: u8 = 6;
 const KEYS: u8 = 7;
+const FOLLOWERS: u8 = 10;
 const RANKING: u8 = 12;
 /// Longer terms are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: usize = 32;
@@ -125,6 +126,7 @@ impl Index<'_> {
             Self::Keys(user, collection) => account(user, KEYS, &[collection as u8]),
             Self::FollowRequests(user) => account(user, 8, &[]),
             Self::Revocations(user) => account(user, 9, &[]),
+            Self::Owners(Collection::Follow, RecordKey::Account(user)) => account(*user, FOLLOWERS, &[]),
             Self::Owners(collection, key) => site(OWNERS, &key.subject(collection)),
             Self::Reactions => site(3, &[]),
             Self::Weeks => site(4, &[]),
@@ -160,7 +162,7 @@ impl Index<'_> {
 /// Whether a key is known to name its only contributor, so that its number needs no lookup.
 pub(super) fn has_one_contributor(key: &[u8]) -> bool {
     match key.strip_prefix(PREFIX) {
-        Some([ACCOUNT, rest @ ..]) => rest.get(size_of::<UserId>()) == Some(&KEYS),
+        Some([ACCOUNT, rest @ ..]) => matches!(rest.get(size_of::<UserId>()), Some(&(KEYS | FOLLOWERS))),
         Some([OWNERS | POPULAR | RANKING, ..]) => true,
         Some(_) | None => false,
     }
