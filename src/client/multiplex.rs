@@ -110,14 +110,16 @@ impl Inboxes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::id::{SessionToken, VersionVector};
+    use gaggle_base::id::{SessionToken, UserId, VersionVector};
     use gaggle_base::time::Hlc;
+    use gaggle_engine::social::model::post::PostId;
     use gaggle_engine::social::model::response::StreamEvent;
 
     #[tokio::test]
     async fn a_full_inbox_ends_after_its_frames_and_affects_no_other() {
         let with = |count| {
-            let events = vec![StreamEvent::Gone { created: Hlc(1), cursor: VersionVector::new() }; count];
+            let post = PostId { author: UserId::NOBODY, request: "a".parse().unwrap() };
+            let events = vec![StreamEvent::new_deleted(post, Hlc(1), VersionVector::new()); count];
             FeedFrame::Events { events, cursor: VersionVector::new(), token: SessionToken::default() }
         };
         let frame = with(1);

@@ -65,7 +65,7 @@ async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     tokio::task::block_in_place(|| overwrite_through_the_api(&App::register(cluster.doors().into(), "bob")));
     let stores = HOSTS.map(|host| store::open(&cluster, host));
     let all_have = async |expected| {
-        let found = stores.each_ref().map(|store| contents(store));
+        let found = stores.each_ref().map(contents);
         if found == [expected; 3] { Ok(()) } else { Err(found) }
     };
     eventually("all writes", async || all_have((32 + 15, true)).await).await;
