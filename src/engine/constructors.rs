@@ -47,6 +47,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Hlc;
 use gaggle_base::time::Wall;
+use gaggle_base::topology::Readers;
 
 #[doc(hidden)]
 impl ProcessReport {
@@ -129,7 +130,7 @@ impl FileRef {
 #[doc(hidden)]
 impl OperationRequest {
     pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
-        Self { key, id, op, rules, scope }
+        Self { key, id, op, rules, scope, readers: Readers::Everybody }
     }
 }
 

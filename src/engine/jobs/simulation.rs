@@ -199,7 +199,7 @@ impl World {
         self.requests += 1;
         let id = id.unwrap_or_else(|| format!("r{}", self.requests).parse().unwrap());
         let rules = AdmissionRules { source: Source::Door, ..AdmissionRules::default() };
-        let request = OperationRequest { key, id, op, rules, scope: crate::social::model::query::Scope::All };
+        let request = OperationRequest::from_parts(key, id, op, rules, crate::social::model::query::Scope::All);
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|accepted| accepted.entry)
     }

@@ -292,7 +292,7 @@ pub struct WriteRequest {
 
 impl From<WriteRequest> for OperationRequest {
     fn from(WriteRequest { key, id, op, rules }: WriteRequest) -> Self {
-        Self { key, id, op: op.into(), rules, scope: Scope::Unrestricted }
+        Self::from_parts(key, id, op.into(), rules, Scope::Unrestricted)
     }
 }
 

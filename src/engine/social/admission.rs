@@ -31,6 +31,7 @@ use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::topology::Readers;
 
 /// A write request, before it has a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,6 +47,8 @@ pub struct OperationRequest {
     pub rules: AdmissionRules,
     /// Which posts the client knows of.
     pub scope: Scope,
+    /// Who may read the site, and so learn from an error that a name exists.
+    pub(crate) readers: Readers,
 }
 
 /// A write that is stored.
@@ -103,7 +106,7 @@ pub(crate) fn admit(
         let OperationRequest { key, id, op, .. } = request.to_mut();
         imported_ids::localize(rows, UserId::of(key), id, op)?;
     }
-    let OperationRequest { key, id, op, rules, scope } = request.as_ref();
+    let OperationRequest { key, id, op, rules, scope, readers } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
     let cx = Context {
@@ -115,6 +118,7 @@ pub(crate) fn admit(
         wall: host.wall,
         rules,
         scope: *scope,
+        readers: *readers,
         version: host.version,
     };
     let caller = caller(cx, op);

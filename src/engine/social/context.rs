@@ -7,7 +7,7 @@ use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::Wall;
-use gaggle_base::topology::Registration;
+use gaggle_base::topology::{Readers, Registration};
 
 /// What admission knows besides the rows: the topology's rules for new names, and the state of the primary.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -61,6 +61,8 @@ pub struct Context<'a> {
     pub rules: &'a AdmissionRules,
     /// Which posts the client knows of.
     pub scope: Scope,
+    /// Who may read the site.
+    pub readers: Readers,
     /// The version that every process of the cluster understands.
     pub version: u16,
 }
@@ -69,6 +71,11 @@ impl<'a> Context<'a> {
     /// The rows of all held entries, whether readers see them yet or not.
     pub fn view(&self) -> View<'a> {
         View::new(self.rows, self.held)
+    }
+
+    /// Whether a key without an account or an invite must not learn which names exist.
+    pub(crate) fn hides_names(&self) -> bool {
+        self.readers != Readers::Everybody && self.rules.registration != Registration::Open
     }
 
     /// Whether a background job writes for the account.

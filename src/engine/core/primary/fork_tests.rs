@@ -83,7 +83,7 @@ impl Branch {
     }
 
     fn request(&mut self, key: PublicKey, id: RequestId, op: Operation) -> PostId {
-        let request = OperationRequest { key, id: id.clone(), op, rules: Default::default(), scope: Scope::All };
+        let request = OperationRequest::from_parts(key, id.clone(), op, Default::default(), Scope::All);
         let outcome = self.write(Write::Operation(request));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
         PostId { author: UserId::of(&key), request: id }

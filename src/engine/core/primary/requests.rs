@@ -123,16 +123,18 @@ impl Primary {
         };
         let level = ack.unwrap_or(self.settings.level);
         let (is_counted, charged) = (is_counted(&body), quota_key(&body, key));
+        let readers = self.settings.readers;
         let (size, write) = match body {
-            RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => {
-                (convert::encode(&op).len(), Write::Operation(WriteRequest { key, id, op, rules }.into()))
-            }
+            RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => (
+                convert::encode(&op).len(),
+                Write::Operation(OperationRequest { readers, ..WriteRequest { key, id, op, rules }.into() }),
+            ),
             RequestBody::Perform { id, command, .. } => {
                 (tagged::encode(&command).len(), Write::Command(CommandRequest { key, id, command, rules }))
             }
             RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
                 tagged::encode(&op).len(),
-                Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All }),
+                Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All, readers }),
             ),
             RequestBody::Assign
             | RequestBody::Status

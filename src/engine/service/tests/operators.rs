@@ -60,7 +60,7 @@ fn an_invite_is_for_one_person_at_every_host_and_a_retry_is_no_second_one() {
     assert_eq!(refused(b.login(1, "ann", Some("guess"))), ErrorCode::NotInvited);
     let ann = b.login(1, "ann", Some("ABCD-efgh ")).unwrap();
     assert_eq!(refused(b.login(2, "bob", Some("abcd-efgh"))), ErrorCode::NotInvited);
-    assert_eq!(refused(b.login(3, "ann", None)), ErrorCode::NotInvited, "as for a free name");
+    assert_eq!(refused(b.login(3, "ann", None)), ErrorCode::NameTaken, "it may be ann, on another device");
     // The answer was lost, and the person asks elsewhere, where nobody knows of it: both are one registration.
     assert!(a.login(1, "ann", Some("ABCD-efgh ")).is_ok());
     let undone = b.try_ask_by(operator_key(), "undo", WriteOp::end_invite(None, "abcd-efgh")).unwrap_err();

@@ -54,8 +54,10 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
             ));
         }
         if names::owner(cx.rows, &folded).is_some() {
-            // Only those who may register learn which names exist.
-            invites::check_registration(cx, invite.as_ref())?;
+            // Otherwise the name comes first: in the CLI, its owner sends the same request from another device.
+            if cx.rules.source == Source::Door || cx.hides_names() {
+                invites::check_registration(cx, invite.as_ref())?;
+            }
             let proof = match cx.rules.source {
                 Source::Door => "its password or a code from another device",
                 Source::Person | Source::Import => {

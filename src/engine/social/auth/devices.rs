@@ -25,7 +25,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_base::topology::{Readers, Registration};
+use gaggle_base::topology::Readers;
 
 /// The error for a key that was revoked.
 pub(crate) fn revoked() -> Refusal {
@@ -145,8 +145,8 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     let reject = |code, message: &str| Err(Refusal::new(code, message));
     match (&request.key, &request.value) {
         (RecordKey::Account(name), Value::Text(code)) => {
-            // Unless anyone can find out by registering, an unknown name fails like an account without credentials.
-            let nobody = (cx.rules.registration != Registration::Open).then_some(UserId::NOBODY);
+            // Where names are private, an unknown name fails like an account without credentials.
+            let nobody = cx.hides_names().then_some(UserId::NOBODY);
             let user = claimant(cx, name, request).or(nobody).ok_or_else(|| names::unknown(name))?;
             let code = code.as_str();
             if names::registration(cx.rows, UserId::of(&cx.key)).is_some() {

@@ -26,6 +26,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::topology::Readers;
 
 /// A command, before its entries have a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,7 +77,14 @@ impl CommandRequest {
         if matches!(*self.command.0, Action::Moderate(..)) {
             return self.of_operators(id, op);
         }
-        OperationRequest { key: self.key, id, op, rules: self.rules.clone(), scope: Scope::All }
+        OperationRequest {
+            key: self.key,
+            id,
+            op,
+            rules: self.rules.clone(),
+            scope: Scope::All,
+            readers: Readers::People,
+        }
     }
 
     /// The request that stores the job that finishes the deletion of an account.
@@ -91,7 +99,7 @@ impl CommandRequest {
 
     fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
         let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
-        OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All }
+        OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All, readers: Readers::People }
     }
 }
 

@@ -44,7 +44,7 @@ fn uuid_at(micros: u64, number: usize) -> Uuid {
 }
 
 fn request(host: &mut Host, who: u8, id: &RequestId, op: Operation) -> AdmissionResult {
-    let request = OperationRequest { key: key(who), id: id.clone(), op, rules: host.rules.clone(), scope: Scope::All };
+    let request = OperationRequest::from_parts(key(who), id.clone(), op, host.rules.clone(), Scope::All);
     let WriteOutcome::Request(result) = host.write(Write::Operation(request)) else { panic!("not a result") };
     result
 }

@@ -10,7 +10,7 @@ use crate::social::model::command::Action;
 use crate::social::model::record::{RecordKey, key_of, operator_key};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_base::topology::Registration;
+use gaggle_base::topology::{Readers, Registration};
 
 const UNTIL: Wall = Wall(1_000_000_000);
 
@@ -23,7 +23,7 @@ fn site() -> Host {
 
 fn operate(host: &mut Host, op: Operation) {
     let (id, rules) = (host.fresh_id().parse().unwrap(), host.rules.clone());
-    let request = OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All };
+    let request = OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All);
     let outcome = host.write(Write::Operation(request));
     assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
 }
@@ -33,7 +33,7 @@ fn register(name: &str, invite: &str) -> Operation {
 }
 
 #[test]
-fn no_error_reveals_whether_a_name_exists() {
+fn on_a_private_site_no_error_reveals_whether_a_name_exists() {
     let mut host = site();
     let [known, unknown] = ["ann", "zoe"].map(|name| {
         let probes = [
@@ -46,7 +46,13 @@ fn no_error_reveals_whether_a_name_exists() {
             Operation::set_account(Collection::Device, name, Value::On),
             Operation::set_account(Collection::Suspend, name, Value::On),
         ];
-        probes.map(|op| host.try_run(ANONYMOUS, op).unwrap_err())
+        probes.map(|op| {
+            let (id, rules) = (host.fresh_id().parse().unwrap(), host.rules.clone());
+            let request = OperationRequest::from_parts(key(ANONYMOUS), id, op, rules, Scope::All);
+            let outcome = host.write(Write::Operation(OperationRequest { readers: Readers::People, ..request }));
+            let WriteOutcome::Request(result) = outcome else { panic!("not a result") };
+            result.unwrap_err()
+        })
     });
     assert_eq!(known, unknown);
 }
@@ -76,7 +82,7 @@ fn a_sign_up_stores_its_password_only_with_its_account() {
 #[test]
 fn what_staff_issued_under_an_earlier_release_ends_with_their_role() {
     let log = |event: Event| {
-        let key = RecordKey::Id(key_of(&format!("{event:?}")));
+        let key = RecordKey::Id(key_of(format!("{event:?}")));
         Operation::set(Collection::AuditLog, key, Value::of(&Event { by: Some(user(BOB)), ..event }))
     };
     let terms = |code, note: &str| Operation::invite_terms(code, &InviteTerms { max_uses: 1, note: note.into() });

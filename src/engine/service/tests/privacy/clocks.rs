@@ -128,7 +128,7 @@ fn a_job_that_a_fast_clock_stored_runs_on_time() {
         let job = Job::new(Task::DeleteAccount(user(DAN)), Wall(wrong.wall.0 + HOUR));
         let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job));
         let (key, id, rules) = (operator_key(), job.task.enqueue_id(), wrong.rules.clone());
-        wrong.write(Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All }));
+        wrong.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
     });
     let held = host.store_state().vector;
     let due =

@@ -98,13 +98,7 @@ fn merge(one: &mut Host, other: &mut Host) {
 
 impl Host {
     fn request(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
-        let request = OperationRequest {
-            key: key(who),
-            id: id.parse().unwrap(),
-            op,
-            rules: self.rules.clone(),
-            scope: Scope::All,
-        };
+        let request = OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone(), Scope::All);
         let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else { panic!("not a result") };
         result
     }

@@ -78,7 +78,7 @@ fn moved(from: &mut Host) -> Host {
             Payload::Revision(_) | Payload::Trim(_) => panic!("not written here"),
         };
         let (key, id, rules) = (item.key.unwrap(), item.request, AdmissionRules::of_import());
-        let outcome = host.write(Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All }));
+        let outcome = host.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
     }
     host

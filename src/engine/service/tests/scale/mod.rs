@@ -193,7 +193,7 @@ impl Site {
     fn write(&mut self, who: u32, op: Operation) -> Write {
         self.host.requests += 1;
         let id = op.fixed_id().unwrap_or_else(|| self.last_id());
-        Write::Operation(OperationRequest { key: key(who), id, op, rules: self.host.rules.clone(), scope: Scope::All })
+        Write::Operation(OperationRequest::from_parts(key(who), id, op, self.host.rules.clone(), Scope::All))
     }
 
     #[track_caller]
