@@ -170,6 +170,14 @@ track_file gaggle_veto {{
     init_file 0 overwrite
 }}
 
+# The guard renews a veto every second. That of a killed guard must not keep the last survivor from the address.
+vrrp_script gaggle_veto_expiry {{
+    script "/usr/bin/find {veto} -size +0 -mmin +0.1 -exec /usr/bin/truncate -s 0 {veto} ;"
+    interval 3
+    weight -1
+    user root
+}}
+
 {checks}
 vrrp_instance gaggle {{
     state BACKUP
@@ -187,6 +195,7 @@ vrrp_instance gaggle {{
         gaggle_listens
         gaggle_ready
         gaggle_connected
+        gaggle_veto_expiry
     }}
 }}
 "#

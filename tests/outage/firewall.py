@@ -1,7 +1,9 @@
 """Turns on firewalls, and checks who holds the floating address, what Gaggle reports, and that its rules work."""
 
 import json
+import os
 import re
+import signal
 import subprocess
 import time
 from typing import Any
@@ -78,6 +80,19 @@ class Scenario:
             self._follow(machine, vrrp)
         self._healthy()
 
+    def killed_guard(self) -> None:
+        holder, other, standby = self._healthy()
+        turn_on(standby, PORTS_ONLY)
+        self._alarm(holder, f"{standby} receives no VRRP")
+        [guard] = run(standby, "sh", "-c", "exec pgrep --ns $$ --nslist net -f 'keepalived guard'").split()
+        os.kill(int(guard), signal.SIGKILL)
+        self.network.cut(other)
+        self._fail_over(holder, [standby])
+        run(standby, "nft", "flush ruleset")
+        for machine in (holder, other):
+            self.network.reconnect(machine)
+        self._healthy()
+
     def _output(self, machine: str, *arguments: str) -> str:
         """The output of a command that fails while the cluster is degraded."""
         command = inside(machine, self.cluster.command(machine, *arguments))
@@ -139,3 +154,4 @@ def check_firewalls(cluster: Cluster) -> None:
     scenario.firewall_on_a_standby()
     scenario.firewall_on_the_holder()
     scenario.vrrp_blocked_everywhere()
+    scenario.killed_guard()
