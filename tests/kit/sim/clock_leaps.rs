@@ -3,6 +3,7 @@
 use super::history::{Guarantee, Violation};
 use gaggle_base::limits;
 use gaggle_base::time::micros;
+use gaggle_base::topology::PostsKept;
 use gaggle_engine::service::commit::{Write, WriteId, store_state};
 use gaggle_engine::social::model::calendar::Calendar;
 use gaggle_engine::social::model::collection::Collection;
@@ -41,6 +42,16 @@ impl World {
             }
         }
         writes
+    }
+
+    /// Notes an entry by which retention deletes a misdated post, which no trim can reach.
+    pub(super) fn note_expiry(&mut self, bytes: &[u8]) {
+        if self.topology.posts != PostsKept::default()
+            && let Ok(Entry { request, payload: Payload::Revision(revision), .. }) = gaggle_base::convert::decode(bytes)
+            && request.as_str() == "expired-by-retention"
+        {
+            self.history.deleted.insert(revision.post.request);
+        }
     }
 
     /// Runs until no host would date a new post in the future.

@@ -414,6 +414,7 @@ impl World {
             if super::clock_leaps::is_correction(bytes) || super::rollbacks::is_notice(bytes) {
                 continue;
             }
+            self.note_expiry(bytes);
             if let Some(Ok(entry)) = self.has_members().then(|| gaggle_base::convert::decode::<AnyEntry>(bytes)) {
                 let is_modelled = self.history.on_any_entry(&entry, self.clock);
                 all.push(entry);
