@@ -1,5 +1,5 @@
 //! Measures whether cost follows the page or the size of the community:
-//! `cargo build --profile dist --workspace && target/dist/community target/dist/gaggle` (`--help` for options).
+//! `cargo build --release --workspace && target/release/community target/release/gaggle` (`--help` for options).
 //!
 //! It writes a store directly, copies it to three hosts on loopback, and sends all load through their gateways.
 
