@@ -109,18 +109,8 @@ pub(crate) fn admit(
     let OperationRequest { key, id, op, rules, scope, readers } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
-    let cx = Context {
-        rows,
-        held: host.held,
-        user,
-        key: *key,
-        id,
-        wall: host.wall,
-        rules,
-        scope: *scope,
-        readers: *readers,
-        version: host.version,
-    };
+    let AdmissionContext { held, wall, version, .. } = *host;
+    let cx = Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version };
     let caller = caller(cx, op);
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (follower(cx, name)?, graph::removal_id(user, id)),
