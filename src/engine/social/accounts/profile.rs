@@ -121,7 +121,7 @@ fn is_activity(viewer: &Viewer<'_>, item: &Item) -> bool {
         return is_counted(viewer, item.user, &item.subject);
     }
     let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
-    matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_post(&post))
+    matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_stored_post(&post))
 }
 
 /// The timestamp of an account's newest post or boost that the viewer may know of.

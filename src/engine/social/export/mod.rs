@@ -158,7 +158,7 @@ impl Page<'_> {
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
             // An older reader would reject it.
             change.audience = None;
-            change.parent.take_if(|id| posts::request(view.rows, id).is_none() || !self.viewer.may_know_post(id));
+            change.parent.take_if(|id| !self.viewer.may_know_stored_post(id));
         }
         // A post that retention has forgotten may have been restricted.
         if let Payload::Record(Record { key: RecordKey::Post(post), value: Value::On, .. }) = &payload

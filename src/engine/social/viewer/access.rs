@@ -113,6 +113,11 @@ impl<'a> Viewer<'a> {
         self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
     }
 
+    /// [`Self::may_know_post`], but false for a post that this host lacks or has forgotten: it may have been restricted.
+    pub(crate) fn may_know_stored_post(&self, post: &PostId) -> bool {
+        posts::request(self.view.rows, post).is_some() && self.may_know_post(post)
+    }
+
     /// [`Self::may_know`] for the parent of a reply.
     pub(crate) fn may_know_parent(&self, parent: &PostId, reply: &PostExtension) -> bool {
         self.may_know(parent.author, posts::parent_audience(self.view.rows, parent, reply).as_ref())
@@ -171,9 +176,7 @@ impl<'a> Viewer<'a> {
         let parent = move |id: &PostId| {
             let rows = self.view.rows;
             let Some((_, row)) = posts::find(rows, id) else {
-                // A parent that retention has forgotten may have been restricted.
-                let is_known = |parent: &PostId| posts::request(rows, parent).is_some() && self.may_know_post(parent);
-                return posts::parent_of_deleted(rows, id).filter(is_known);
+                return posts::parent_of_deleted(rows, id).filter(|parent| self.may_know_stored_post(parent));
             };
             let PostRow { reply_to, extension, .. } = PostRow::decode(&row)?;
             reply_to.filter(|parent| self.may_know_parent(parent, &extension))

@@ -243,3 +243,15 @@ fn a_restricted_post_does_not_move_an_outsiders_cursor() {
         }
     }
 }
+
+#[test]
+fn the_boost_of_a_private_post_that_the_host_has_lost_does_not_date_a_profile() {
+    let mut host = club();
+    let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
+    let profile = |host: &Host| host.response(ANONYMOUS, Query::Profiles(vec!["ann".into()]));
+    let before = profile(&host);
+    host.run(ANN, mark(Collection::Boost, &private));
+    let row = crate::replica::keys::request(private.author, &private.request);
+    assert!(host.rows.replace(Table::Requests, &row, None).is_some());
+    assert_eq!(profile(&host), before);
+}
