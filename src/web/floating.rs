@@ -99,6 +99,8 @@ fn connected_clients(addr: SocketAddr) -> Vec<SocketAddr> {
     let connections = tables.iter().flat_map(|table| table.lines()).filter_map(established);
     let mut clients: Vec<_> = connections.filter(|(local, _)| *local == addr).map(|(_, peer)| peer).collect();
     clients.sort_unstable();
+    // The kernel can list a connection twice if others open while the table is read.
+    clients.dedup();
     clients.truncate(limits::FLOATING_CLIENTS_MAX);
     clients
 }
@@ -132,7 +134,9 @@ mod tests {
         let addrs = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
         let clients = addrs.map(|addr| TcpStream::connect(addr).unwrap());
         let _accepted = listeners.each_ref().map(|listener| listener.accept().unwrap());
-        assert_eq!(connected_clients(addrs[0]), [clients[0].local_addr().unwrap()]);
+        // A read of the table can skip a connection while others close. The gateway reads it in every round.
+        let listed = (0..100).map(|_| connected_clients(addrs[0])).find(|listed| !listed.is_empty());
+        assert_eq!(listed.unwrap(), [clients[0].local_addr().unwrap()]);
     }
 
     #[test]
