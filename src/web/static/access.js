@@ -6,12 +6,12 @@ import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { icon } from "./icons.js";
 import { SingleKeys } from "./keys.js";
 import { leaving, logOut, me, setLeaving } from "./me.js";
-import { onDemand } from "./on-demand.js";
+import { onDemand } from "./lib/on-demand.js";
 import { TAKEN_OVER, deliver } from "./outbox.js";
 import { nameOf, relate } from "./people.js";
 import { notice } from "./posts.js";
-import { PrivacySettings } from "./privacy.js";
-import { ProfilePictures } from "./profile-pictures.js";
+import { PrivacySettings } from "./settings/privacy.js";
+import { ProfilePictures } from "./settings/profile-pictures.js";
 import { go } from "./router.js";
 import { fullTime, shortTime } from "./time.js";
 import { Top } from "./top.js";
@@ -248,8 +248,8 @@ function End({ hasPassword }) {
 const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
 
 const Archives = onDemand(() => import("./archives/view.js"));
-const Push = onDemand(() => import("./push.js"));
-const Security = onDemand(() => import("./security.js"));
+const Push = onDemand(() => import("./settings/push.js"));
+const Security = onDemand(() => import("./settings/security.js"));
 
 /** The titles of the groups of settings, in their order. */
 const GROUPS = { privacy: "Privacy", notifications: "Notifications", reading: "Reading", security: "Security", data: "Import and export" };

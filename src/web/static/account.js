@@ -4,7 +4,7 @@ import { html } from "./vendor/preact-htm.js";
 import { leave } from "./access.js";
 import { Menu } from "./dialog.js";
 import { go } from "./router.js";
-import { isStaff } from "./site.js";
+import { isStaff } from "./site/site.js";
 
 const OWN = [
   ["bookmark", "Bookmarks", () => go("/bookmarks")],

@@ -4,22 +4,22 @@
 
 import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { get, put } from "./api.js";
-import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./attach.js";
+import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
 import { Options, useCompletion } from "./completion.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
-import { ownContent } from "./embeds.js";
+import { ownContent } from "./components/embeds.js";
 import { icon } from "./icons.js";
-import { CHARS_MAX, postLength } from "./length.js";
+import { CHARS_MAX, postLength } from "./lib/length.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
 import { Avatar, nameOf } from "./people.js";
-import { PollButton, PollFields, isSendable, pollText } from "./poll.js";
+import { PollButton, PollFields, isSendable, pollText } from "./polls/poll.js";
 import { keepPost, notice, signalOf } from "./posts.js";
-import { ScheduleButton, ScheduleField, schedule } from "./schedule.js";
+import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js";
 import { Signal, useSignal } from "./signal.js";
-import { mediaParams, sweep } from "./uploads.js";
-import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./visibility.js";
+import { mediaParams, sweep } from "./lib/uploads.js";
+import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
 
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
 const WARNING_CHARS_MAX = 200;

@@ -1,7 +1,7 @@
 // The text of posts and profiles. It comes as HTML; only what we know is taken over, and nothing is ever run.
 
 import { h } from "./vendor/preact-htm.js";
-import { withEmoji } from "./emoji.js";
+import { withEmoji } from "./components/emoji.js";
 
 const LINK_CHARS_MAX = 42;
 

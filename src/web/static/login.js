@@ -6,7 +6,7 @@ import { get } from "./api.js";
 import { logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
-import { SiteIcon, Tagline } from "./site.js";
+import { SiteIcon, Tagline } from "./site/site.js";
 import { Choice } from "./top.js";
 
 /** Here a name is enough to register. */

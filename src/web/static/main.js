@@ -6,7 +6,7 @@ import { Settings, askToSwitch, goOnLeaving } from "./access.js";
 import { AccountMenu } from "./account.js";
 import { isReached, leaveDead } from "./api.js";
 import { Compose, dropRefused, write, writeAgain } from "./compose.js";
-import { useUnreadConversations, watchConversations } from "./conversations.js";
+import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { Dialogs } from "./dialog.js";
 import { icon } from "./icons.js";
 import { listen, showKeys } from "./keys.js";
@@ -15,34 +15,34 @@ import { follow, isLive } from "./live.js";
 import { Login, findService, isPublic, service } from "./login.js";
 import { findMe, leaving, me, setMe } from "./me.js";
 import { Mesh } from "./mesh.js";
-import { Messages } from "./messages.js";
+import { Messages } from "./messages/view.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
-import { onDemand } from "./on-demand.js";
+import { onDemand } from "./lib/on-demand.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
 import { Profile } from "./profile.js";
-import { FollowRequests } from "./requests.js";
+import { FollowRequests } from "./personal/requests.js";
 import { place, start, useArrival } from "./router.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
-import { AdminOffer, Announcements, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site.js";
+import { AdminOffer, Announcements, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site/site.js";
 import { Tag } from "./tag.js";
 import { Thread } from "./thread.js";
 import { Top } from "./top.js";
-import { VisibilityMark } from "./visibility.js";
+import { VisibilityMark } from "./components/visibility.js";
 
 const HOME = "/api/v1/timelines/home";
 
-const About = onDemand(() => import("./about.js"));
-const Administration = onDemand(() => import("./admin.js"));
+const About = onDemand(() => import("./site/about.js"));
+const Administration = onDemand(() => import("./admin/view.js"));
 const Explore = onDemand(() => import("./explore/view.js"));
 const Filters = onDemand(() => import("./personal/filters.js"));
 const Lists = onDemand(() => import("./personal/lists.js"));
 const NotificationPolicy = onDemand(() => import("./personal/policy.js"));
-const ScheduledPosts = onDemand(() => import("./scheduled.js"));
-const Waiting = onDemand(() => import("./waiting.js"));
+const ScheduledPosts = onDemand(() => import("./composer/scheduled.js"));
+const Waiting = onDemand(() => import("./admin/waiting.js"));
 
 /** A list of posts with a title. */
 function Timeline({ title, path, stream, empty, isMine }) {

@@ -47,7 +47,7 @@ export function setMe(account) {
 
 /**
  * Fetches the session's account. A cookie with the older name counts only for the account that this browser remembers.
- * @returns {Promise<import("./entities.js").Account>}
+ * @returns {Promise<import("./lib/entities.js").Account>}
  */
 async function fetchMe() {
   const verify = () => get("/api/v1/accounts/verify_credentials", { "X-Account": "" });

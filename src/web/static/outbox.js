@@ -6,8 +6,8 @@ import { Refusal, post, remove } from "./api.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
-import { mediaParams, sweep } from "./uploads.js";
-import { defaultVisibility } from "./visibility.js";
+import { mediaParams, sweep } from "./lib/uploads.js";
+import { defaultVisibility } from "./components/visibility.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
 const KEPT = "outbox2 ";

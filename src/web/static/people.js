@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
-import { withEmoji } from "./emoji.js";
+import { withEmoji } from "./components/emoji.js";
 import { icon } from "./icons.js";
 import { invalidateListsOf, readListsAnew } from "./lists.js";
 import { me } from "./me.js";

@@ -3,7 +3,7 @@
 import { html, useEffect, useLayoutEffect } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { Compose, isBegun } from "./compose.js";
-import { useMarkShownRead } from "./conversations.js";
+import { useMarkShownRead } from "./messages/conversations.js";
 import { useAnswer } from "./lists.js";
 import { follow } from "./live.js";
 import { me } from "./me.js";

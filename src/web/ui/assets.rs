@@ -108,14 +108,34 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The modules that a module imports, directly or not. Those that it loads on demand with `import()` are not among them.
-fn static_imports(module: &'static str) -> BTreeSet<&'static str> {
-    let (mut found, mut unread) = (BTreeSet::new(), vec![module]);
+fn static_imports(module: &str) -> BTreeSet<String> {
+    let (mut found, mut unread) = (BTreeSet::new(), vec![module.to_owned()]);
     while let Some(module) = unread.pop() {
-        let text = find(module).and_then(|bytes| std::str::from_utf8(bytes).ok()).unwrap_or_default();
-        let imports = ["from \"./", "import \"./"].into_iter().flat_map(|start| text.split(start).skip(1));
-        unread.extend(imports.filter_map(|rest| rest.split('"').next()).filter(|name| found.insert(*name)));
+        unread.extend(direct_imports(&module).into_iter().filter(|name| found.insert(name.clone())));
     }
     found
+}
+
+/// The assets that a module's `import` statements name.
+fn direct_imports(module: &str) -> Vec<String> {
+    let text = find(module).and_then(|bytes| std::str::from_utf8(bytes).ok()).unwrap_or_default();
+    let imports = ["from \"", "import \""].into_iter().flat_map(|start| text.split(start).skip(1));
+    let paths = imports.filter_map(|rest| rest.split('"').next()).filter(|path| path.starts_with('.'));
+    paths.map(|path| resolve(module, path)).collect()
+}
+
+/// The name of the asset at `path`, which is relative to `module`.
+fn resolve(module: &str, path: &str) -> String {
+    let mut parts: Vec<&str> = module.split('/').collect();
+    parts.pop();
+    for part in path.split('/') {
+        match part {
+            "." => {}
+            ".." => parts.truncate(parts.len().saturating_sub(1)),
+            _ => parts.push(part),
+        }
+    }
+    parts.join("/")
 }
 
 /// The text assets, compressed once. Assets are not rate limited, so serving one must be as cheap as rejecting a request.
@@ -314,7 +334,7 @@ mod tests {
 
     #[test]
     fn the_ui_has_the_same_post_length_limit() {
-        let counter = String::from_utf8_lossy(find("length.js").unwrap());
+        let counter = String::from_utf8_lossy(find("lib/length.js").unwrap());
         for (name, limit) in
             [("CHARS_MAX", gaggle_base::limits::POST_CHARS_MAX), ("BYTES_MAX", gaggle_base::limits::TEXT_BYTES_MAX)]
         {
@@ -327,9 +347,8 @@ mod tests {
     fn every_imported_file_is_embedded() {
         for (file, bytes) in FILES.iter().filter(|(name, _)| !name.starts_with("vendor/")) {
             let text = String::from_utf8_lossy(bytes);
-            for name in text.split("from \"./").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
-                let folder = file.rfind('/').map_or("", |end| &file[..=end]);
-                assert!(find(&format!("{folder}{name}")).is_some(), "{file} imports {name}");
+            for name in direct_imports(file) {
+                assert!(find(&name).is_some(), "{file} imports {name}");
             }
             for name in text.split("{version}/").skip(1).map(|rest| rest.split('"').next().unwrap_or_default()) {
                 assert!(find(name).is_some(), "{file} names {name}");

@@ -13,7 +13,7 @@ async fn the_composer_counts_like_the_server_and_prefills_the_participants() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let texts = seeded_texts(5_000);
-        let script = "return import('/static/any/length.js').then(({ length }) => arguments[0].map(length))";
+        let script = "return import('/static/any/lib/length.js').then(({ length }) => arguments[0].map(length))";
         let counted = ann.send("/execute/sync", &json!({"script": script, "args": [texts]}));
         for (at, text) in texts.iter().enumerate() {
             assert_eq!(counted[at], length(text), "{text:?}");

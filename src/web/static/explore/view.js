@@ -2,7 +2,7 @@
 
 import { html, useEffect } from "../vendor/preact-htm.js";
 import { get, remove } from "../api.js";
-import { Card } from "../embeds.js";
+import { Card } from "../components/embeds.js";
 import { icon } from "../icons.js";
 import { useAnswer } from "../lists.js";
 import { me } from "../me.js";

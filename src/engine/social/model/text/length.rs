@@ -1,4 +1,4 @@
-//! The length of a text, as Mastodon's apps count it. `web/static/length.js` counts the same way.
+//! The length of a text, as Mastodon's apps count it. `web/static/lib/length.js` counts the same way.
 
 use unicode_segmentation::UnicodeSegmentation;
 

@@ -1,4 +1,4 @@
-//! Where links start and end. `web/static/length.js` follows the same rules, and a browser test compares the two.
+//! Where links start and end. `web/static/lib/length.js` follows the same rules, and a browser test compares the two.
 
 use std::ops::Range;
 

@@ -1,0 +1,128 @@
+// The admin view for letting people in: sign-ups that await approval, invites, and reset links.
+
+import { html } from "../vendor/preact-htm.js";
+import { attempt, useLoaded } from "./parts.js";
+import { post, put, remove } from "../api.js";
+import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
+import { notice } from "../posts.js";
+import { isAdmin } from "../site/site.js";
+import { shortTime } from "../time.js";
+
+const INVITES = "/api/gaggle/admin/invites";
+
+/**
+ * Shows a link. The server stores only its hash, so it cannot be shown again.
+ * @param {string} title
+ * @param {{ url: string, expires_at: string }} link
+ */
+function showLink(title, { url, expires_at }) {
+  /** @param {{ target: HTMLInputElement }} event */
+  const select = ({ target }) => target.select();
+  const copy = () => attempt(navigator.clipboard.writeText(url), "Link copied.");
+  openDialog(
+    title,
+    () =>
+      html`<div class="form">
+        <label>Link <input name="link" readonly autofocus value=${url} onFocus=${select} /></label>
+        <p class="hint">It is valid until ${shortTime(expires_at)}, and is not shown again.</p>
+        <div class="choices">
+          <button class="quiet-button" data-action="done" onClick=${closeDialog}>Close</button>
+          ${navigator.clipboard && html`<button class="button" onClick=${copy}>Copy link</button>`}
+        </div>
+      </div>`,
+  );
+}
+
+/** @param {{ id: string, username: string }} account */
+export function askForResetLink({ id, username }) {
+  const create = () => attempt(post(`/api/gaggle/admin/accounts/${id}/reset_link`).then((link) => showLink(`Reset link for @${username}`, link)), "");
+  confirm(`Reset @${username}? This logs the account out everywhere, and removes its password, two-factor authentication and e-mail address.`, "Create reset link", create);
+}
+
+/** Comes before the invites, because these people are waiting. */
+function SignUps() {
+  const [pending, reload] = useLoaded("/api/v2/admin/accounts?status=pending");
+  const [instance, reloadInstance] = useLoaded("/api/v2/instance");
+  if (!pending || !instance) return null;
+  /** @param {{ target: HTMLInputElement }} event */
+  const onRequired = ({ target }) => attempt(put("/api/gaggle/admin/approval", { required: target.checked }), "Saved.").then(reloadInstance);
+  /** @type {(id: string, action: string, text: string) => () => Promise<void>} */
+  const decide = (id, action, text) => () => attempt(post(`/api/v1/admin/accounts/${id}/${action}`), text).then(reload);
+  /** @param {Record<string, string>} account */
+  const row = ({ id, username, email, invite_request: reason, created_at }) =>
+    html`<li key=${id}>
+      <div>
+        <b>@${username}</b>
+        <p class="acct">${[email, shortTime(created_at)].filter(Boolean).join(" · ")}</p>
+        ${reason && html`<p dir="auto">${reason}</p>`}
+      </div>
+      <div class="admin-actions">
+        <button class="quiet-button" aria-label="Reject @${username}" onClick=${decide(id, "reject", "Sign-up rejected.")}>Reject</button>
+        <button class="button" data-action="approve" aria-label="Approve @${username}" onClick=${decide(id, "approve", "Sign-up approved.")}>Approve</button>
+      </div>
+    </li>`;
+  return html`<section class="settings" data-about="sign-ups">
+    <h2>Sign-ups</h2>
+    <div class="form">
+      <label class="check">
+        <input type="checkbox" name="approval" checked=${instance.registrations.approval_required} disabled=${!isAdmin()} onChange=${onRequired} />
+        People without an invite may apply, and need approval
+      </label>
+    </div>
+    ${pending.length > 0 ? html`<ul class="admin-list">${pending.map(row)}</ul>` : html`<p>No sign-ups await approval.</p>`}
+  </section>`;
+}
+
+/** @param {{ byEmail?: boolean, onCreated: () => void }} props */
+function InviteForm({ byEmail, onCreated }) {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
+    const invite = await post(INVITES, Object.fromEntries(new FormData(form)), {}, until);
+    if (byEmail) {
+      closeDialog();
+      notice.set("The invite is being sent.");
+    } else showLink("Invite link", invite);
+    onCreated();
+  });
+  return html`<form class="form" onSubmit=${onSubmit}>
+    ${
+      byEmail
+        ? html`<label>E-mail address <input name="email" type="email" required autofocus /></label>`
+        : html`<label>Note (optional) <input name="note" maxlength="100" autofocus /></label>
+            <label>Number of uses <input name="max_uses" type="number" min="1" max="1000" defaultValue="1" required /></label>`
+    }
+    <label>Days until it expires <input name="days" type="number" min="1" max="365" defaultValue="7" required /></label>
+    ${error && html`<p role="alert">${error}</p>`}
+    <div class="choices">
+      <button type="button" class="quiet-button" onClick=${closeDialog}>Cancel</button>
+      <button class="button" data-action="confirm" disabled=${isBusy}>${byEmail ? "Send invite" : "Create link"}</button>
+    </div>
+  </form>`;
+}
+
+export default function Invites() {
+  const [found, reload, error] = useLoaded(INVITES);
+  if (!found) return error && html`<p class="empty" role="alert">${error}</p>`;
+  /** @param {boolean} byEmail */
+  const create = (byEmail) => () => openDialog("New invite", () => html`<${InviteForm} byEmail=${byEmail} onCreated=${reload} />`);
+  /** @param {Record<string, any>} invite */
+  const row = ({ id, note, uses, max_uses, created_at, expires_at }) => {
+    const name = note || `Invite of ${shortTime(created_at)}`;
+    const revoke = () => confirm(`Revoke “${name}”?`, "Revoke", () => attempt(remove(`${INVITES}/${id}`), "Invite revoked.").then(reload));
+    return html`<li key=${id}>
+      <div>
+        <b dir="auto">${name}</b>
+        <p class="acct">Used ${uses} of ${max_uses} · Expires ${shortTime(expires_at)}</p>
+      </div>
+      <div class="admin-actions"><button class="quiet-button" data-action="revoke" aria-label="Revoke ${name}" onClick=${revoke}>Revoke</button></div>
+    </li>`;
+  };
+  return html`<${SignUps} />
+    <section class="settings" data-about="invites">
+      <h2>Invites</h2>
+      <p class="choices">
+        ${found.can_send_email && html`<button class="quiet-button" onClick=${create(true)}>Invite by e-mail</button>`}
+        <button class="button" data-action="new-invite" onClick=${create(false)}>New invite link</button>
+      </p>
+      ${found.invites.length > 0 ? html`<ul class="admin-list">${found.invites.map(row)}</ul>` : html`<p>There are no open invites.</p>`}
+    </section>`;
+}

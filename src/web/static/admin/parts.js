@@ -1,0 +1,84 @@
+// What the admin views share: loading, lists, actions and their styles.
+
+import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
+import { getPage } from "../api.js";
+import { notice } from "../posts.js";
+import { focusTitle } from "../site/site.js";
+
+const styles = Object.assign(document.createElement("link"), { rel: "stylesheet", href: new URL("admin.css", import.meta.url).href });
+document.head.append(styles);
+
+/**
+ * Reads a resource. For a list, the last member reads one more page, if there is one.
+ * @param {string} path
+ * @returns {[any, () => Promise<void>, string, (() => Promise<void>) | null]} The value once it is there, what reads it again, and the error.
+ */
+export function useLoaded(path) {
+  const [state, setState] = useState({});
+  const reads = useRef({ latest: 0, pages: 1 }).current;
+  const reload = async () => {
+    const read = ++reads.latest;
+    try {
+      let { answer, next } = await getPage(path);
+      for (let count = 1; next && count < reads.pages; count++) {
+        const page = await getPage(next);
+        [answer, next] = [[...answer, ...page.answer], page.next];
+      }
+      if (read === reads.latest) setState({ path, value: answer, next });
+    } catch (refusal) {
+      if (read === reads.latest) setState({ path, error: /** @type {Error} */ (refusal).message });
+    }
+  };
+  useEffect(() => {
+    reads.pages = 1;
+    reload();
+  }, [path]);
+  const { value, next, error = "" } = state.path === path ? state : /** @type {any} */ ({});
+  return [value, reload, error, next ? () => (reads.pages++, reload()) : null];
+}
+
+/**
+ * Waits for a request, and reports its outcome.
+ * @param {Promise<unknown>} request
+ * @param {string} done
+ * @returns {Promise<boolean>} Whether it succeeded.
+ */
+export const attempt = (request, done) =>
+  request.then(
+    () => (notice.set(done), true),
+    (refusal) => (notice.set(refusal.message), false),
+  );
+
+/**
+ * A button that sends one request at a time. If its row disappears afterwards, the title takes the focus.
+ * @param {{ name: string, send: () => Promise<unknown>, done: string, onDone: () => unknown, children: unknown }} props
+ */
+export function Action({ name, send, done, onDone, children }) {
+  const isBusy = useRef(false);
+  const onClick = async () => {
+    if (isBusy.current) return;
+    isBusy.current = true;
+    if (await attempt(send(), done)) await onDone();
+    isBusy.current = false;
+    setTimeout(() => document.activeElement === document.body && focusTitle());
+  };
+  return html`<button type="button" class="quiet-button" data-action=${name} onClick=${onClick}>${children}</button>`;
+}
+
+/**
+ * A list with pages. `render` gets an item, and what reads the list again.
+ * @param {{ path: string, empty: string, render: (item: any, reload: () => Promise<void>) => unknown }} props
+ */
+export function Listing({ path, empty, render }) {
+  const [items, reload, error, more] = useLoaded(path);
+  if (error) return html`<p class="empty" role="alert">${error}</p>`;
+  if (!items) return html`<p class="empty"><span class="busy" aria-hidden="true"></span></p>`;
+  if (items.length === 0) return html`<p class="empty">${empty}</p>`;
+  return html`<ul class="admin-list">
+      ${items.map((/** @type {{ id: string }} */ item) => html`<li key=${item.id}>${render(item, reload)}</li>`)}
+    </ul>
+    ${more && html`<p class="empty"><button class="quiet-button" onClick=${more}>Show more</button></p>`}`;
+}
+
+/** @param {{ name: string }} props */
+export const Handle = ({ name }) => html`<a href="/admin/accounts?q=${encodeURIComponent(name)}">@${name}</a>`;

@@ -1,0 +1,95 @@
+// The site's settings, its icon and its custom emoji.
+
+import { html } from "../vendor/preact-htm.js";
+import { Action, attempt, useLoaded } from "./parts.js";
+import { patch, remove } from "../api.js";
+import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
+import { useForm } from "../dialog.js";
+import { notice } from "../posts.js";
+import { useSignal } from "../signal.js";
+import { loadSite, site } from "../site/site.js";
+import { sendFile } from "../lib/uploads.js";
+
+const SETTINGS = "/api/gaggle/admin/site";
+const PICTURES = "/api/gaggle/admin/pictures";
+
+/** @type {[string, string, { rows?: number, maxlength?: number, type?: string }][]} The name, the label and the attributes of each field. */
+const FIELDS = [
+  ["name", "Name", { maxlength: 60 }],
+  ["description", "Short description", { maxlength: 300 }],
+  ["about", "About this site", { rows: 4 }],
+  ["rules", "Rules, one per line", { rows: 4 }],
+  ["contact_email", "Contact e-mail", { type: "email" }],
+  ["contact_account", "Contact account", {}],
+  ["privacy_policy", "Privacy policy (replaces the built-in one)", { rows: 3 }],
+  ["terms_of_service", "Terms of service", { rows: 3 }],
+];
+
+/** @param {{ saved: Record<string, string> }} props */
+function Texts({ saved }) {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    // Only the changes are sent, because another admin may be editing other fields.
+    const changes = [...new FormData(form)].filter(([name, text]) => text !== saved[name]);
+    Object.assign(saved, await patch(SETTINGS, Object.fromEntries(changes)), Object.fromEntries(changes));
+    await loadSite();
+    notice.set("Settings saved.");
+  });
+  return html`<form class="form admin-form" onSubmit=${onSubmit}>
+    ${FIELDS.map(
+      ([name, label, attributes]) =>
+        html`<label>${label} <${attributes.rows ? "textarea" : "input"} name=${name} dir="auto" defaultValue=${saved[name]} ...${attributes} /></label>`,
+    )}
+    ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+    <button class="button" data-action="save-site" disabled=${isBusy}>Save</button>
+  </form>`;
+}
+
+function Icon() {
+  const { icon } = useSignal(site);
+  const path = `${PICTURES}/icon`;
+  /** @type {(files: File[]) => Promise<void>} */
+  const upload = ([file]) => attempt(sendFile("PUT", path, ["file", file]), "Icon saved.").then(loadSite);
+  return html`<div class="admin-actions admin-icon">
+    ${icon && html`<img src=${icon} alt="The current icon" width="56" height="56" />`}
+    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} onFiles=${upload}>Upload icon<//>
+    ${icon && html`<${Action} name="remove-icon" send=${() => remove(path)} done="Icon removed." onDone=${loadSite}>Use the built-in icon<//>`}
+  </div>`;
+}
+
+function Emoji() {
+  const [all = [], reload] = useLoaded("/api/v1/custom_emojis");
+  /** @type {(name: string) => string} */
+  const pathOf = (name) => `${PICTURES}/emoji/${encodeURIComponent(name)}`;
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    const data = new FormData(form);
+    await sendFile("PUT", pathOf(String(data.get("shortcode")).trim().toLowerCase()), ["file", /** @type {File} */ (data.get("file"))]);
+    form.reset();
+    await reload();
+  });
+  /** @param {import("../lib/entities.js").Emoji} emoji */
+  const render = ({ shortcode, static_url: url }) => html`<li key=${shortcode}>
+    <span><img class="emoji" src=${url} alt="" loading="lazy" /> :${shortcode}:</span>
+    <${Action} name="remove-emoji" send=${() => remove(pathOf(shortcode))} done="Emoji removed." onDone=${reload}>
+      Remove<span class="spoken"> ${shortcode}</span>
+    <//>
+  </li>`;
+  return html`${all.length > 0 && html`<ul class="devices">${all.map(render)}</ul>`}
+    <form class="form admin-form" onSubmit=${onSubmit}>
+      <label>Name (a-z, 0-9 and _) <input name="shortcode" required autocapitalize="none" spellcheck=${false} /></label>
+      <label>Picture <input name="file" type="file" required accept=${PICTURE_TYPES} /></label>
+      ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+      <button class="button" data-action="add-emoji" disabled=${isBusy}>Add emoji</button>
+    </form>`;
+}
+
+export default function Site() {
+  const [saved, , error] = useLoaded(SETTINGS);
+  if (!saved) return error && html`<p class="empty" role="alert">${error}</p>`;
+  return html`<section class="settings">
+      <h2>Name, rules and contact</h2>
+      <p>Everybody can read these on the About page and in apps, even without an account.</p>
+      <${Texts} saved=${saved} />
+    </section>
+    <section class="settings"><h2>Icon</h2><p>It is cropped to a square.</p><${Icon} /></section>
+    <section class="settings"><h2>Custom emoji</h2><p>Users write them as :name: in posts and profiles.</p><${Emoji} /></section>`;
+}

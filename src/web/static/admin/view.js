@@ -1,0 +1,37 @@
+// The frame of the admin views. Each section is a module of its own, which loads when it is opened.
+
+import { html, useEffect } from "../vendor/preact-htm.js";
+import "./parts.js";
+import { findMe, me } from "../me.js";
+import { onDemand } from "../lib/on-demand.js";
+import { place } from "../router.js";
+import { useSignal } from "../signal.js";
+import { isAdmin, isStaff } from "../site/site.js";
+import { Top } from "../top.js";
+
+/** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
+const SECTIONS = {
+  reports: { title: "Reports", View: onDemand(() => import("./reports.js")) },
+  accounts: { title: "Accounts", View: onDemand(() => import("./accounts.js")) },
+  invites: { title: "Invites", View: onDemand(() => import("./invites.js")) },
+  removed: { title: "Removed", View: onDemand(() => import("./posts.js")) },
+  site: { title: "Site", View: onDemand(() => import("./site.js")), isForAdmins: true },
+  announcements: { title: "Announcements", View: onDemand(() => import("./announcements.js")), isForAdmins: true },
+  log: { title: "Log", View: onDemand(() => import("./log.js")) },
+};
+
+export default function Administration() {
+  const { path, key } = useSignal(place);
+  useSignal(me);
+  // The role may have changed since the page was loaded.
+  useEffect(() => void findMe(), []);
+  const top = html`<${Top} title="Administration" hasBack />`;
+  if (!isStaff()) return html`${top}<p class="empty">Only admins and moderators can open this page.</p>`;
+  const sections = Object.entries(SECTIONS).filter(([, { isForAdmins }]) => !isForAdmins || isAdmin());
+  const [open, { View }] = sections.find(([name]) => path === `/admin/${name}`) ?? sections[0];
+  return html`${top}
+    <nav class="sections" aria-label="Administration">
+      ${sections.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
+    </nav>
+    <${View} key=${`${open} ${key}`} />`;
+}

@@ -1,0 +1,39 @@
+// What a post shows of other content: the post that it quotes, and the preview of its link.
+
+import { html } from "../vendor/preact-htm.js";
+import { plain } from "../content.js";
+import { withEmoji } from "./emoji.js";
+import { attachmentSummary } from "./gallery.js";
+import { Avatar, richNameOf } from "../people.js";
+
+/** @typedef {import("../lib/entities.js").Status} Status */
+
+/** @type {Record<string, string>} */
+const MISSING = {
+  revoked: "The author has removed their post from this quote.",
+  blocked_account: "This quotes an account that you have blocked.",
+  muted_account: "This quotes an account that you have muted.",
+};
+
+/** The HTML of a status, without the link that stands in for its quote in apps that show none. @param {Status} status @returns {string} */
+export const ownContent = ({ content }) => content.replace(/^<p class="quote-inline">.*?<\/p>/, "");
+
+/** @param {{ quote: { state: string, quoted_status: Status | null } }} props */
+export function Quote({ quote: { state, quoted_status: status } }) {
+  if (state !== "accepted" || !status) return html`<p class="embed missing">${MISSING[state] ?? "The quoted post is not available."}</p>`;
+  const { account, id } = status;
+  return html`<a class="embed quote" href="/@${account.acct}/${id}">
+    <span class="by"><${Avatar} of=${account} size=${20} /> <b class="name">${richNameOf(account)}</b> <span class="acct">@${account.acct}</span></span>
+    <span class="lines" dir="auto">${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</span>
+  </a>`;
+}
+
+/** It loads nothing from the linked site, and shows the real host. @param {{ card: { url: string, title: string, description: string } }} props */
+export function Card({ card: { url, title, description } }) {
+  const link = Object.assign(document.createElement("a"), { href: url });
+  return html`<a class="embed card-link" href=${url} target="_blank" rel="nofollow noopener noreferrer">
+    <span class="acct">${link.host}</span>
+    <b class="lines" dir="auto">${title}</b>
+    ${description && html`<span class="lines" dir="auto">${description}</span>`}
+  </a>`;
+}

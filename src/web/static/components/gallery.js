@@ -1,0 +1,113 @@
+// The attachments of a post: a grid whose size is known before anything loads, and a viewer.
+
+import { html, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
+import { Blurhash } from "./blurhash.js";
+import { openDialog } from "../dialog.js";
+import { icon } from "../icons.js";
+
+/** @typedef {import("../lib/entities.js").Attachment} Attachment */
+
+/** The ratio of width to height of several pictures together, and the range for one. Anything beyond it is cropped. */
+const [RATIO_GRID, RATIO_MIN, RATIO_MAX] = [3 / 2, 4 / 5, 3];
+const NOUNS = { image: "Picture", video: "Video", audio: "Audio", unknown: "Attachment" };
+
+/** @type {(status: import("../lib/entities.js").Status) => string} What a summary says of a post that has no text. */
+export const attachmentSummary = ({ media_attachments: [first] }) => (first ? `[${NOUNS[first.type]}]` : "");
+
+/**
+ * Shows pictures at full size. They lie side by side in a strip that snaps, so swiping is the browser's own scrolling.
+ * @param {{ pictures: Attachment[], first: number }} props
+ */
+function Viewer({ pictures, first }) {
+  const strip = useRef();
+  const [at, setAt] = useState(first);
+  const position = () => Math.round(strip.current.scrollLeft / strip.current.clientWidth);
+  /** @type {(to: number) => void} */
+  const show = (to) => strip.current.scrollTo({ left: ((to + pictures.length) % pictures.length) * strip.current.clientWidth });
+  useLayoutEffect(() => {
+    show(first);
+    /** @type {(event: KeyboardEvent) => void} */
+    const onKeyDown = (event) => {
+      const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+      if (!step || event.altKey || event.metaKey) return;
+      event.preventDefault();
+      show(position() + step);
+    };
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, []);
+  const { url, description } = pictures[at];
+  return html`<div class="viewer">
+    <div class="strip" ref=${strip} onScroll=${() => setAt(Math.max(0, Math.min(position(), pictures.length - 1)))}>
+      ${pictures.map((one) => html`<img key=${one.id} src=${one.url} alt=${one.description ?? ""} />`)}
+    </div>
+    <p class="caption" dir="auto">${description}</p>
+    <footer>
+      ${
+        pictures.length > 1 &&
+        html`<button class="icon-button" data-action="previous" aria-label="Previous picture" onClick=${() => show(at - 1)}>${icon("back")}</button>
+          <span role="status">${at + 1} of ${pictures.length}</span>
+          <button class="icon-button next" data-action="next" aria-label="Next picture" onClick=${() => show(at + 1)}>${icon("back")}</button>`
+      }
+      <a href=${url} target="_blank" rel="noopener">Open original</a>
+    </footer>
+  </div>`;
+}
+
+/** @param {{ attachment: Attachment, onOpen: () => void }} props */
+function Picture({ attachment: { url, preview_url: preview, description, blurhash, meta }, onOpen }) {
+  const [isLoaded, setLoaded] = useState(false);
+  const { x = 0, y = 0 } = meta.focus ?? {};
+  const isAnimated = preview !== url && /\.(gif|webp)$/.test(url ?? "");
+  return html`<button class="tile" data-action="view" aria-haspopup="dialog" title=${description} onClick=${onOpen}>
+    ${!isLoaded && blurhash && html`<${Blurhash} hash=${blurhash} />`}
+    <img
+      src=${preview}
+      alt=${description ?? "Picture without a description"}
+      loading="lazy"
+      style=${{ objectPosition: `${50 + 50 * x}% ${50 - 50 * y}%` }}
+      onLoad=${() => setLoaded(true)}
+    />
+    <span class="labels" aria-hidden="true">${isAnimated && html`<b>GIF</b>`}${description && html`<b>ALT</b>`}</span>
+  </button>`;
+}
+
+/** @param {{ attachment: Attachment }} props */
+function Player({ attachment: { type, url, preview_url: preview, description, meta } }) {
+  const label = description ?? NOUNS[type];
+  if (type === "audio") return html`<audio src=${url} controls preload="none" aria-label=${label} title=${description}></audio>`;
+  // Without a preview, the browser shows the first frame.
+  const start = meta.small ? { poster: preview, preload: "none" } : { preload: "metadata" };
+  return html`<video class="tile" src=${url} controls playsinline aria-label=${label} title=${description} ...${start}></video>`;
+}
+
+/**
+ * The attachments of a post or of one of its versions. Sensitive ones are not loaded until the reader asks for them.
+ * @param {{ status: import("../lib/entities.js").Status }} props
+ */
+export function Gallery({ status: { media_attachments: all, sensitive, spoiler_text: warning } }) {
+  const [isRevealed, setRevealed] = useState(false);
+  if (all.length === 0) return null;
+  // Behind a content warning, the reader has asked already.
+  const isSensitive = sensitive && !warning;
+  const isHidden = isSensitive && !isRevealed;
+  const ratio = all.length > 1 ? RATIO_GRID : Math.min(RATIO_MAX, Math.max(RATIO_MIN, all[0].meta.original.aspect ?? RATIO_GRID));
+  /** @type {(attachment: Attachment, at: number) => unknown} */
+  const tile = (attachment, at) => {
+    const { id, type, blurhash } = attachment;
+    if (isHidden) return html`<span class="tile" key=${id}>${blurhash && html`<${Blurhash} hash=${blurhash} />`}</span>`;
+    if (type !== "image") return html`<${Player} key=${id} attachment=${attachment} />`;
+    const open = () => openDialog("Pictures", () => html`<${Viewer} pictures=${all} first=${at} />`);
+    return html`<${Picture} key=${id} attachment=${attachment} onOpen=${open} />`;
+  };
+  const isAudio = all[0].type === "audio";
+  return html`<div class="gallery ${isAudio ? "audio" : ""}" data-count=${all.length} style=${isAudio ? {} : { aspectRatio: String(ratio) }}>
+    ${all.map(tile)}
+    ${
+      isSensitive &&
+      html`<button key="reveal" class="reveal" data-action="reveal" aria-expanded=${String(isRevealed)} onClick=${() => setRevealed(!isRevealed)}>
+        <span>${isRevealed ? "Hide" : "Sensitive content. Show"}</span>
+      </button>`
+    }
+  </div>`;
+}

@@ -1,0 +1,86 @@
+// The view of the user's scheduled posts, where each can be moved or cancelled.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { get, getAll, put, remove } from "../api.js";
+import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
+import { Quote } from "../components/embeds.js";
+import { icon } from "../icons.js";
+import { notice } from "../posts.js";
+import { localTime } from "./schedule.js";
+import { shortTime } from "../time.js";
+import { Top } from "../top.js";
+import { VisibilityMark } from "../components/visibility.js";
+
+/**
+ * @typedef {object} Scheduled
+ * @property {string} id
+ * @property {string} scheduled_at
+ * @property {{ text: string, spoiler_text: string | null, visibility: string, poll: { options: string[] } | null,
+ *   in_reply_to_id: string | null, quoted_status_id: string | null }} params
+ * @property {{ id: string, preview_url: string | null, description: string | null }[]} media_attachments
+ * @property {string | null} error Why it could not be published.
+ */
+
+const PATH = "/api/v1/scheduled_statuses";
+
+/** @param {{ item: Scheduled, onDone: () => void }} props */
+function MoveForm({ item, onDone }) {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
+    await put(`${PATH}/${item.id}`, { scheduled_at: new Date(form.scheduled_at.value).toISOString() }, until);
+    closeDialog();
+    onDone();
+  });
+  const [value, min] = [Date.parse(item.scheduled_at), Date.now()].map(localTime);
+  return html`<form class="form" onSubmit=${onSubmit}>
+    <label>Publish at <input type="datetime-local" name="scheduled_at" required autofocus min=${min} defaultValue=${value} /></label>
+    ${error && html`<p role="alert">${error}</p>`}
+    <div class="choices"><button class="button" data-action="save-time" disabled=${isBusy}>Save</button></div>
+  </form>`;
+}
+
+/** @param {{ id: string }} props The post that a scheduled one replies to or quotes. */
+function Referenced({ id }) {
+  const [status, setStatus] = useState(undefined);
+  useEffect(() => void get(`/api/v1/statuses/${id}`).then(setStatus, () => setStatus(null)), [id]);
+  return status !== undefined && html`<${Quote} quote=${{ state: "accepted", quoted_status: status }} />`;
+}
+
+/** @param {{ item: Scheduled, onChange: () => void }} props */
+function Item({ item, onChange }) {
+  const { id, scheduled_at: at, params, media_attachments: media, error } = item;
+  const move = () => openDialog("Change the time", () => html`<${MoveForm} item=${item} onDone=${onChange} />`);
+  const discard = async () => {
+    const response = await remove(`${PATH}/${id}`, {}, undefined, undefined).catch((rejection) => notice.set(rejection.message));
+    if (response?.wasUnknown) notice.set("This post is no longer scheduled. It may have been published.");
+    onChange();
+  };
+  /** @param {Scheduled["media_attachments"][number]} one */
+  const preview = (one) => (one.preview_url ? html`<img key=${one.id} src=${one.preview_url} alt=${one.description ?? "Attachment"} />` : "Audio");
+  return html`<section class="settings scheduled" data-scheduled=${id}>
+    <h2><time datetime=${at}>${shortTime(at)}</time> <${VisibilityMark} value=${params.visibility} /></h2>
+    ${error && html`<p role="alert">This post could not be published: ${error}</p>`}
+    ${params.in_reply_to_id && html`<p class="reply-to">${icon("reply")} Replying to</p><${Referenced} id=${params.in_reply_to_id} />`}
+    ${params.spoiler_text && html`<p dir="auto"><b>${params.spoiler_text}</b></p>`}
+    <div class="text" dir="auto">${params.text}</div>
+    ${media.length > 0 && html`<p>${media.map(preview)}</p>`}
+    ${params.poll?.options.map((option) => html`<p class="embed" dir="auto">${option}</p>`)}
+    ${params.quoted_status_id && html`<${Referenced} id=${params.quoted_status_id} />`}
+    <div class="choices">
+      <button class="quiet-button" data-action="move" onClick=${move}>Change time</button>
+      <button class="quiet-button" data-action="discard" onClick=${() => confirm("Delete this scheduled post?", "Delete", discard)}>Delete</button>
+    </div>
+  </section>`;
+}
+
+export default function View() {
+  const [items, setItems] = useState(/** @type {Scheduled[] | null} */ (null));
+  /** @type {(found: Scheduled[]) => void} */
+  const show = (found) => setItems(found.sort((one, other) => one.scheduled_at.localeCompare(other.scheduled_at)));
+  const read = () => void getAll(`${PATH}?limit=40`).then(show, (/** @type {Error} */ error) => notice.set(error.message));
+  useEffect(read, []);
+  return html`
+    <${Top} title="Scheduled posts" hasBack />
+    ${items?.length === 0 && html`<p class="empty">No scheduled posts. Use the clock button when you write one.</p>`}
+    ${items?.map((/** @type {Scheduled} */ item) => html`<${Item} key=${item.id} item=${item} onChange=${read} />`)}
+  `;
+}

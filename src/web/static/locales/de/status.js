@@ -1,0 +1,5 @@
+// German messages of the status page and alerts. Translated by a language model, and not reviewed by a native speaker.
+
+/** @type {import("../../lib/i18n.js").Catalogue} */
+export default {
+};

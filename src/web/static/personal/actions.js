@@ -1,0 +1,82 @@
+// The parts of lists, filters and other personal settings that every view needs. Their own views load on demand.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { get } from "../api.js";
+import { act } from "../outbox.js";
+import { keepPost, notice } from "../posts.js";
+import { place } from "../router.js";
+
+/** @typedef {{ title: string, context: string[], filter_action: string }} Filter */
+
+const OFFLINE = "This could not be loaded. Check your connection and reload.";
+
+/**
+ * @typedef {import("./account.js").Account} Account
+ * @typedef {import("./account.js").Relation} Relation
+ */
+
+/** @type {(name: "editLists" | "editFollow" | "editNote" | "editMute" | "toggleFeatured", account: Account, relation: Relation) => () => void} */
+const open = (name, account, relation) => () =>
+  import("./account.js").then((actions) => actions[name](account, relation), () => notice.set(OFFLINE));
+
+/** @type {(account: Account, relation: Relation) => unknown[]} The items that a profile's menu gets. */
+export const accountItems = (account, relation) => [
+  ["note", "Private note", open("editNote", account, relation)],
+  ...(relation.following
+    ? [
+        ["list", "Add to lists", open("editLists", account, relation)],
+        ["bell", "Follow options", open("editFollow", account, relation)],
+        ["pin", relation.endorsed ? "Stop featuring" : "Feature on profile", open("toggleFeatured", account, relation)],
+      ]
+    : []),
+];
+
+/** @type {(account: Account, relation: Relation) => unknown[]} */
+export const timedMuteItem = (account, relation) => ["moon", "Mute with options", open("editMute", account, relation)];
+
+/** @param {{ id: string, muted: boolean }} status */
+export function threadItem({ id, muted }) {
+  const change = async () => {
+    const changed = await act(`/api/v1/statuses/${id}/${muted ? "unmute" : "mute"}`);
+    if (!changed) return;
+    keepPost(changed);
+    notice.set(muted ? "Conversation unmuted." : "You will not be notified about this conversation.");
+  };
+  return ["bell", muted ? "Unmute conversation" : "Mute conversation", change];
+}
+
+/** @returns {string} The filter context of the open view; empty where filters do not apply. */
+function context() {
+  const { path } = place.value;
+  if (path === "/" || path === "/lists") return "home";
+  if (path.startsWith("/notifications")) return "notifications";
+  if (path.startsWith("/@")) return /^\/@[^/]+\/(\d+|[0-9a-f]{32}[-_].+)$/.test(path) ? "thread" : "account";
+  return ["/everybody", "/explore", "/search"].includes(path) || path.startsWith("/tags/") ? "public" : "";
+}
+
+/**
+ * The filters that apply to a post in the open view.
+ * @param {{ filtered?: { filter: Filter }[] }} status
+ * @returns {Filter[]}
+ */
+export const filtersOf = (status) => (status.filtered ?? []).map((one) => one.filter).filter((one) => one.context.includes(context()));
+
+/**
+ * A profile's featured hashtags and accounts.
+ * @param {{ account: Account }} props
+ */
+export function Featured({ account: { id, acct: owner } }) {
+  const [links, setLinks] = useState([]);
+  useEffect(() => {
+    Promise.all(["featured_tags", "endorsements"].map((part) => get(`/api/v1/accounts/${id}/${part}`))).then(
+      ([tags, accounts]) =>
+        setLinks([
+          ...tags.map((/** @type {{ name: string }} */ { name }) => [`#${name}`, `/@${owner}/tagged/${encodeURIComponent(name)}`]),
+          ...accounts.map((/** @type {Account} */ { acct }) => [`@${acct}`, `/@${acct}`]),
+        ]),
+      () => {},
+    );
+  }, [id]);
+  if (links.length === 0) return null;
+  return html`<p class="counts featured"><span>Featured</span>${links.map((/** @type {string[]} */ [text, to]) => html`<a href=${to}>${text}</a>`)}</p>`;
+}

@@ -1,0 +1,147 @@
+// Polls: voting, results, and the fields for writing one.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { get, post } from "../api.js";
+import { openDialog } from "../dialog.js";
+import { withEmoji } from "../components/emoji.js";
+import { icon } from "../icons.js";
+import { Login } from "../login.js";
+import { me } from "../me.js";
+import { keepPost, notice } from "../posts.js";
+
+/**
+ * A poll that is being written, as the API takes it. An edit without `expires_in` keeps the end.
+ * @typedef {{ options: string[], multiple: boolean, hide_totals?: boolean, expires_in?: number }} PollDraft
+ * @typedef {{ title: string, votes_count: number | null }} Option
+ * @typedef {{ id: string, options: Option[], multiple: boolean, expired: boolean, expires_at: string, voted: boolean,
+ *   own_votes: number[], voters_count: number, emojis: import("../lib/entities.js").Emoji[] }} PollEntity
+ * @typedef {import("../signal.js").Signal} Signal
+ */
+
+const OPTIONS_MAX = 10;
+const DURATIONS = { "5 minutes": 300, "30 minutes": 1_800, "1 hour": 3_600, "6 hours": 21_600, "1 day": 86_400, "3 days": 259_200, "7 days": 604_800 };
+/** The cluster records the end of a poll a moment after its time. In milliseconds. */
+const END_DELAY = 3_000;
+
+/** @param {string} end @returns {string} */
+function timeLeft(end) {
+  const minutes = Math.max(1, Math.round((Date.parse(end) - Date.now()) / 60_000));
+  const [count, unit] = minutes < 60 ? [minutes, "minute"] : minutes < 2_880 ? [Math.round(minutes / 60), "hour"] : [Math.round(minutes / 1_440), "day"];
+  return `${count} ${unit}${count === 1 ? "" : "s"} left`;
+}
+
+/** @param {{ poll: PollEntity }} props */
+const Results = ({ poll }) =>
+  html`<ul>
+    ${poll.options.map(({ title, votes_count: votes }, index) => {
+      const percent = Math.round((100 * (votes ?? 0)) / Math.max(1, poll.voters_count));
+      return html`<li>
+        <span dir="auto">${withEmoji(title, poll.emojis)}</span>
+        ${poll.own_votes.includes(index) && html`${icon("check")}<span class="spoken">Your vote</span>`}
+        ${votes !== null && html`<b title=${`Votes: ${votes}`}>${percent}%</b><progress max="100" value=${percent} aria-hidden="true"></progress>`}
+      </li>`;
+    })}
+  </ul>`;
+
+/** @param {{ status: { id: string, poll: PollEntity } }} props */
+export function Poll({ status: { id, poll } }) {
+  const [chosen, setChosen] = useState(/** @type {number[]} */ ([]));
+  const [isBusy, setBusy] = useState(false);
+  const [isPeeking, setPeeking] = useState(false);
+  const refresh = () => get(`/api/v1/statuses/${id}`).then(keepPost, () => {});
+  // After an edit, the same indexes may mean other options.
+  useEffect(() => setChosen([]), [JSON.stringify([poll.multiple, poll.options.map(({ title }) => title)])]);
+  useEffect(() => {
+    const wait = Math.max(0, Date.parse(poll.expires_at) - Date.now()) + END_DELAY;
+    const timer = poll.expired || wait >= 2 ** 31 ? undefined : setTimeout(refresh, wait);
+    return () => clearTimeout(timer);
+  }, [poll.expires_at, poll.expired]);
+  /** @param {SubmitEvent & { target: HTMLFormElement }} event */
+  const vote = async (event) => {
+    event.preventDefault();
+    if (!me.value) return openDialog("Log in", () => html`<${Login} />`);
+    event.target.closest("article")?.focus({ preventScroll: true });
+    setBusy(true);
+    const error = await post(`/api/v1/polls/${poll.id}/votes`, { choices: chosen }).then(() => null, (error) => error);
+    // A retry of a vote that was stored is rejected, and that is no failure.
+    if (error && !error.message.includes("already voted")) notice.set(error.message);
+    await refresh();
+    setBusy(false);
+  };
+  /** @param {number} index */
+  const choose = (index) => setChosen(!poll.multiple ? [index] : chosen.includes(index) ? chosen.filter((/** @type {number} */ one) => one !== index) : [...chosen, index]);
+  const [isOpen, isHidden] = [!poll.expired && !poll.voted, poll.options[0].votes_count === null];
+  const isVoting = isOpen && !isPeeking;
+  const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label="Poll options">
+    ${poll.options.map(
+      ({ title }, index) =>
+        html`<label>
+          <input type=${poll.multiple ? "checkbox" : "radio"} name="choice" checked=${chosen.includes(index)} onChange=${() => choose(index)} />
+          <span dir="auto">${withEmoji(title, poll.emojis)}</span>
+        </label>`,
+    )}
+  </div>`;
+  return html`<form class="poll" onSubmit=${vote}>
+    ${isVoting ? choices : html`<${Results} poll=${poll} />`}
+    <p>
+      ${isVoting && html`<button class="quiet-button" data-action="vote" disabled=${isBusy || chosen.length === 0}>Vote</button>`}
+      <span>${poll.voters_count} ${poll.voters_count === 1 ? "person" : "people"} · ${poll.expired ? "Closed" : timeLeft(poll.expires_at)}</span>
+      ${isHidden && html`<span>Results are shown at the end</span>`}
+      ${isOpen && !isHidden && html`<button type="button" class="link" onClick=${() => setPeeking(!isPeeking)}>${isPeeking ? "Back to voting" : "See results"}</button>`}
+      ${!isVoting && (isHidden || !poll.expired) && html`<button type="button" class="link" onClick=${refresh}>Refresh</button>`}
+    </p>
+  </form>`;
+}
+
+/** The draft text for editing the poll of a status. @param {{ poll: PollEntity | null }} status @returns {string} */
+export const pollText = ({ poll }) => (poll ? JSON.stringify({ options: poll.options.map(({ title }) => title), multiple: poll.multiple }) : "");
+
+/** @param {PollDraft | undefined} poll @returns {boolean} */
+export function isSendable(poll) {
+  const options = poll?.options.map((option) => option.trim()).filter(Boolean);
+  return !options || (options.length >= 2 && new Set(options).size === options.length);
+}
+
+/** @param {{ draft: Signal }} props */
+export function PollButton({ draft }) {
+  const toggle = () => draft.set(draft.value ? "" : JSON.stringify({ options: ["", ""], multiple: false, expires_in: DURATIONS["1 day"] }));
+  return html`<button type="button" class="icon-button attach" data-action="poll" aria-label="Poll" title="Poll" aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
+    ${icon("poll")}
+  </button>`;
+}
+
+/** Blank options are not sent. @param {{ draft: Signal, poll: PollDraft, isEdit: boolean }} props */
+export function PollFields({ draft, poll, isEdit }) {
+  /** @param {Partial<PollDraft>} change */
+  const set = (change) => draft.set(JSON.stringify({ ...poll, ...change }));
+  /** @param {KeyboardEvent} event */
+  const keepOpen = (event) => void (event.key === "Enter" && !event.isComposing && !event.ctrlKey && !event.metaKey && event.preventDefault());
+  /** @param {"multiple" | "hide_totals"} name @param {string} text */
+  const flag = (name, text) =>
+    html`<label><input type="checkbox" name=${name} checked=${Boolean(poll[name])} onChange=${() => set({ [name]: !poll[name] })} /> ${text}</label>`;
+  const filled = poll.options.map((option) => option.trim()).filter(Boolean);
+  return html`<div class="poll-fields" role="group" aria-label="Poll" onKeyDown=${(/** @type {KeyboardEvent} */ event) => event.target instanceof HTMLInputElement && keepOpen(event)}>
+    ${poll.options.map(
+      (option, index) =>
+        html`<input
+          type="text"
+          dir="auto"
+          maxlength="100"
+          value=${option}
+          placeholder=${`Option ${index + 1}`}
+          aria-label=${`Option ${index + 1}`}
+          onInput=${(/** @type {{ target: HTMLInputElement }} */ { target }) => set({ options: poll.options.with(index, target.value) })}
+        />`,
+    )}
+    <p>
+      ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>Add option</button>`}
+      <select aria-label="Poll duration" value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
+        ${!poll.expires_in && html`<option value="">Keep the end</option>`}
+        ${Object.entries(DURATIONS).map(([text, seconds]) => html`<option value=${seconds}>${text}</option>`)}
+      </select>
+      ${flag("multiple", "Multiple choice")} ${!isEdit && flag("hide_totals", "Hide results until the end")}
+    </p>
+    ${new Set(filled).size < filled.length && html`<p role="alert">The options must differ.</p>`}
+    ${isEdit && html`<p class="hint">Changing the options resets the votes.</p>`}
+  </div>`;
+}

@@ -1,0 +1,54 @@
+// Changing the avatar and the header. Each change is saved at once.
+
+import { html, useState } from "../vendor/preact-htm.js";
+import { remove } from "../api.js";
+import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
+import { me, setMe } from "../me.js";
+import { keepPerson } from "../posts.js";
+import { useSignal } from "../signal.js";
+import { sendFile } from "../lib/uploads.js";
+
+/** @typedef {import("../lib/entities.js").Account} Account */
+
+/** @type {(url: string) => boolean} Whether a picture is the user's own, and not the generated one. */
+export const isUploaded = (url) => url.includes("/media/");
+
+/** @param {{ name: "avatar" | "header", onChange?: (account: Account) => void }} props */
+function Choice({ name, onChange }) {
+  const url = useSignal(me)?.[name] ?? "";
+  const [isBusy, setBusy] = useState(false);
+  const [error, setError] = useState("");
+  /** @type {(request: Promise<Account>) => Promise<void>} */
+  const save = async (request) => {
+    setBusy(true);
+    setError("");
+    try {
+      const account = await request;
+      setMe(account);
+      keepPerson(account);
+      onChange?.(account);
+    } catch (refusal) {
+      setError(/** @type {Error} */ (refusal).message);
+    }
+    setBusy(false);
+  };
+  /** @type {(files: File[]) => Promise<void>} */
+  const upload = ([file]) => save(sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]));
+  return html`<div class="picture-choice" data-picture=${name}>
+    <img class=${name} src=${url} alt="" />
+    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} disabled=${isBusy} onFiles=${upload}>
+      ${isBusy && html`<span class="busy" aria-hidden="true"></span>`} Change ${name}
+    <//>
+    ${
+      isUploaded(url) &&
+      html`<button type="button" class="link" aria-label=${`Remove ${name}`} disabled=${isBusy} onClick=${() => save(remove(`/api/v1/profile/${name}`))}>
+        Remove
+      </button>`
+    }
+    ${error && html`<p role="alert">${error}</p>`}
+  </div>`;
+}
+
+/** @param {{ onChange?: (account: Account) => void }} props */
+export const ProfilePictures = ({ onChange }) =>
+  html`<${Choice} name="avatar" onChange=${onChange} /><${Choice} name="header" onChange=${onChange} />`;

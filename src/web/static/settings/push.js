@@ -1,0 +1,104 @@
+// The Push notifications section of Settings. The subscription belongs to this browser's session, and ends with it.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { get, post, put, remove } from "../api.js";
+
+/** @typedef {{ endpoint: string, alerts: Record<string, boolean>, policy: string }} Subscription */
+
+const PATH = "/api/v1/push/subscription";
+const ALERTS = {
+  mention: "Mentions and messages",
+  follow: "New followers",
+  follow_request: "Follow requests",
+  favourite: "Likes",
+  reblog: "Boosts",
+  quote: "Quotes",
+  poll: "Ended polls",
+  status: "Posts by accounts you enabled notifications for",
+};
+const POLICIES = { all: "Everyone", followed: "People you follow", follower: "Your followers" };
+
+const pushManager = async () => (await navigator.serviceWorker.ready).pushManager;
+
+/** @returns {Promise<Subscription | null>} The subscription, if both the server and the browser have it. */
+async function current() {
+  const local = await (await pushManager()).getSubscription();
+  const stored = local && (await get(PATH, {}).catch(() => null));
+  return stored && stored.endpoint === local.endpoint ? stored : null;
+}
+
+/** @returns {Promise<null>} */
+async function unsubscribe() {
+  await remove(PATH, {}, undefined, undefined);
+  await (await (await pushManager()).getSubscription())?.unsubscribe();
+  return null;
+}
+
+/** @returns {Promise<Subscription>} */
+async function subscribe() {
+  // First, because Safari asks only in direct response to a tap.
+  if ((await Notification.requestPermission()) !== "granted") throw new Error("Allow notifications for this site in your browser's settings.");
+  const key = (await get("/api/v2/instance", {})).configuration.vapid.public_key;
+  if (!key) throw new Error("This server cannot send push notifications right now. Try again later.");
+  const manager = await pushManager();
+  // An earlier one may belong to another account, or to another key.
+  await (await manager.getSubscription())?.unsubscribe();
+  const local = await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key.replaceAll("=", "") });
+  const alerts = Object.fromEntries(Object.keys(ALERTS).map((name) => [name, true]));
+  return post(PATH, { subscription: { ...local.toJSON(), standard: true }, data: { alerts } }, {}, undefined);
+}
+
+function Controls() {
+  const [subscription, setSubscription] = useState(/** @type {Subscription | null} */ (null));
+  const [isBusy, setBusy] = useState(true);
+  const [error, setError] = useState("");
+  /** @param {() => Promise<Subscription | null>} action */
+  const run = async (action) => {
+    setBusy(true);
+    setError("");
+    await action().then(setSubscription, (failure) => setError(failure.message));
+    setBusy(false);
+  };
+  useEffect(() => void run(current), []);
+  /** @param {Partial<Subscription>} changes */
+  const change = (changes) => {
+    const changed = /** @type {Subscription} */ ({ ...subscription, ...changes });
+    setSubscription(changed);
+    put(PATH, { data: { alerts: changed.alerts, policy: changed.policy } }, undefined).catch((failure) => setError(failure.message));
+  };
+  /** @param {[string, string]} entry */
+  const alert = ([name, label]) => {
+    const isOn = subscription?.alerts[name];
+    const flip = () => change({ alerts: { ...subscription?.alerts, [name]: !isOn } });
+    return html`<label class="check" key=${name}><input type="checkbox" name=${name} checked=${isOn} onChange=${flip} /> ${label}</label>`;
+  };
+  /** @param {{ target: HTMLSelectElement }} event */
+  const onPolicy = ({ target }) => change({ policy: target.value });
+  const onSwitch = () => run(subscription ? unsubscribe : subscribe);
+  return html`<div class="form">
+    <label class="check">
+      <input type="checkbox" role="switch" name="push" checked=${Boolean(subscription)} disabled=${isBusy} onChange=${onSwitch} />
+      Notify me on this device, even when the site is closed
+    </label>
+    ${error && html`<p role="alert">${error}</p>`}
+    ${
+      subscription &&
+      html`${Object.entries(ALERTS).map(alert)}
+        <label>
+          From
+          <select name="policy" value=${subscription.policy} onChange=${onPolicy}>
+            ${Object.entries(POLICIES).map(([value, label]) => html`<option key=${value} value=${value}>${label}</option>`)}
+          </select>
+        </label>`
+    }
+  </div>`;
+}
+
+export default function View() {
+  const isSupported = "serviceWorker" in navigator && "PushManager" in window && "Notification" in window;
+  const advice = "This browser cannot receive push notifications here. On an iPhone or iPad, add this site to your Home Screen first.";
+  return html`<section class="settings" data-about="push">
+    <h2>Push notifications</h2>
+    ${isSupported ? html`<${Controls} />` : html`<p>${advice}</p>`}
+  </section>`;
+}

@@ -1,0 +1,122 @@
+// The sections of Settings for two-factor authentication and the e-mail address.
+
+import { html, useEffect } from "../vendor/preact-htm.js";
+import { PasswordField } from "../access.js";
+import { post, put, remove } from "../api.js";
+import { closeDialog, openDialog, useForm } from "../dialog.js";
+import { notice } from "../posts.js";
+import { go, place } from "../router.js";
+
+/** @typedef {Record<string, FormDataEntryValue>} Fields */
+
+/**
+ * A form in a dialog that ends with the current password.
+ * @param {{ action: string, send: (fields: Fields, until?: AbortSignal) => Promise<unknown>, hasPassword?: boolean, children?: unknown }} props
+ */
+function Guarded({ action, send, hasPassword = true, children }) {
+  /** @type {(form: HTMLFormElement, until?: AbortSignal) => Promise<unknown>} */
+  const submit = (form, until) => send(Object.fromEntries(new FormData(form)), until);
+  const { onSubmit, isBusy, error } = useForm(submit);
+  return html`<form class="form" onSubmit=${onSubmit}>
+    ${children} ${hasPassword && html`<${PasswordField} label="Current password" name="current_password" required />`}
+    ${error && html`<p role="alert">${error}</p>`}
+    <div class="choices">
+      <button type="button" class="quiet-button" onClick=${closeDialog}>Cancel</button>
+      <button class="button" data-action="confirm" disabled=${isBusy}>${action}</button>
+    </div>
+  </form>`;
+}
+
+/** @param {string[]} codes */
+function showRecoveryCodes(codes) {
+  openDialog(
+    "Save your recovery codes",
+    () =>
+      html`<div class="form">
+        <p class="hint">Each code replaces your authenticator app for one login. They are not shown again.</p>
+        <textarea aria-label="Recovery codes" name="recovery_codes" rows="10" readonly value=${codes.join("\n")}></textarea>
+        <div class="choices"><button class="button" data-action="done" onClick=${closeDialog}>I have saved them</button></div>
+      </div>`,
+  );
+}
+
+/** @param {() => void} onChange */
+async function turnOn(onChange) {
+  const { secret, uri, qr } = await post("/api/gaggle/totp/secret");
+  /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
+  const send = async (fields, until) => {
+    showRecoveryCodes((await post("/api/gaggle/totp", { ...fields, secret }, {}, until)).recovery_codes);
+    onChange();
+  };
+  const side = qr.width + 8;
+  openDialog(
+    "Set up two-factor authentication",
+    () =>
+      html`<${Guarded} action="Turn on" send=${send}>
+        <svg class="qr" role="img" aria-label="QR code for your authenticator app" viewBox="-4 -4 ${side} ${side}"><path d=${qr.path} /></svg>
+        <p class="hint">Scan this with an authenticator app, <a href=${uri}>open it in one</a>, or enter this key: <code data-about="secret">${secret.match(/.{4}/g).join(" ")}</code></p>
+        <label>Code from the app <input name="otp_attempt" required inputmode="numeric" autocomplete="one-time-code" /></label>
+      <//>`,
+  );
+}
+
+/** @param {{ access: Record<string, any>, onChange: () => void }} props */
+export default function Security({ access, onChange }) {
+  const { totp, email, password: hasPassword } = access;
+  /** @param {string} text */
+  const done = (text) => {
+    closeDialog();
+    notice.set(text);
+    onChange();
+  };
+  useEffect(() => {
+    const code = place.value.query.get("confirm");
+    if (!code) return;
+    go("/settings", { replace: true });
+    post("/api/gaggle/email/confirm", { code }).then(() => done("E-mail address confirmed."), (error) => notice.set(error.message));
+  }, []);
+  /** @type {(title: string, action: string, path: string, text: string) => () => void} */
+  const askToRemove = (title, action, path, text) => () => {
+    /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
+    const send = (fields, until) => remove(path, {}, fields, until).then(() => done(text));
+    openDialog(title, () => html`<${Guarded} action=${action} hasPassword=${hasPassword} send=${send} />`);
+  };
+  /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
+  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done("Open the link that was sent to this address."));
+  const editAddress = () =>
+    openDialog(
+      "E-mail address",
+      () =>
+        html`<${Guarded} action="Send confirmation" hasPassword=${hasPassword} send=${saveAddress}>
+          <label>E-mail address <input name="email" type="email" required autofocus autocomplete="email" defaultValue=${email?.address} /></label>
+        <//>`,
+    );
+  const turnOff = askToRemove("Turn off two-factor authentication?", "Turn off", "/api/gaggle/totp", "Two-factor authentication is off.");
+  const removeAddress = askToRemove("Remove your e-mail address?", "Remove", "/api/gaggle/email", "E-mail address removed.");
+  return html`${
+      (access.can_send_email || email) &&
+      html`<section class="settings" data-about="email">
+        <h2>E-mail address</h2>
+        <p>
+          ${!email && "Add an address to reset a forgotten password. Other users cannot see it."}
+          ${email && (email.confirmed ? `Password resets go to ${email.address}.` : `${email.address} is not confirmed yet. Open the link that was sent to it.`)}
+        </p>
+        <p class="choices">
+          ${email && html`<button class="quiet-button" onClick=${removeAddress}>Remove address</button>`}
+          ${access.can_send_email && html`<button class="quiet-button" data-action="edit-email" onClick=${editAddress}>${email ? "Change" : "Add"} address</button>`}
+        </p>
+      </section>`
+    }
+    ${
+      hasPassword &&
+      html`<section class="settings" data-about="totp">
+        <h2>Two-factor authentication</h2>
+        <p>${totp ? `It is on. Recovery codes left: ${totp.recovery_codes}.` : "Require a code from an authenticator app at every login by password."}</p>
+        <p class="choices">
+          <button class="quiet-button" data-action="totp" onClick=${totp ? turnOff : () => turnOn(onChange).catch((error) => notice.set(error.message))}>
+            ${totp ? "Turn off" : "Set up"}
+          </button>
+        </p>
+      </section>`
+    }`;
+}

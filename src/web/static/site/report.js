@@ -1,0 +1,71 @@
+// The dialogs that report an account or a post, and that remove a post.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { post, put } from "../api.js";
+import { closeDialog, useForm } from "../dialog.js";
+import { forgetPost, notice } from "../posts.js";
+import { useSignal } from "../signal.js";
+import { focusTitle, loadSite, site } from "./site.js";
+
+/** @typedef {import("../lib/entities.js").Account} Account */
+/** @typedef {import("../lib/entities.js").Status} Status */
+/** @typedef {import("./site.js").Rule} Rule */
+
+/** @type {Record<string, string>} */
+export const CATEGORIES = { spam: "Spam", legal: "Illegal content", violation: "Breaks a rule", other: "Something else" };
+
+/** @param {{ account: Account, status?: Status }} props */
+export function ReportForm({ account, status }) {
+  /** @type {Rule[]} */
+  const rules = useSignal(site).rules;
+  const [category, setCategory] = useState("other");
+  const [key] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join("-"));
+  useEffect(() => void loadSite(), []);
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
+    const data = new FormData(form);
+    const report = { account_id: account.id, status_ids: status ? [status.id] : [], category, rule_ids: data.getAll("rule"), comment: data.get("comment") };
+    await post("/api/v1/reports", report, { "Idempotency-Key": key }, until);
+    closeDialog();
+    notice.set("Thank you. The moderators have your report.");
+  });
+  const categories = Object.entries(CATEGORIES).filter(([value]) => value !== "violation" || rules.length > 0);
+  const isRestricted = status?.visibility === "private" || status?.visibility === "direct";
+  return html`<form class="form" onSubmit=${onSubmit}>
+    <label>
+      What is the problem?
+      <select name="category" value=${category} onChange=${(/** @type {any} */ event) => setCategory(event.target.value)}>
+        ${categories.map(([value, text]) => html`<option value=${value}>${text}</option>`)}
+      </select>
+    </label>
+    ${
+      category === "violation" &&
+      html`<fieldset>
+        <legend>Which rules?</legend>
+        ${rules.map(({ id, text }) => html`<label class="check" dir="auto"><input type="checkbox" name="rule" value=${id} /> ${text}</label>`)}
+      </fieldset>`
+    }
+    <label>Comment (optional) <textarea name="comment" rows="3" maxlength="1000" dir="auto"></textarea></label>
+    <p class="hint">
+      Moderators see who sent a report. @${account.acct} is not notified.
+      ${isRestricted && " This post is not public: reporting it lets the moderators read it."}
+    </p>
+    ${error && html`<p role="alert">${error}</p>`}
+    <button class="button" data-action="send-report" disabled=${isBusy}>Send report</button>
+  </form>`;
+}
+
+/** @param {{ status: Status }} props */
+export function RemoveForm({ status }) {
+  const { onSubmit, isBusy, error } = useForm(async () => {
+    await put(`/api/gaggle/admin/removed/${status.id}`, {});
+    closeDialog();
+    forgetPost(status.id);
+    focusTitle();
+    notice.set("Post removed.");
+  });
+  return html`<form class="form" onSubmit=${onSubmit}>
+    <p>It will be hidden from everybody. You can restore it under Administration.</p>
+    ${error && html`<p role="alert">${error}</p>`}
+    <button class="button danger" data-action="confirm" disabled=${isBusy}>Remove</button>
+  </form>`;
+}
