@@ -5,6 +5,8 @@
 
 mod acme;
 mod address;
+mod alerts;
+mod backup;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 mod bucket;
 mod dns;
@@ -23,6 +25,10 @@ mod typed;
 pub use acme::Acme;
 #[doc(hidden)]
 pub use address::{dns_name, is_dns_name, origin, socket_addr};
+#[doc(hidden)]
+pub use alerts::Alerts;
+#[doc(hidden)]
+pub use backup::{BackupConfig, BackupTarget};
 #[doc(hidden)]
 pub use bucket::BucketConfig;
 #[doc(hidden)]

@@ -25,6 +25,12 @@ pub struct BucketConfig {
 }
 
 impl BucketConfig {
+    /// The bucket at a URL, with the default cache.
+    pub(super) fn at(url: &str, credentials: Option<PathBuf>) -> Option<Self> {
+        let (endpoint, name, prefix) = location(url)?;
+        Some(Self { endpoint, name, prefix, credentials, cache_bytes: CACHE_BYTES })
+    }
+
     /// Validates `s3` and `cache`.
     pub(super) fn check(
         source: &Source<'_>,
@@ -35,12 +41,12 @@ impl BucketConfig {
         // The URL is not quoted, because it may contain a secret.
         let reason = "s3 must be \"https://HOST/BUCKET\" or \"s3://BUCKET\", optionally followed by /PREFIX, and without \
                       credentials; names may have letters, digits, '.', '_' and '-'";
-        let (endpoint, name, prefix) = location(s3.get_ref()).ok_or_else(|| source.error(s3.span(), reason))?;
+        let bucket = Self::at(s3.get_ref(), credentials).ok_or_else(|| source.error(s3.span(), reason))?;
         let cache_bytes = cache.map_or(Ok(CACHE_BYTES), |cache| {
             let reason = "cache must be a whole number of MB, GB or TB, such as \"10 GB\"";
             size(cache.get_ref()).ok_or_else(|| source.error(cache.span(), reason))
         })?;
-        Ok(Self { endpoint, name, prefix, credentials, cache_bytes })
+        Ok(Self { cache_bytes, ..bucket })
     }
 }
 

@@ -19,7 +19,9 @@ pub fn expand_paths(parsed: (Topology, Settings), file: &Path) -> (Topology, Set
     let tls = topology.web.tls.iter_mut().flat_map(|(cert, key)| [cert, key]);
     let ca = settings.acme.iter_mut().filter_map(|acme| acme.ca.as_mut());
     let credentials = settings.bucket.iter_mut().filter_map(|bucket| bucket.credentials.as_mut());
-    for typed in [&mut topology.data, &mut topology.certs].into_iter().chain(tls).chain(ca).chain(credentials) {
+    let backup = settings.backup.iter_mut().filter_map(|backup| backup.to.path_mut());
+    let folders = [&mut topology.data, &mut topology.certs].into_iter();
+    for typed in folders.chain(tls).chain(ca).chain(credentials).chain(backup) {
         *typed = path::as_meant(typed, base);
     }
     if let Some((_, password)) = settings.email.as_mut().and_then(|email| email.login.as_mut()) {

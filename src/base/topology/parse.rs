@@ -12,6 +12,8 @@ use toml::Spanned;
 
 use super::acme::RawAcme;
 use super::address::{LOCALHOST, name_and_port, origin, socket_addr, unresolved};
+use super::alerts::RawAlerts;
+use super::backup::RawBackup;
 use super::dns::RawDns;
 use super::email::RawEmail;
 use super::media::RawMedia;
@@ -54,6 +56,10 @@ struct RawTopology {
     store: RawStore,
     #[serde(default)]
     outbound: RawOutbound,
+    #[serde(default)]
+    alerts: RawAlerts,
+    #[serde(default)]
+    backup: RawBackup,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     email: Option<RawEmail>,
@@ -296,6 +302,8 @@ impl Checker<'_> {
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,
             email: raw.email.as_ref().map(|table| table.check(source)).transpose()?,
+            alerts: raw.alerts.check(source)?,
+            backup: raw.backup.check(source)?,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
             store_limit: raw.store.limit(source)?,

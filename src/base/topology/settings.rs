@@ -5,6 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::acme::Acme;
 use super::address::{LOCALHOST, unresolved};
+use super::alerts::Alerts;
+use super::backup::BackupConfig;
 use super::bucket::BucketConfig;
 use super::dns::Dns;
 use super::email::Email;
@@ -24,6 +26,10 @@ pub struct Settings {
     pub dns: Option<Dns>,
     /// The SMTP server for invites and password resets.
     pub email: Option<Email>,
+    /// When and where alarms are sent.
+    pub alerts: Alerts,
+    /// Automatic backups.
+    pub backup: Option<BackupConfig>,
     /// The address that keepalived moves to a machine whose gateway is ready.
     pub floating_address: Option<IpAddr>,
     /// The limits and the maintenance of media files.

@@ -55,7 +55,7 @@ async fn read(caller: Caller) -> ApiResult {
         "devices": devices.collect::<Vec<_>>(),
         "totp": recovery_codes.map(|left| json!({"recovery_codes": left})),
         "email": email.map(|email| json!({"address": email.address, "confirmed": email.confirmation.is_none()})),
-        "can_send_email": caller.gateway.email.is_some(),
+        "can_send_email": caller.gateway.settings.email.is_some(),
     }))
 }
 

@@ -26,7 +26,7 @@ struct SetParams {
 /// Several accounts may share an address, so the response says nothing about other users.
 async fn set(caller: Caller, Params((params, passwords)): Params<(SetParams, Passwords)>) -> ApiResult {
     check_current(&caller, session_token(&caller)?, &passwords).await?;
-    caller.gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    caller.gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     let address = mail::read_address(&params.email)?;
     // Each change sends an e-mail to any address, so it counts for the account: a new login would reset the token's limit.
     caller.gateway.rate_limits.new_password(token_key(&format!("addresses of {}", caller.me()?.user)))?;

@@ -204,7 +204,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
             "approval_required": needs_approval,
             "reason_required": null,
             "message": registration_notice(registration).filter(|_| !needs_approval),
-            "email_enabled": visitor.gateway.email.is_some(),
+            "email_enabled": visitor.gateway.settings.email.is_some(),
             "min_age": null,
             "url": null,
         },

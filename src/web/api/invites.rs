@@ -67,7 +67,9 @@ async fn list(Moderator(staff): Moderator) -> ApiResult {
             "expires_at": time(Hlc::at(invite.until)),
         })
     });
-    json(&json!({"invites": invites.collect::<Vec<_>>(), "can_send_email": staff.caller.gateway.email.is_some()}))
+    json(
+        &json!({"invites": invites.collect::<Vec<_>>(), "can_send_email": staff.caller.gateway.settings.email.is_some()}),
+    )
 }
 
 #[derive(Deserialize)]

@@ -155,7 +155,8 @@ pub(crate) async fn sign_up(
         return Err(ApiError::unprocessable(reason));
     }
     // Apps always send an address. A site that sends no e-mail has no use for it.
-    let email = credentials.email.as_deref().filter(|_| gateway.email.is_some()).map(read_address).transpose()?;
+    let email =
+        credentials.email.as_deref().filter(|_| gateway.settings.email.is_some()).map(read_address).transpose()?;
     match &invite {
         Some(code) if is_unexpired_invite(gateway, code.as_str()).await? => {
             gateway.rate_limits.invited_registration(*addr)?

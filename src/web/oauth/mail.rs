@@ -41,7 +41,7 @@ pub(super) fn reset_code(code: &str) -> String {
 
 /// The task of an e-mail whose link leads to the site's URL, or else to `base`.
 fn task(gateway: &Gateway, base: &str, mail: Mail) -> ApiResult<Task> {
-    gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     Ok(Task::Mail(gateway.topology.web.url.as_deref().unwrap_or(base).to_owned(), mail))
 }
 
@@ -88,7 +88,7 @@ fn new_code() -> Result<String, Retry> {
 
 /// Runs the job of an e-mail.
 pub(crate) async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
-    let config = gateway.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
+    let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
     let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id: task.key(), base });
     match mail {

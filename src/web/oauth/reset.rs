@@ -38,7 +38,7 @@ async fn ask(Visitor { gateway, .. }: Visitor) -> Response {
     let info = gateway.info().await;
     let contact = info.get("contact_email").or(gateway.topology.web.contact.as_deref());
     let body = html! {
-        @if gateway.email.is_some() {
+        @if gateway.settings.email.is_some() {
             form method="post" action="/forgot" {
                 label {
                     "Username or e-mail address "
@@ -65,7 +65,7 @@ struct RequestParams {
 async fn request(visitor: Visitor, Params(RequestParams { account }): Params<RequestParams>) -> ApiResult {
     check_origin(&visitor)?;
     let Visitor { gateway, base, addr, .. } = visitor;
-    gateway.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
+    gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     if let Err(error) = gateway.rate_limits.new_password(token_key(&format!("resets from {addr}"))) {
         return Ok((StatusCode::TOO_MANY_REQUESTS, page("Too many attempts", &html! { p { (error.message()) } }))
             .into_response());

@@ -65,7 +65,7 @@ pub(crate) async fn approve(gateway: &Gateway, base: &str, id: &str) -> ApiResul
     if let Ok(device) = device.parse() {
         client.write(Operation::name_device(sign_up.key, device)).await?;
     }
-    if let Some(address) = email.filter(|_| gateway.email.is_some()) {
+    if let Some(address) = email.filter(|_| gateway.settings.email.is_some()) {
         mail::set_address(gateway, base, &client, address).await?;
     }
     remove(gateway, sign_up.key).await?;

@@ -24,7 +24,7 @@ use crate::server::status_cache::StatusCache;
 use crate::server::upload_slots::UploadSlots;
 use crate::token::Token;
 use gaggle_base::id::{PublicKey, UserId};
-use gaggle_base::topology::{Email, Settings, Topology};
+use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
@@ -45,6 +45,8 @@ pub(crate) type Routes = Router<Arc<Gateway>>;
 pub(crate) struct Gateway {
     client: Client,
     pub(crate) topology: Topology,
+    /// The settings in effect. The process restarts in place when they change.
+    pub(crate) settings: Settings,
     pub(crate) files: Files,
     pub(crate) outbound: Outbound,
     /// Whether it fetches the previews of links.
@@ -60,8 +62,6 @@ pub(crate) struct Gateway {
     pub(crate) tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub(crate) passwords: PasswordHasher,
-    /// The SMTP server, if the site sends e-mail.
-    pub(crate) email: Option<Email>,
     pub(crate) upload_slots: UploadSlots,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
@@ -79,7 +79,7 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
-            email: settings.email.clone(),
+            settings: settings.clone(),
             upload_slots: UploadSlots::new(files.config()),
             files,
             has_link_previews: settings.has_link_previews,
