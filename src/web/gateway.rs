@@ -19,7 +19,7 @@ use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
 use crate::server::state::Gateway;
 use crate::server::tls::{Certificate, CurrentCertificate};
-use crate::{api, dns, floating, jobs, oauth, reachability, ui};
+use crate::{alerts, api, dns, floating, jobs, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::Client;
@@ -153,6 +153,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(host), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
+    tasks.spawn(alerts::run(Arc::clone(&gateway), options.id, certificate.clone()));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(files.reload_on_change(current));
     }

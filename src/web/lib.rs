@@ -14,6 +14,7 @@
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
 //! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
 //! | `jobs` | runs background jobs |
+//! | `alerts` | turns lasting alarms into messages for admins |
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `reachability` | checks other hosts' ports, and who holds the floating address |
 //! | `api` | the client API: one module per resource, each with its own routes |
@@ -24,6 +25,7 @@
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
 mod acme;
+mod alerts;
 mod api;
 mod dns;
 mod entities;

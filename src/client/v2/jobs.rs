@@ -1,10 +1,12 @@
 //! The calls with which gateways find, store and finish background jobs.
 
+use super::fallback::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
+use gaggle_engine::social::model::alert::Incident;
 use gaggle_engine::social::model::collection::Collection;
 use gaggle_engine::social::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
 use gaggle_engine::social::model::operation::Operation;
@@ -48,6 +50,13 @@ impl Client {
             .await?
             .pop()
             .map(|(_, at, value)| (at, value)))
+    }
+
+    /// The latest incident with each key; none before cluster version 10.
+    #[doc(hidden)]
+    pub async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
+        let stored = if_upgraded(self.records::<Incident>().await)?;
+        Ok(stored.into_iter().flatten().map(|stored| stored.value).collect())
     }
 
     /// The jobs that are due, and those of the entries after `scanned`.

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::core::membership::ClusterView;
+use crate::social::model::alert::ActiveAlarm;
 use crate::social::model::calendar::CREDIBLE_SINCE;
 use crate::wire::VERSION_OLDEST;
 use crate::wire::client::{HostStatus, ProcessStatus};
@@ -22,7 +23,7 @@ pub(crate) fn alarms(
     cluster: &ClusterView,
     hosts: &[HostStatus],
     differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
-) -> Vec<String> {
+) -> Vec<ActiveAlarm> {
     let mut alarms = Vec::new();
     let files = topology_files(&cluster.hosts);
     let cut = cut_links(hosts, &files);
@@ -32,20 +33,24 @@ pub(crate) fn alarms(
         host_alarms(host, view.map(|view| view.record.fitness), &mut alarms);
     }
     let next = "run `gaggle doctor` on both machines";
-    alarms.extend(cut.iter().map(|(one, other)| format!("{one} and {other} cannot reach each other: {next}")));
+    alarms.extend(cut.iter().map(|(one, other)| {
+        Odd::Pair(*one, *other).alarm("link_cut", format!("{one} and {other} cannot reach each other: {next}"))
+    }));
     // Nobody can see from here what runs there.
     if !hosts.iter().any(is_hidden) {
         alarms.extend(masters_alarm(cluster.topology, hosts));
-        alarms.extend(gateways_alarm(cluster.topology, hosts));
+        alarms.extend(gateways_alarm(cluster.topology, hosts).map(|text| ActiveAlarm::new("no_gateway", text)));
     }
     topology_alarms(&files, &mut alarms);
     network_alarms(hosts, &files, &mut alarms);
     difference_alarms(hosts, differences, &mut alarms);
-    alarms.extend(date_alarm(&cluster.hosts, hosts));
-    alarms.extend(origins_alarm(&cluster.hosts));
+    alarms.extend(date_alarm(&cluster.hosts, hosts).map(|text| ActiveAlarm::new("dates", text)));
+    alarms.extend(origins_alarm(&cluster.hosts).map(|text| ActiveAlarm::new("origins", text)));
     alarms
 }
 
+/// The code of a host that is down.
+const HOST_DOWN: &str = "host_down";
 /// Processes that die start again by themselves, and others take over meanwhile.
 const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle doctor` on its machine";
 
@@ -70,11 +75,16 @@ fn cut_links(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>) -> Vec<(HostId
     cut.map(|(one, other)| (one.name, other.name)).collect()
 }
 
-fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
-    let mut processes = hosts.iter().flat_map(|host| &host.processes);
-    let runs = processes.any(|process| process.role == Role::Master && process.life == Life::Up);
-    (topology.has_masters() && !runs)
-        .then(|| "no master is running, so other processes route clients: start the masters with `gaggle up`".into())
+fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<ActiveAlarm> {
+    let is_master = |process: &ProcessStatus| process.role == Role::Master;
+    let runs = hosts.iter().flat_map(|host| &host.processes).any(|one| is_master(one) && one.life == Life::Up);
+    let text = "no master is running, so other processes route clients: start the masters with `gaggle up`";
+    // The loss of their host is one incident.
+    let down = hosts.iter().find(|host| !host.up && host.processes.iter().any(is_master));
+    (topology.has_masters() && !runs).then(|| match down {
+        Some(host) => ActiveAlarm::of_host(HOST_DOWN, host.name, text.into()),
+        None => ActiveAlarm::new("no_master", text),
+    })
 }
 
 /// Browsers and apps need a gateway: a process with `http`.
@@ -89,43 +99,55 @@ fn gateways_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
     })
 }
 
-fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<String>) {
+fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<ActiveAlarm>) {
     let name = host.name;
+    let mut raise = |code: &str, text: String| alarms.push(ActiveAlarm::of_host(code, name, text));
     if !host.up {
-        return alarms.push(format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
+        return raise(HOST_DOWN, format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
     }
     let nothing = HostHealth::default();
     let health = host.report.as_ref().map_or(&nothing, |report| &report.health);
     if host.serving.is_none() {
-        alarms.push(format!("{name} has no primary, so it serves no clients: {IF_IT_LASTS}"));
+        raise("process", format!("{name} has no primary, so it serves no clients: {IF_IT_LASTS}"));
     }
     if host.relaying.is_none() {
-        alarms.push(format!("{name} has no relay, so its writes do not reach other hosts: {IF_IT_LASTS}"));
+        raise("process", format!("{name} has no relay, so its writes do not reach other hosts: {IF_IT_LASTS}"));
     }
-    alarms.extend(host.processes.iter().filter_map(|process| process_alarm(host, process, health)));
+    for text in host.processes.iter().filter_map(|process| process_alarm(host, process, health)) {
+        raise("process", text);
+    }
     let missing = health.missing.max(if host.lag > limits::LAG_ALARM { host.lag } else { 0 });
     // A host that begins with an empty disk learns only after a moment that others have entries.
     let lacks_most = host.lacks_most();
     if missing > 0 {
-        alarms.push(format!(
-            "{name} is missing {missing} of the entries that other hosts have: watch LAG in `gaggle status --watch`, or DISK if it is receiving a snapshot. If there is no progress, run `gaggle doctor` on the other machines"
-        ));
+        raise(
+            "lag",
+            format!(
+                "{name} is missing {missing} of the entries that other hosts have: watch LAG in `gaggle status --watch`, or DISK if it is receiving a snapshot. If there is no progress, run `gaggle doctor` on the other machines"
+            ),
+        );
     } else if (lacks_most || fitness == Some(Fitness::CatchingUp)) && host.serving.is_some() {
-        alarms.push(format!("{name} is catching up: `gaggle status --watch` shows its progress"));
+        raise("lag", format!("{name} is catching up: `gaggle status --watch` shows its progress"));
     }
     if health.disk == DiskSpace::Full || fitness == Some(Fitness::DiskFull) {
-        alarms.push(format!(
-            "the disk of {name} is full or damaged, so the host rejects writes: check `df -h`, and free some space"
-        ));
+        raise(
+            "disk_space",
+            format!(
+                "the disk of {name} is full or damaged, so the host rejects writes: check `df -h`, and free some space"
+            ),
+        );
     } else if health.disk == DiskSpace::Low {
         let free = health.disk_free >> 20;
-        alarms.push(format!("the disk of {name} has only {free} MiB left: free some space (see `df -h`)"));
+        raise("disk_space", format!("the disk of {name} has only {free} MiB left: free some space (see `df -h`)"));
     }
     if health.is_slow {
         let ms = health.commit_us / 1_000;
-        alarms.push(format!(
-            "the disk of {name} is slow ({ms} ms per write): on its machine, check the load with `iostat -x 1` and look for errors in `dmesg`"
-        ));
+        raise(
+            "disk_slow",
+            format!(
+                "the disk of {name} is slow ({ms} ms per write): on its machine, check the load with `iostat -x 1` and look for errors in `dmesg`"
+            ),
+        );
     }
 }
 
@@ -157,6 +179,15 @@ enum Odd {
     Pair(HostId, HostId),
 }
 
+impl Odd {
+    fn alarm(self, code: &str, text: String) -> ActiveAlarm {
+        match self {
+            Self::One(host) => ActiveAlarm::of_host(code, host, text),
+            Self::Pair(one, other) => ActiveAlarm::new(format!("{code} {one} {other}"), text),
+        }
+    }
+}
+
 /// Who is in the wrong, and by how much, if hosts differ so. `differ` tells what the second has more than the first.
 fn odd_ones(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) -> BTreeMap<Odd, i64> {
     let is_odd = |host: HostId| {
@@ -186,18 +217,21 @@ fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
     views.iter().filter(|view| view.up).map(|view| (view.record.host, view.record.topology)).collect()
 }
 
-fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
+fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>) {
     let hosts: Vec<HostId> = files.keys().copied().collect();
     let next = "if this lasts more than a few seconds, compare the output of `gaggle config check` on each machine, and copy the correct file to the others. If the files match, a process could not apply the new file; see its log";
-    alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(
-        |odd| match odd {
-            Odd::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
-            Odd::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
-        },
-    ));
+    alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(|odd| {
+        odd.alarm(
+            "topology",
+            match odd {
+                Odd::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
+                Odd::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
+            },
+        )
+    }));
 }
 
-fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &mut Vec<String>) {
+fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>) {
     let mut heard: BTreeMap<(HostId, HostId), HeardHost> = BTreeMap::new();
     for host in hosts.iter().filter(|host| host.up) {
         let told = host.report.iter().flat_map(|report| &report.health.heard);
@@ -213,20 +247,28 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
         both.into_iter().flatten().map(|heard| i64::from(heard.lost_percent)).max().filter(|lost| *lost > 0)
     };
     let next = "locate the loss with `ip -s link` and `ping`";
-    alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| match (odd, lost.abs()) {
-        (Odd::One(host), lost) => {
-            format!("the network of {host} loses {lost} % of all packets: {next}")
-        }
-        (Odd::Pair(one, other), lost) => format!("{lost} % of the packets between {one} and {other} are lost: {next}"),
+    alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| {
+        odd.alarm(
+            "packet_loss",
+            match (odd, lost.abs()) {
+                (Odd::One(host), lost) => {
+                    format!("the network of {host} loses {lost} % of all packets: {next}")
+                }
+                (Odd::Pair(one, other), lost) => {
+                    format!("{lost} % of the packets between {one} and {other} are lost: {next}")
+                }
+            },
+        )
     }));
     let next = "check time synchronization with `timedatectl`";
     alarms.extend(odd_ones(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(odd, us)| {
         let by = jiff::SignedDuration::from_secs(us.saturating_abs().saturating_add(500_000) / 1_000_000);
         let way = if us > 0 { "ahead" } else { "behind" };
-        match odd {
+        let text = match odd {
             Odd::One(host) => format!("the clock of {host} is {by:#} {way}: {next}"),
             Odd::Pair(one, other) => format!("the clocks of {one} and {other} differ by {by:#}: {next}"),
-        }
+        };
+        odd.alarm("clock", text)
     }));
 }
 
@@ -288,26 +330,34 @@ fn origins_alarm(hosts: &[HostView]) -> Option<String> {
 fn difference_alarms(
     hosts: &[HostStatus],
     differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
-    alarms: &mut Vec<String>,
+    alarms: &mut Vec<ActiveAlarm>,
 ) {
     let hosts: Vec<HostId> = hosts.iter().map(|host| host.name).collect();
     let mut states = BTreeSet::new();
     for (one, other, EntryId { origin, seq }) in differences {
         if one == other {
-            alarms.push(format!("the data of {one} is damaged: {REPLACE_DATA}"));
+            alarms.push(ActiveAlarm::of_host("damaged", one, format!("the data of {one} is damaged: {REPLACE_DATA}")));
         } else if seq == Seq::ZERO {
             states.insert((one, other));
         } else {
             let block = format!("in the block that ends at {}", seq.0);
-            alarms.push(format!("{one} and {other} hold different entries of {origin} {block}: {REPAIRING}"));
+            let text = format!("{one} and {other} hold different entries of {origin} {block}: {REPAIRING}");
+            alarms.push(Odd::Pair(one, other).alarm("diverged", text));
         }
     }
     let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
-    alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| match odd {
-        Odd::One(host) => {
-            format!("{host} has diverged from the other hosts, although it holds the same entries: {REPAIRING}")
-        }
-        Odd::Pair(one, other) => format!("{one} and {other} hold the same entries but different state: {REPAIRING}"),
+    alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| {
+        odd.alarm(
+            "diverged",
+            match odd {
+                Odd::One(host) => {
+                    format!("{host} has diverged from the other hosts, although it holds the same entries: {REPAIRING}")
+                }
+                Odd::Pair(one, other) => {
+                    format!("{one} and {other} hold the same entries but different state: {REPAIRING}")
+                }
+            },
+        )
     }));
 }
 

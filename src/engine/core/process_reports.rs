@@ -4,9 +4,10 @@
 //! its siblings. A change is passed on at once, and everything again at each report interval, which repairs losses.
 //! A report counts only while the failure detectors say that its process and its host are up.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::core::clones::CLONED;
+use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::heartbeat::Life;
@@ -166,15 +167,26 @@ impl ProcessReports {
     }
 
     /// The lines that the reports add to the alarms of a status.
-    pub(crate) fn alarms(&self, status: &ClusterStatus, health: &ClusterHealth) -> Vec<String> {
+    pub(crate) fn alarms(&self, status: &ClusterStatus, health: &ClusterHealth) -> Vec<ActiveAlarm> {
         let gateways = health.gateways.iter().filter_map(|gateway| {
             let problem = gateway.problem.as_ref().filter(|problem| problem.code != DOWN)?;
             let is_due =
                 problem.code != UNREPORTED || self.versions(status, gateway.host).all(|wire| wire >= VERSION_5);
-            is_due.then(|| format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host))
+            let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
+            is_due.then(|| ActiveAlarm { key: format!("gateway {}", problem.code), host: Some(gateway.host), text })
         });
-        let others: BTreeSet<&Alarm> = health.processes.iter().flat_map(|report| &report.alarms).collect();
-        gateways.chain(others.into_iter().map(Alarm::to_string)).collect()
+        // An alarm that several hosts raise does not depend on one of them.
+        let mut others: BTreeMap<&Alarm, Option<HostId>> = BTreeMap::new();
+        for report in &health.processes {
+            let host = status.hosts.iter().find(|host| host.processes.iter().any(|one| one.id == report.process));
+            let host = host.map(|host| host.name);
+            for alarm in &report.alarms {
+                others.entry(alarm).or_insert(host).take_if(|first| Some(*first) != host);
+            }
+        }
+        let active =
+            |(alarm, host): (&Alarm, _)| ActiveAlarm { key: alarm.code.clone(), host, text: alarm.to_string() };
+        gateways.chain(others.into_iter().map(active)).collect()
     }
 }
 

@@ -3,14 +3,19 @@
 use crate::core::alarms::alarms;
 use crate::core::membership::ClusterView;
 use crate::core::reports::Reports;
+use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Duty, HostRecord, HostView, Life};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::HostSpec;
 
-/// The status of everything.
-pub(crate) fn cluster_status(now: Instant, cluster: &ClusterView, reports: &Reports) -> ClusterStatus {
+/// The status of everything, and its alarms with their keys.
+pub(crate) fn cluster_status(
+    now: Instant,
+    cluster: &ClusterView,
+    reports: &Reports,
+) -> (ClusterStatus, Vec<ActiveAlarm>) {
     let (_, everything) = all_entries(cluster.hosts.iter().map(|view| &view.record));
     let status = |spec: &HostSpec| {
         let view = cluster.hosts.iter().find(|view| view.record.host == spec.id);
@@ -18,7 +23,8 @@ pub(crate) fn cluster_status(now: Instant, cluster: &ClusterView, reports: &Repo
     };
     let hosts: Vec<HostStatus> = cluster.topology.hosts.iter().map(status).collect();
     let alarms = alarms(cluster, &hosts, reports.differences());
-    ClusterStatus { cluster: cluster.topology.cluster.clone(), alarms, hosts }
+    let texts = alarms.iter().map(|alarm| alarm.text.clone()).collect();
+    (ClusterStatus { cluster: cluster.topology.cluster.clone(), alarms: texts, hosts }, alarms)
 }
 
 /// Leaves out what is of use only on the machines themselves.

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use minicbor::{Decode, Encode};
 
+use crate::social::model::alert::ActiveAlarm;
 use gaggle_base::id::{HostId, ProcessId};
 
 /// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.
@@ -155,6 +156,10 @@ pub struct ClusterHealth {
     #[n(3)]
     #[doc(hidden)]
     pub starting: Option<bool>,
+    /// All alarms of the status, for the gateway in the same process. They are not sent.
+    #[cbor(skip)]
+    #[doc(hidden)]
+    pub alarms: Vec<ActiveAlarm>,
 }
 
 impl ClusterHealth {

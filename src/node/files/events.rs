@@ -86,6 +86,12 @@ impl EventFolder {
         EventExchange { names, events }
     }
 
+    /// The newest events whose kind is wanted, the newest first.
+    pub fn latest(&self, count: usize, is_wanted: impl Fn(&str) -> bool) -> Vec<Recorded> {
+        let names = self.names().into_iter().rev().filter(|name| name.rsplit('.').next().is_some_and(&is_wanted));
+        names.filter_map(|name| Some(parse_event(&fs::read(self.path.join(name)).ok()?)?.1)).take(count).collect()
+    }
+
     /// Stores this host's own events durably.
     pub(super) fn add_own(&self, events: &[ByteVec]) -> io::Result<()> {
         self.add(events)?;

@@ -52,7 +52,7 @@ impl Files {
     }
 
     /// This host's replica of the history.
-    pub(crate) fn events(&self) -> EventFolder {
+    pub fn events(&self) -> EventFolder {
         EventFolder::new(&self.0.folder, self.0.host)
     }
 

@@ -208,6 +208,7 @@ const ROUTES: &[Route] = &[
     Route("POST", "/api/v1/admin/reports/{id}/reopen", Scope("admin:write:reports"), &[]),
     Route("POST", "/api/v1/admin/reports/{id}/resolve", Scope("admin:write:reports"), &[]),
     Route("POST", "/api/v1/admin/reports/{id}/unassign", Scope("admin:write:reports"), &[]),
+    Route("GET", "/api/gaggle/admin/alerts", Scope("admin:read"), &[]),
     Route("POST", "/api/gaggle/admin/announcements", Scope("admin:write"), &[]),
     Route("PUT DELETE", "/api/gaggle/admin/announcements/{id}", Scope("admin:write"), &[]),
     Route("GET", "/api/gaggle/admin/log", Scope("admin:read"), &[]),

@@ -7,6 +7,7 @@ mod publish;
 mod push;
 mod push_queues;
 mod slot;
+mod staff_push;
 mod tasks;
 mod twins;
 

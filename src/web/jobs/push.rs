@@ -11,6 +11,7 @@ use url::Url;
 
 use super::push_queues::PushQueues;
 use super::slot::Slot;
+use super::staff_push;
 use crate::entities::account::named;
 use crate::entities::notification::{numeric_id, type_name};
 use crate::error::ApiResult;
@@ -26,11 +27,23 @@ use gaggle_client::ErrorCode;
 use gaggle_client::v2::{
     Collection, FollowState, Notification, Operation, Query, QueryResponse, ReadOnes, RecordKey, Value, first_of,
 };
-use gaggle_engine::jobs::{PushPolicy, PushSubscription};
+use gaggle_engine::jobs::{PushPolicy, PushSubscription, StaffTopic};
 
 /// The most characters of a name, and of a post, in a message. Push services take 4 kB.
 const NAME_CHARS_MAX: usize = 60;
 const BODY_CHARS_MAX: usize = 140;
+
+/// One message to one subscription.
+#[derive(Clone, Copy)]
+pub(super) struct Message<'a> {
+    /// The subscriber, and the key of the subscription's record.
+    pub(super) owner: UserId,
+    pub(super) key: UserId,
+    /// The timestamp of the entry that caused it.
+    pub(super) at: Hlc,
+    /// `None` for a notification in the subscriber's list.
+    pub(super) topic: Option<&'a StaffTopic>,
+}
 
 /// What the push jobs of a gateway share.
 pub(super) struct Pusher {
@@ -43,24 +56,19 @@ impl Pusher {
         Self { queues: PushQueues::new(), tokens: VapidTokens::default() }
     }
 
-    /// Sends the notification with the timestamp `at` to the subscription `key`, through the queue of its service.
-    pub(super) async fn run(
-        &self,
-        gateway: &Arc<Gateway>,
-        owner: UserId,
-        key: UserId,
-        at: Hlc,
-        slot: &mut Slot,
-    ) -> Result<(), Retry> {
+    /// Sends a message through the queue of its service.
+    pub(super) async fn run(&self, gateway: &Arc<Gateway>, push: Message<'_>, slot: &mut Slot) -> Result<(), Retry> {
+        let Message { owner, key, .. } = push;
         let stored = gateway.client().account_record(owner, Collection::PushSubscription, RecordKey::Id(key)).await?;
         let Some(endpoint) = stored.get::<PushSubscription>().and_then(|to| Url::parse(&to.endpoint).ok()) else {
             return Ok(());
         };
-        self.queues.run(endpoint.origin().ascii_serialization(), slot, self.send(gateway, owner, key, at)).await
+        self.queues.run(endpoint.origin().ascii_serialization(), slot, self.send(gateway, push)).await
     }
 
     /// Reads everything only now, because the subscription or the post may have been deleted during the wait.
-    async fn send(&self, gateway: &Arc<Gateway>, owner: UserId, key: UserId, at: Hlc) -> Result<(), Retry> {
+    async fn send(&self, gateway: &Arc<Gateway>, push: Message<'_>) -> Result<(), Retry> {
+        let Message { owner, key, .. } = push;
         let client = gateway.client();
         let read = || client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key));
         let stored = read().await?;
@@ -68,7 +76,7 @@ impl Pusher {
         let keys = Keys::load(&client).await?;
         let token = keys.unseal(&subscription.sealed_token).and_then(|text| Token::parse(&text));
         let (Some(token), Ok(endpoint)) = (token, Url::parse(&subscription.endpoint)) else { return Ok(()) };
-        let payload = match payload(gateway, &subscription, token, at).await {
+        let payload = match payload(gateway, &subscription, token, push).await {
             Err(error) if error.rejects_token() => None,
             result => result?,
         };
@@ -104,16 +112,33 @@ impl Pusher {
     }
 }
 
-/// The message for the notification with this timestamp, if the subscriber has one and wants it.
-async fn payload(gateway: &Arc<Gateway>, to: &PushSubscription, token: Token, at: Hlc) -> ApiResult<Option<Json>> {
+/// The content of a message, if the subscriber may see it and wants it.
+async fn payload(
+    gateway: &Arc<Gateway>,
+    to: &PushSubscription,
+    token: Token,
+    push: Message<'_>,
+) -> ApiResult<Option<Json>> {
     // A browser's token stays in its cookie, where scripts cannot read it.
     let access_token = if token.is_session() { String::new() } else { token.text().to_owned() };
     let caller = Caller::of_token(Arc::clone(gateway), to.base.as_str().into(), token).await?;
+    let content = match push.topic {
+        Some(topic) => staff_push::content(&caller, to, topic, push.at).await?,
+        None => notification(&caller, to, push.at).await?,
+    };
+    Ok(content.map(|mut content| {
+        (content["access_token"], content["preferred_locale"]) = (access_token.into(), "en".into());
+        content
+    }))
+}
+
+/// The content for the notification with this timestamp.
+async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiResult<Option<Json>> {
     let query = Query::new_notifications(ReadOnes::Included, first_of(Hlc(at.0.saturating_add(1))), 1);
     let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
     let found = caller.client.query(query, take).await?;
     let Some(one) = found.into_iter().find(|one| one.timestamp.hlc == at) else { return Ok(None) };
-    if !is_wanted(&caller, to, &one).await? {
+    if !is_wanted(caller, to, &one).await? {
         return Ok(None);
     }
     let accounts = caller.accounts([one.by.clone()].into()).await?;
@@ -122,8 +147,6 @@ async fn payload(gateway: &Arc<Gateway>, to: &PushSubscription, token: Token, at
     let may_read = caller.check_scope("read:notifications read:statuses").is_ok();
     let post = one.post.as_ref().filter(|post| may_read || !post.visibility().is_restricted());
     Ok(Some(json!({
-        "access_token": access_token,
-        "preferred_locale": "en",
         "notification_id": numeric_id(&one),
         "notification_type": type_name(one.kind),
         "icon": json!(account.json)["avatar"],

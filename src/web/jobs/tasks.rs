@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use super::push::Pusher;
+use super::push::{Message, Pusher};
 use super::slot::Slot;
 use super::{poll_end, preview, publish, twins};
+use crate::alerts::delivery;
 use crate::error::ApiError;
 use crate::oauth::mail;
 use crate::outbound::OutboundError;
@@ -29,7 +30,13 @@ pub(super) async fn perform(
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
         Task::SuspendTwin(user) => Ok(twins::suspend(&gateway.client(), *user, task.request_id()).await?),
-        Task::Push(owner, key, at) => pusher.run(gateway, *owner, *key, *at, slot).await,
+        Task::Push(owner, key, at) => {
+            pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: None }, slot).await
+        }
+        Task::PushStaff(owner, key, at, topic) => {
+            pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: Some(topic) }, slot).await
+        }
+        Task::Alert(key, at, channel) => delivery::run(gateway, *key, *at, *channel).await,
     }
 }
 

@@ -136,6 +136,20 @@ pub(crate) async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail
     }
 }
 
+/// Sends a text to an account, if the site has e-mail and the account a confirmed address. `id` identifies the message.
+pub(crate) async fn send_to_account(
+    gateway: &Gateway,
+    id: UserId,
+    user: UserId,
+    subject: &str,
+    body: String,
+) -> Result<(), Retry> {
+    let Some(config) = &gateway.settings.email else { return Ok(()) };
+    let Some(mailbox) = gateway.client().mailboxes(format!("~{user}")).await?.pop() else { return Ok(()) };
+    let base = gateway.topology.web.url.as_deref().unwrap_or_default();
+    Sender { config, id, base }.send(&mailbox.address, subject, body).await.map(drop)
+}
+
 enum Outcome {
     Sent,
     /// The server has refused it for good.

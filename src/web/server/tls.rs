@@ -47,6 +47,11 @@ pub struct Validity {
 }
 
 impl Validity {
+    /// For how many seconds before its end operators are warned. Short-lived certificates are valid for only six days.
+    pub(crate) fn warning_period(self) -> u64 {
+        (LAST_DAYS * DAY).min(self.lifetime() / 8)
+    }
+
     /// The length of the period.
     pub(crate) fn lifetime(self) -> u64 {
         self.until.saturating_sub(self.from)
@@ -224,11 +229,9 @@ impl Certificate {
             Ok(chain) => chain.validity?,
             Err(error) => return Some(error.to_string()),
         };
-        // Short-lived certificates are valid for only six days.
-        let last = (LAST_DAYS * DAY).min(validity.lifetime() / 8);
         let state = match validity.until.checked_sub(now) {
             None => "has expired".to_owned(),
-            Some(left) if left >= last => return None,
+            Some(left) if left >= validity.warning_period() => return None,
             Some(left) if left < DAY => "expires within a day".to_owned(),
             Some(left) => format!("expires within {} days", left / DAY + 1),
         };

@@ -41,14 +41,14 @@ asyncio.run(main())
 ";
 
 /// The server ends with its standard input.
-struct Smtp {
+pub(super) struct Smtp {
     _child: Child,
     lines: Lines<BufReader<ChildStdout>>,
 }
 
 impl Smtp {
     /// The server and its port; `None` if it is not installed.
-    async fn start() -> Option<(Self, String)> {
+    pub(super) async fn start() -> Option<(Self, String)> {
         let mut command = Command::new("/usr/bin/python3");
         command.args(["-c", SERVER]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.kill_on_drop(true).spawn().ok()?;
@@ -59,10 +59,16 @@ impl Smtp {
 
     /// The body of the next message, which must be for this address.
     async fn next(&mut self, to: &str) -> String {
+        // A site without a name greets with its sender's domain.
+        self.next_from("example.org", to).await
+    }
+
+    /// The same from a site that greets with this name.
+    pub(super) async fn next_from(&mut self, site: &str, to: &str) -> String {
         let line = timeout(PATIENCE, self.lines.next_line()).await.expect("an e-mail").unwrap().unwrap();
         let message: Value = serde_json::from_str(&line).unwrap();
         assert_eq!((&message["to"], &message["from"]), (&json!([to]), &json!("club@example.org")), "{message}");
-        assert_eq!(message["hello"], "example.org", "a site without a name greets with its sender's domain");
+        assert_eq!(message["hello"], site);
         text(&message["body"])
     }
 }

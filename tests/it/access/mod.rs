@@ -1,5 +1,6 @@
 //! Getting in and getting back in: invites, approval, two-factor authentication, e-mail, and what anonymous clients see.
 
+mod alerts;
 mod invites;
 mod mail;
 mod moderation;

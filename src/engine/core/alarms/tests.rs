@@ -8,6 +8,15 @@ use gaggle_base::id::{Digest, Epoch, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::{Role, Topology};
 
+/// The texts of the alarms.
+fn alarms(
+    view: &ClusterView,
+    hosts: &[HostStatus],
+    differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
+) -> Vec<String> {
+    super::alarms(view, hosts, differences).into_iter().map(|alarm| alarm.text).collect()
+}
+
 fn host(name: &str) -> HostId {
     name.parse().unwrap()
 }

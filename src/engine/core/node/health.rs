@@ -23,7 +23,7 @@ impl Node {
         self.report_own(now);
         let (own, director) = (self.own_record(now), self.current_director(now));
         let cluster = self.members.cluster(&self.config.topology, own, director);
-        let mut status = cluster_status(now.mono, &cluster, &self.reports);
+        let (mut status, of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);
         health.starting = self.is_starting(now, &status).then_some(true);
         if rank != Rank::Operator {
@@ -31,7 +31,8 @@ impl Node {
             status = for_strangers(status);
         }
         let alarms = self.process_reports.alarms(&status, &health);
-        status.alarms.extend(alarms);
+        status.alarms.extend(alarms.iter().map(|alarm| alarm.text.clone()));
+        health.alarms = [of_hosts, alarms].concat();
         (status, health)
     }
 

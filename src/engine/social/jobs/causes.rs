@@ -2,6 +2,7 @@
 
 use super::embeds;
 use super::push;
+use super::staff;
 use super::twins;
 use crate::replica::entry::backdated;
 use crate::social::model::job::{Job, Task};
@@ -19,6 +20,7 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
         jobs.retain(|job| matches!(job.task, Task::EndPoll(..)));
     } else {
         jobs.extend(push::jobs(view, entry));
+        jobs.extend(staff::jobs(view, entry));
     }
     jobs.extend(twins::jobs(view, entry));
     jobs

@@ -6,6 +6,7 @@
 mod causes;
 mod embeds;
 mod push;
+mod staff;
 mod twins;
 
 use crate::replica::log::LogReader;

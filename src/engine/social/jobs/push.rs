@@ -47,7 +47,7 @@ fn notified(view: View<'_>, entry: &Entry) -> BTreeSet<UserId> {
 }
 
 /// The keys of an account's newest subscriptions that existed at a time, and whose tokens are valid.
-fn subscriptions(view: View<'_>, user: UserId, at: Hlc) -> Vec<UserId> {
+pub(super) fn subscriptions(view: View<'_>, user: UserId, at: Hlc) -> Vec<UserId> {
     let collection = Collection::PushSubscription;
     let written = |key: UserId| {
         let (written, _) = view.record(user, collection, &RecordKey::Id(key))?;

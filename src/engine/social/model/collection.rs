@@ -10,6 +10,7 @@ use super::access;
 use super::account::ProfileExtras;
 use super::acme;
 use super::admin;
+use super::alert::Incident;
 use super::evidence::Evidence;
 use super::files::MediaId;
 use super::host;
@@ -354,6 +355,8 @@ collections! {
     ClockCorrection: Id, typed::<super::calendar::Correction>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
     /// Refers readers of the log to a write that a repair has brought. Only the primary writes it.
     RepairNotice: Id, NOTICE, Operators, Local, ("store", "stored"), limits::VERSION_10;
+    /// The latest incident with one key, by the hash of that key.
+    Incident: Id, large::<Incident>(), Operators, Cluster, ("store", "stored"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -385,6 +388,10 @@ impl OperatorRecord for acme::Issuer {
 
 impl OperatorRecord for acme::Attempt {
     const COLLECTION: Collection = Collection::AcmeAttempt;
+}
+
+impl OperatorRecord for Incident {
+    const COLLECTION: Collection = Collection::Incident;
 }
 
 impl OperatorRecord for job::PushKey {

@@ -3,6 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::access::Mail;
+use super::alert::{Channel, StaffTopic};
 use super::files::MediaId;
 use super::post::{NewPost, PostId};
 use super::tagged;
@@ -40,6 +41,12 @@ pub enum Task {
     /// Suspends an account whose short id belongs to an earlier one. Since cluster version 10.
     #[n(140)]
     SuspendTwin(#[n(0)] UserId),
+    /// Sends an incident, by the key of its record and the timestamp of a write. Since cluster version 10.
+    #[n(220)]
+    Alert(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Channel),
+    /// Like `Push`, for an entry that concerns the account's role. Since cluster version 10.
+    #[n(221)]
+    PushStaff(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc, #[n(3)] StaffTopic),
 }
 
 impl Task {
@@ -68,7 +75,7 @@ impl Task {
             Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
                 false
             }
-            Self::Push(..) | Self::Preview(..) => true,
+            Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }
 

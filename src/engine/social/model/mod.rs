@@ -8,6 +8,7 @@ pub mod account;
 pub mod acme;
 pub mod admin;
 pub mod admin_views;
+pub mod alert;
 pub mod attachment;
 mod audit;
 pub mod calendar;

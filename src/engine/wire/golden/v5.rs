@@ -70,6 +70,7 @@ fn health() -> Vec<Sample> {
         certificate_expires,
     };
     let health = ClusterHealth {
+        alarms: Vec::new(),
         gateways: vec![gateway],
         processes: vec![report.clone()],
         hosts_up: vec![host()],

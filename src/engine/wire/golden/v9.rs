@@ -83,8 +83,7 @@ fn responses() -> Vec<Sample> {
         deleted: 7,
         has_more: true,
     };
-    let health =
-        ClusterHealth { gateways: Vec::new(), processes: Vec::new(), hosts_up: Vec::new(), starting: Some(true) };
+    let health = ClusterHealth { starting: Some(true), ..ClusterHealth::default() };
     let mut samples = vec![
         sample("Performed", Response::Performed(Some(written), Box::new(outcome))),
         sample("Performed.unchanged", Response::Performed(None, Box::default())),

@@ -1,0 +1,131 @@
+//! Words an incident, and sends it to the webhook or by e-mail. The configured URLs are secrets, and are never logged.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderValue, Method, header};
+use data_encoding::BASE64;
+use percent_encoding::percent_decode_str;
+use serde_json::json;
+use url::{Position, Url};
+
+use crate::entities::dates::wall_time;
+use crate::oauth::mail;
+use crate::outbound::Outbound;
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use crate::server::tls::shown_time;
+use gaggle_base::build;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_client::ClientError;
+use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use gaggle_client::v2::{Collection, RecordKey, Role, TimeRange, key_of, operator_id};
+use gaggle_engine::jobs::{Channel, Incident, Stage};
+
+/// How long the webhook and the monitor may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The characters of a problem in a headline.
+const HEADLINE_CHARS_MAX: usize = 120;
+/// The admins that get an incident that could not be stored.
+const ADMINS_MAX: u32 = 40;
+
+/// The incident that was written at `at`, unless it has changed since: a retried alert must not follow its resolution.
+pub(crate) async fn current(gateway: &Gateway, key: UserId, at: Hlc) -> Result<Option<Incident>, ClientError> {
+    let stored = gateway.client().dated_account_record(operator_id(), Collection::Incident, RecordKey::Id(key)).await?;
+    Ok(stored.filter(|(written, _)| *written == at).and_then(|(_, value)| value.get()))
+}
+
+/// The word with which a message starts.
+pub(crate) fn label(stage: Stage) -> &'static str {
+    match stage {
+        Stage::Opened => "Alert",
+        Stage::Reminder => "Reminder",
+        Stage::Resolved => "Resolved",
+        Stage::Notice => "Notice",
+    }
+}
+
+/// The first problem, without its advice.
+pub(crate) fn problem(incident: &Incident) -> String {
+    let problem = incident.text.split(": ").next().unwrap_or_default();
+    problem.chars().take_while(|char| !char.is_control()).take(HEADLINE_CHARS_MAX).collect()
+}
+
+/// Runs the job of one message.
+pub(crate) async fn run(gateway: &Gateway, key: UserId, at: Hlc, channel: Channel) -> Result<(), Retry> {
+    let Some(incident) = current(gateway, key, at).await? else { return Ok(()) };
+    send(gateway, &incident, channel).await.inspect_err(log_failure)
+}
+
+/// Makes one attempt on each channel, without a job.
+pub(super) async fn send_now(gateway: &Gateway, incident: &Incident) {
+    let filter = build!(AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() });
+    let query = AdminQuery::Accounts(filter, build!(TimeRange { limit: ADMINS_MAX, ..TimeRange::default() }));
+    let admins = gateway.client().admin_query::<Listing<AccountView>>(query).await.map(|listing| listing.found);
+    let mut channels = vec![Channel::Webhook];
+    channels.extend(admins.into_iter().flatten().map(|(_, admin)| Channel::Mail(admin.profile.user)));
+    for channel in channels {
+        send(gateway, incident, channel).await.unwrap_or_else(|retry| log_failure(&retry));
+    }
+}
+
+fn log_failure(retry: &Retry) {
+    tracing::warn!(error = retry.error, "cannot send an alert");
+}
+
+async fn send(gateway: &Gateway, incident: &Incident, channel: Channel) -> Result<(), Retry> {
+    let (info, Incident { key, stage, since, updated, observer, .. }) = (gateway.info().await, incident);
+    let start = format!("[{}] {}:", info.name().unwrap_or(&gateway.topology.cluster), label(*stage));
+    let subject = format!("{start} {}", problem(incident));
+    let mut text = if *stage == Stage::Resolved { subject.clone() } else { format!("{start} {}", incident.text) };
+    text += &format!("\n\nFirst seen at {}, from the host {observer}.", shown_time(since.0 / 1_000_000));
+    text.extend(gateway.topology.web.url.iter().map(|url| format!("\n{url}/mesh")));
+    let id = key_of(format!("{key} {}", updated.0));
+    match (channel, &gateway.settings.alerts.webhook) {
+        (Channel::Webhook, None) => Ok(()),
+        (Channel::Webhook, Some(url)) => {
+            let body = json!({
+                "text": text,
+                "id": id.to_string(),
+                "cluster": gateway.topology.cluster,
+                "key": key,
+                "stage": stage,
+                "since": wall_time(*since),
+            });
+            call(Method::POST, url, body.to_string()).await
+        }
+        (Channel::Mail(user), _) => {
+            let role =
+                gateway.client().account_record(operator_id(), Collection::Role, RecordKey::Account(user)).await?;
+            if role.get() != Some(Role::Admin) {
+                return Ok(());
+            }
+            mail::send_to_account(gateway, key_of([id.0, user.0].concat()), user, &subject, text).await
+        }
+    }
+}
+
+/// Calls the outside monitor, if there is one.
+pub(super) async fn ping(gateway: Arc<Gateway>) {
+    if let Some(url) = &gateway.settings.alerts.ping
+        && let Err(Retry { error, .. }) = call(Method::GET, url, String::new()).await
+    {
+        tracing::warn!(error, "cannot call the URL in `[alerts] ping`");
+    }
+}
+
+/// Calls a URL that an operator has configured, which may be private and may have a login.
+async fn call(method: Method, url: &Url, body: String) -> Result<(), Retry> {
+    let mut headers = HeaderMap::new();
+    headers.extend((!body.is_empty()).then(|| (header::CONTENT_TYPE, HeaderValue::from_static("application/json"))));
+    let login = format!("{}:{}", url.username(), url.password().unwrap_or_default());
+    if login != ":" {
+        let value = format!("Basic {}", BASE64.encode(&Vec::from_iter(percent_decode_str(&login))));
+        headers.insert(header::AUTHORIZATION, HeaderValue::try_from(value).map_err(Retry::of)?);
+    }
+    let bare = Url::parse(&format!("{}://{}", url.scheme(), &url[Position::BeforeHost..])).map_err(Retry::of)?;
+    let outbound = Outbound::for_configured_server(None, TIMEOUT);
+    let status = outbound.request(method, bare, (headers, body.into_bytes()), 0).await?.status;
+    if status.is_success() { Ok(()) } else { Err(Retry::of(format!("the server responded with {status}"))) }
+}

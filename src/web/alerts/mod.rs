@@ -1,0 +1,114 @@
+//! Watches the cluster's alarms, and stores those that last as incidents. Each such write causes the jobs that send it.
+//!
+//! [`IncidentTracker`] decides. `tests/it/access/alerts.rs` tests the whole path.
+
+pub(crate) mod delivery;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+
+use crate::readiness::no_primary;
+use crate::server::state::Gateway;
+use crate::server::tls::{CurrentCertificate, shown_time, unix_now};
+use gaggle_base::id::ProcessId;
+use gaggle_client::v2::key_of;
+use gaggle_client::{ClientError, ClusterHealth, GatewayStatus, LocalStatus};
+use gaggle_engine::jobs::{ActiveAlarm, Incident, IncidentTracker, NOTICE_EVENTS_MAX, Observation};
+use gaggle_engine::wire::events::EventKind;
+
+/// The bounds of the pause between two observations.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// The longest pause between two calls of `[alerts] ping`.
+const PING_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The events that admins are told about.
+const FAULTS: [EventKind; 3] = [EventKind::Repair, EventKind::Damage, EventKind::Clock];
+
+struct Monitor {
+    gateway: Arc<Gateway>,
+    certificate: Option<Arc<CurrentCertificate>>,
+    tracker: IncidentTracker,
+    started: Instant,
+    /// Incidents that were sent although the cluster could not store them.
+    unstored: BTreeMap<String, Incident>,
+}
+
+/// Runs until the process ends.
+pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
+    let Some(host) = gateway.topology.process(me).map(|process| process.host) else { return };
+    let (after, started) = (gateway.settings.alerts.after, Instant::now());
+    let (tracker, mut next_ping) = (IncidentTracker::new(host, after), started);
+    let mut monitor =
+        Monitor { gateway: Arc::clone(&gateway), certificate, tracker, started, unstored: BTreeMap::new() };
+    loop {
+        sleep((after / 5).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+        let Some(health) = LocalStatus::get().cluster().await else { continue };
+        monitor.observe(&health).await;
+        if leader(&health) != Some(me) {
+            continue;
+        }
+        if Instant::now() >= next_ping && health.gateways.iter().any(GatewayStatus::is_ready) {
+            next_ping = Instant::now() + after.clamp(PAUSE_MAX, PING_PAUSE_MAX);
+            gateway.tasks.spawn(delivery::ping(Arc::clone(&gateway)));
+        }
+        if let Err(error) = monitor.report().await {
+            tracing::debug!(%error, "cannot update the incidents");
+        }
+    }
+}
+
+/// The first gateway that can write. One without a valid certificate counts, because it must report that.
+fn leader(health: &ClusterHealth) -> Option<ProcessId> {
+    let can_write = |gateway: &&GatewayStatus| gateway.is_listening && gateway.problem != Some(no_primary());
+    health.gateways.iter().find(can_write).map(|gateway| gateway.process)
+}
+
+impl Monitor {
+    async fn observe(&mut self, health: &ClusterHealth) {
+        let (folder, is_fault) =
+            (self.gateway.files.events(), |kind: &str| FAULTS.iter().any(|one| one.name() == kind));
+        let events = spawn_blocking(move || folder.latest(NOTICE_EVENTS_MAX, is_fault)).await.unwrap_or_default();
+        let events = events.iter().rev().map(|one| (one.time, format!("{}: {} ({})", one.found, one.done, one.host)));
+        let hosts = self.gateway.topology.hosts.iter().map(|host| host.id);
+        self.tracker.observe(Observation {
+            now: gaggle_base::time::Instant::default() + self.started.elapsed(),
+            wall: self.gateway.client().cluster_time(),
+            alarms: health.alarms.iter().cloned().chain(self.expiry(health)).collect(),
+            hosts_down: hosts.filter(|host| !health.hosts_up.contains(host)).collect(),
+            events: events.collect(),
+        });
+    }
+
+    /// An alarm if a certificate that operators install is about to expire. ACME raises its own.
+    fn expiry(&self, health: &ClusterHealth) -> Option<ActiveAlarm> {
+        let own = self.certificate.as_ref().filter(|_| self.gateway.settings.acme.is_none())?.get()?.validity?;
+        let (end, host) = health.gateways.iter().filter_map(|one| Some((one.certificate_expires?, one.host))).min()?;
+        let text = format!("the certificate of {host} is valid only until {}: install a new one", shown_time(end));
+        let is_near = end < unix_now() + own.warning_period();
+        is_near.then(|| ActiveAlarm { key: "certificate".to_owned(), host: Some(host), text })
+    }
+
+    async fn report(&mut self) -> Result<(), ClientError> {
+        let client = self.gateway.client();
+        let mut known: BTreeMap<_, _> =
+            client.incidents().await?.into_iter().map(|one| (one.key.clone(), one)).collect();
+        self.unstored.retain(|key, own| known.get(key).is_none_or(|stored| stored.updated < own.updated));
+        known.extend(self.unstored.clone());
+        for incident in self.tracker.decide(&known) {
+            match client.put_record(key_of(&incident.key), &incident).await {
+                // A full disk or an unfinished upgrade must not silence the alert about it.
+                Err(ClientError::Refused(error)) => {
+                    tracing::warn!(%error, "cannot store an incident, so it is sent without retries");
+                    delivery::send_now(&self.gateway, &incident).await;
+                    self.unstored.insert(incident.key.clone(), incident);
+                }
+                written => drop(written?),
+            }
+        }
+        Ok(())
+    }
+}
