@@ -21,6 +21,8 @@ use gaggle_ops::topology_file::{DEFAULT_TOPOLOGY, SYSTEM_MANAGED_TOPOLOGY, SYSTE
 const MANAGED_TOPOLOGY: &str = "cluster/topology.toml";
 /// Where `gaggle up` puts the built-in reference cluster, relative to the same folder. Its keys and data go below `reference`.
 const REFERENCE_TOPOLOGY: &str = "reference/topology/lenss.toml";
+/// The text of the built-in reference topology.
+pub(crate) const REFERENCE_TEXT: &str = include_str!("../../topology/lenss.toml");
 
 /// What every verb is given.
 #[derive(Debug, Clone)]
@@ -218,7 +220,7 @@ impl Context {
     /// The topology file. Without any configuration, it writes the built-in reference cluster's to the user's data folder.
     pub(crate) fn topology_or_reference(&self) -> Result<TopologyFile, Failure> {
         if self.any_topology_path()?.is_none() {
-            write_file(&self.reference_path(), include_bytes!("../../topology/lenss.toml"))?;
+            write_file(&self.reference_path(), REFERENCE_TEXT.as_bytes())?;
         }
         self.topology()
     }

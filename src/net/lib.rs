@@ -23,6 +23,7 @@ pub mod places;
 mod pulses;
 mod random;
 mod resolve;
+mod severable;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -47,6 +48,8 @@ pub use pulses::PulseSender;
 pub use random::{NoRandomness, random_bytes};
 #[doc(hidden)]
 pub use resolve::{lookup, parse_topology};
+#[doc(hidden)]
+pub use severable::severable;
 pub use socket::BindError;
 #[doc(hidden)]
 pub use socket::bind;

@@ -8,6 +8,7 @@
 
 pub mod bench;
 pub mod clock;
+pub mod demo;
 pub mod doctor;
 pub mod drill;
 pub mod error;

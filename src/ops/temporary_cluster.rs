@@ -1,9 +1,11 @@
-//! A temporary cluster, for `drill` and `bench`: a copy of a topology in a folder of its own, on free ports of 127.0.0.1.
+//! A temporary cluster, for `drill`, `bench` and the demo: a copy of a topology in a folder of its own, on free
+//! ports of 127.0.0.1.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -16,7 +18,8 @@ use crate::reporter::Reporter;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::Topology;
-use gaggle_client::{Client, ClientOptions, ClusterStatus, Life, Standby};
+use gaggle_client::{Client, ClientOptions, ClusterStatus, HostStatus, Life, Standby};
+use gaggle_node::runtime::demo::DemoFolder;
 use gaggle_node::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
 
 /// Below the kernel's ephemeral range, so that no client takes the port of a process that was just killed.
@@ -39,7 +42,7 @@ pub async fn run<T, E: From<Error>>(
     work: impl AsyncFnOnce(&mut Cluster) -> Result<T, E>,
     is_good: impl FnOnce(&T) -> bool,
 ) -> Result<T, E> {
-    let mut cluster = Cluster::start(model)?;
+    let mut cluster = Cluster::start(model, Purpose::Measurement)?;
     let working = async {
         cluster.wait_healthy().await?;
         work(&mut cluster).await
@@ -57,6 +60,15 @@ pub async fn run<T, E: From<Error>>(
     result
 }
 
+/// What a temporary cluster is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// It has no gateways.
+    Measurement,
+    /// It has the model's gateways, and a [`DemoFolder`].
+    Demo,
+}
+
 /// A running temporary cluster.
 pub struct Cluster {
     supervisor: Supervisor,
@@ -71,23 +83,47 @@ pub struct Cluster {
     client: Option<Client>,
     /// TCP listeners that reserve the UDP ports of the same numbers against other temporary clusters.
     _ports: Vec<TcpListener>,
+    /// UDP sockets that reserve the TCP ports of gateways in the same way.
+    _gateway_ports: Vec<UdpSocket>,
 }
 
 impl Cluster {
     /// Starts the processes without waiting for them.
-    fn start(model: &Topology) -> Result<Self, Error> {
+    pub(super) fn start(model: &Topology, purpose: Purpose) -> Result<Self, Error> {
         let failed = |error: std::io::Error| Error::failed(format!("cannot start a temporary cluster: {error}"));
-        let folder = tempfile::Builder::new().prefix("gaggle-temporary-").tempdir().map_err(failed)?;
+        let folder = tempfile::Builder::new()
+            .prefix("gaggle-temporary-")
+            .permissions(PermissionsExt::from_mode(0o700))
+            .tempdir()
+            .map_err(failed)?;
         let (ports, addrs) = free_ports(model.processes().count())?;
+        let (mut gateway_ports, mut gateways) = (Vec::new(), Vec::new());
+        if purpose == Purpose::Demo {
+            DemoFolder::create(folder.path()).map_err(failed)?;
+            let (_reserved, addrs) = free_ports(model.processes().filter(|process| process.http.is_some()).count())?;
+            gateway_ports = addrs.iter().map(UdpSocket::bind).collect::<Result<_, _>>().map_err(failed)?;
+            gateways = addrs;
+        }
         let path = folder.path().join("topology.toml");
-        std::fs::write(&path, topology_text(model, &addrs)).map_err(failed)?;
+        std::fs::write(&path, topology_text(model, purpose, &addrs, &gateways)).map_err(failed)?;
         let log = std::fs::File::create(folder.path().join("processes.log")).map_err(failed)?;
         let file = TopologyFile::read(&path)?;
         let topology = file.topology.clone();
         let options = UpOptions { topology_path: path, topology, hosts: Vec::new(), log: None };
         let (supervisor, events) = Supervisor::start(options).map_err(failed)?;
         let (ready, started) = (BTreeMap::new(), BTreeMap::new());
-        Ok(Self { supervisor, events, ready, started, file, folder, log, client: None, _ports: ports })
+        Ok(Self {
+            supervisor,
+            events,
+            ready,
+            started,
+            file,
+            folder,
+            log,
+            client: None,
+            _ports: ports,
+            _gateway_ports: gateway_ports,
+        })
     }
 
     /// The cluster's topology file.
@@ -145,20 +181,19 @@ impl Cluster {
         Some(status)
     }
 
-    /// Compares the pids, so that a status from before the fault does not count.
     fn is_healthy(&self, status: &ClusterStatus) -> bool {
-        status.alarms.is_empty()
-            && status.hosts.iter().all(|host| {
-                let runs = |id: ProcessId, pid: u32| self.ready.get(&id) == Some(&pid);
-                let mut processes = host.processes.iter();
-                host.serving.is_some()
-                    && host.relaying.is_some()
-                    && processes.all(|process| process.life == Life::Up && runs(process.id, process.pid))
-            })
+        status.alarms.is_empty() && status.hosts.iter().all(|host| self.is_running(host))
+    }
+
+    /// Whether a host has all its processes and duties. Compares the pids, so that a status from before a fault does not count.
+    pub(super) fn is_running(&self, host: &HostStatus) -> bool {
+        host.serving.is_some()
+            && host.relaying.is_some()
+            && host.processes.iter().all(|one| one.life == Life::Up && self.ready.get(&one.id) == Some(&one.pid))
     }
 
     /// Handles and logs the supervisor's pending events.
-    fn take_events(&mut self) -> Result<(), Error> {
+    pub(super) fn take_events(&mut self) -> Result<(), Error> {
         while let Ok(event) = self.events.try_recv() {
             let line = match event {
                 ChildEvent::Started { id, pid } => {
@@ -196,7 +231,7 @@ impl Cluster {
     }
 
     /// Stops every process and waits for it to exit. Returns the folder with their data and log.
-    async fn stop(mut self) -> TempDir {
+    pub(super) async fn stop(mut self) -> TempDir {
         self.supervisor.stop().await;
         while let Ok(event) = self.events.try_recv() {
             let _ = writeln!(self.log, "{event:?}");
@@ -213,7 +248,9 @@ fn free_ports(count: usize) -> Result<(Vec<TcpListener>, Vec<SocketAddr>), Error
             return Ok((reserved, addrs));
         }
         let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        if let (Ok(listener), Ok(_)) = (TcpListener::bind(addr), UdpSocket::bind(addr)) {
+        if let Ok(listener) = TcpListener::bind(addr)
+            && UdpSocket::bind(addr).is_ok()
+        {
             reserved.push(listener);
             addrs.push(addr);
         }
@@ -223,17 +260,22 @@ fn free_ports(count: usize) -> Result<(Vec<TcpListener>, Vec<SocketAddr>), Error
 }
 
 /// A topology with the model's hosts and processes at other addresses. Its cluster name matches no user's profile.
-fn topology_text(model: &Topology, addrs: &[SocketAddr]) -> String {
-    let mut text = format!("cluster = \"temporary\"\ndata = \"data\"\ncerts = \"certs\"\nack = \"{}\"\n", model.ack);
+fn topology_text(model: &Topology, purpose: Purpose, addrs: &[SocketAddr], gateways: &[SocketAddr]) -> String {
+    let name = if purpose == Purpose::Demo { DemoFolder::CLUSTER } else { "temporary" };
+    let mut text = format!("cluster = \"{name}\"\ndata = \"data\"\ncerts = \"certs\"\nack = \"{}\"\n", model.ack);
     // A few accounts generate all the load, so their quota is raised.
     text += "[people]\nmegabytes_per_day = 1_000_000\n";
-    let mut addrs = addrs.iter();
+    if purpose == Purpose::Demo {
+        text += "[alerts]\nafter = \"10s\"\n";
+    }
+    let (mut addrs, mut gateways) = (addrs.iter(), gateways.iter());
     for host in &model.hosts {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "[[host]]\nname = \"{}\"", host.id);
         for (process, addr) in host.processes.iter().zip(&mut addrs) {
             let (id, role) = (process.id, process.role);
             let _ = writeln!(text, "[[host.process]]\nid = \"{id}\"\nrole = \"{role}\"\naddr = \"{addr}\"");
+            text.extend(process.http.and_then(|_| gateways.next()).map(|addr| format!("http = \"{addr}\"\n")));
         }
     }
     text
@@ -249,7 +291,7 @@ mod tests {
         let (_reserved, addrs) = free_ports(10).unwrap();
         let (_others, other_addrs) = free_ports(10).unwrap();
         assert!(addrs.iter().all(|addr| !other_addrs.contains(addr)));
-        let copy = Topology::parse(&topology_text(&model, &addrs), "topology.toml").unwrap();
+        let copy = Topology::parse(&topology_text(&model, Purpose::Measurement, &addrs, &[]), "topology.toml").unwrap();
         assert_eq!(copy.processes().map(|process| process.addr).collect::<Vec<_>>(), addrs);
         let processes = |topology: &Topology| {
             let rows = topology.processes().map(|process| (process.host, process.id, process.role));

@@ -28,6 +28,7 @@ use gaggle_client::{
 };
 use gaggle_node::files::Files;
 use gaggle_node::runtime::cores;
+use gaggle_node::runtime::demo::DemoFolder;
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -147,12 +148,15 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let all = options.topology.processes().count();
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
-    let gateway = Arc::new(Gateway::new(client, options.topology.clone(), settings, files, addr));
+    let mut gateway = Gateway::new(client, options.topology.clone(), settings, files, addr);
+    gateway.demo = DemoFolder::find(&options.topology, options.base());
+    let gateway = Arc::new(gateway);
     gateway.provide_time();
     let host = options.topology.process(options.id).map(|process| process.host);
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(host), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
+    tasks.spawn(gateway.samples.clone().collect(gateway.client(), gateway.files.events().samples_file(options.id)));
     tasks.spawn(alerts::run(Arc::clone(&gateway), options.id, certificate.clone()));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(files.reload_on_change(current));

@@ -268,7 +268,7 @@ async fn without_configuration_up_runs_the_reference_cluster_and_commands_find_i
     // Its ports are fixed, and a cluster of this machine's operator would be found first.
     let is_configured =
         ["/etc/gaggle/topology.toml", "/var/lib/gaggle/topology.toml"].iter().any(|path| fs::exists(path).unwrap());
-    let is_taken = (6080..=6082).any(|port| TcpListener::bind(("127.0.0.1", port)).is_err());
+    let is_taken = (6080..=6084).any(|port| TcpListener::bind(("127.0.0.1", port)).is_err());
     if is_configured || is_taken || (6001..=6010).any(|port| UdpSocket::bind(("127.0.0.1", port)).is_err()) {
         return skip("this machine runs a cluster");
     }

@@ -1,5 +1,6 @@
 //! `up`: starts the processes of some hosts as children, and shows them.
 
+mod demo;
 mod page_link;
 mod removal;
 
@@ -51,12 +52,15 @@ const LINES_SHOWN: usize = 10;
 /// Run the cluster's processes until interrupted
 #[derive(Debug, Args)]
 #[command(
-    after_help = "After `gaggle init`, it runs this machine's host. Without any configuration, it runs the built-in reference cluster.\n\nExamples:\n  gaggle up\n  gaggle up --topology topology/lenss.toml --host lenss3"
+    after_help = "After `gaggle init`, it runs this machine's host. Without any configuration, it runs the built-in reference cluster.\n\nExamples:\n  gaggle up\n  gaggle up --demo\n  gaggle up --topology topology/lenss.toml --host lenss3"
 )]
 pub(crate) struct Up {
     /// Start only this host; can be repeated
     #[arg(long = "host", value_name = "NAME")]
     hosts: Vec<HostId>,
+    /// Run a throwaway copy of the reference cluster, with bots that post and fault buttons on its status page
+    #[arg(long, conflicts_with = "hosts")]
+    demo: bool,
     #[command(flatten)]
     log: LogOptions,
 }
@@ -65,6 +69,9 @@ impl Verb for Up {
     /// An interruption ends the children first.
     fn run(self, context: &Context) -> Result<(), Failure> {
         let log = self.log.filter()?;
+        if self.demo {
+            return on_one_thread(demo::run(context.output));
+        }
         on_one_thread(up(context, &self.hosts, log))
     }
 }

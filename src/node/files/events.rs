@@ -53,6 +53,11 @@ impl EventFolder {
         Self { path: data.join("events"), host }
     }
 
+    /// Where a process keeps its recent measurements. That file is neither an event nor replicated.
+    pub fn samples_file(&self, process: ProcessId) -> PathBuf {
+        self.path.join(format!("samples-{process}.json"))
+    }
+
     /// Encodes an event that happens now on this host.
     pub(super) fn stamp(&self, event: &Event, process: Option<ProcessId>) -> ByteVec {
         tagged::encode(&Recorded::new(event, disk::now(), self.host, process)).into()

@@ -12,10 +12,12 @@ use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::clock::Clock;
+use super::demo::DemoFolder;
 use super::driver::Outcome;
 use super::event::Event;
 use super::monitoring;
@@ -40,7 +42,9 @@ use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{NodeConfig, too_old};
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
-use gaggle_net::{CloseCode, Identity, IdentityError, Keyring, LocalStatus, NodeEndpoint, bind, certs, random_bytes};
+use gaggle_net::{
+    CloseCode, Identity, IdentityError, Keyring, LocalStatus, NodeEndpoint, bind, certs, random_bytes, severable,
+};
 
 /// How long queued messages have to leave at a clean shutdown.
 const FLUSH_WAIT: Duration = Duration::from_millis(60);
@@ -225,7 +229,10 @@ async fn run(
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
     // Before a key is made: a process that was started on a wrong machine must leave none there.
-    let socket = bind(settings.listen(&process.spec)).map_err(start_error)?;
+    let (mut socket, mut demo_tasks) = (bind(settings.listen(&process.spec)).map_err(start_error)?, JoinSet::new());
+    if let Some(demo) = DemoFolder::find(&options.topology, &options.base) {
+        socket = severable(socket, demo.watch_cuts(options.topology.clone(), process.host.id, &mut demo_tasks));
+    }
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
     let repair = options.repair(&settings, &program)?;
     let (history, _recorder) = start_history(&repair, options.id);

@@ -15,6 +15,7 @@ mod cluster;
 mod common;
 mod conversations;
 mod credentials;
+mod demo;
 mod discovery;
 mod email;
 mod featured;
@@ -68,6 +69,7 @@ fn resources() -> Routes {
         .merge(cluster::routes())
         .merge(conversations::routes())
         .merge(credentials::routes())
+        .merge(demo::routes())
         .merge(discovery::routes())
         .merge(email::routes())
         .merge(featured::routes())

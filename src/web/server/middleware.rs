@@ -23,7 +23,7 @@ use tower_http::compression::predicate::{Predicate, SizeAbove};
 use crate::error::{ApiError, ApiResult};
 use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, address};
 use crate::server::state::{Gateway, Routes};
-use crate::server::{bearer, rate_headers};
+use crate::server::{bearer, local_gateways, rate_headers};
 use gaggle_base::convert::to_usize;
 use gaggle_client::Place;
 
@@ -67,8 +67,19 @@ pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
 /// Everything before and after a handler. It is one layer, because each costs a request several allocations and copies.
 async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Request, next: Next) -> Response {
     let uri = request.uri().clone();
+    let page = gateway.local_gateways.adopt(request.headers_mut());
+    let origins =
+        if uri.path().starts_with("/api/") { Vec::new() } else { gateway.local_gateways.origins(request.headers()) };
+    let secured = |response| {
+        let mut response = with_security_headers(uri.path(), response);
+        local_gateways::extend_policy(&origins, response.headers_mut());
+        if let Some(origin) = page {
+            local_gateways::share_with(origin, response.headers_mut());
+        }
+        response
+    };
     if request.method() == Method::OPTIONS {
-        return with_security_headers(uri.path(), StatusCode::NO_CONTENT.into_response());
+        return secured(StatusCode::NO_CONTENT.into_response());
     }
     let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
     let login = LoginMark::default();
@@ -79,7 +90,7 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     if ["/api/", "/oauth/"].iter().any(|start| uri.path().starts_with(start)) {
         rate_headers::add(&mut response, || gateway.rate_limits.anonymous_allowance(addr));
     }
-    with_security_headers(uri.path(), response)
+    secured(response)
 }
 
 /// Removes repeated and trailing slashes, which apps send when the server's URL was entered with a slash at its end.

@@ -17,8 +17,10 @@ use crate::outbound::Outbound;
 use crate::push::KeyCache;
 use crate::server::account_cache::AccountCache;
 use crate::server::file_cache::{FileCache, SharedLookups};
+use crate::server::local_gateways::LocalGateways;
 use crate::server::passwords::PasswordHasher;
 use crate::server::rate_limits::{Principal, RateLimits};
+use crate::server::samples::Samples;
 use crate::server::site_cache::SiteCache;
 use crate::server::status_cache::StatusCache;
 use crate::server::upload_slots::UploadSlots;
@@ -29,6 +31,7 @@ use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
 use gaggle_node::files::Files;
+use gaggle_node::runtime::demo::DemoFolder;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
 /// every request made on the user's behalf.
@@ -55,6 +58,10 @@ pub(crate) struct Gateway {
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
+    pub(crate) local_gateways: LocalGateways,
+    pub(crate) samples: Samples,
+    /// Set only in the cluster of `gaggle up --demo`.
+    pub(crate) demo: Option<DemoFolder>,
     pub(super) accounts: AccountCache,
     pub(super) statuses: StatusCache,
     pub(crate) rate_limits: RateLimits,
@@ -75,6 +82,9 @@ impl Gateway {
         let names = base_urls(topology.web.url.as_deref(), scheme, addr);
         Self {
             client,
+            local_gateways: LocalGateways::of(&topology),
+            samples: Samples::default(),
+            demo: None,
             tasks: TaskTracker::new(),
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),

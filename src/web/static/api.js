@@ -4,6 +4,7 @@
 // answered; people are only told when that takes long.
 
 import { Signal } from "./signal.js";
+import { checkGateway, gateway } from "./lib/gateways.js";
 
 /** A refusal: the service has answered, and repeating would not help. */
 export class Refusal extends Error {
@@ -44,6 +45,8 @@ export const speakFor = (id = "nobody") => void (account = id);
 function limitSilence(most, until) {
   const control = new AbortController();
   until?.addEventListener("abort", () => control.abort());
+  const unwatch = gateway.watch(() => control.abort());
+  control.signal.addEventListener("abort", unwatch);
   let timer;
   const hear = (wait = most) => {
     clearTimeout(timer);
@@ -72,8 +75,9 @@ async function attempt(count, method, path, body, headers, until) {
   const isCheap = method === "GET" || "Idempotency-Key" in headers;
   const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
   if (isCheap && count === 0) hear(SILENCE_FIRST);
-  const response = await fetch(path, {
+  const response = await fetch(gateway.value + path, {
     method,
+    credentials: "include",
     headers: body ? { "Content-Type": "application/json", ...headers } : headers,
     body: body && JSON.stringify(body),
     signal,
@@ -89,7 +93,7 @@ async function attempt(count, method, path, body, headers, until) {
 }
 
 const askHealth = () =>
-  fetch(`/api/v1/streaming/health?${Math.random()}`, { cache: "no-store", signal: limitSilence(1_000).signal }).catch(() => {});
+  fetch(`${gateway.value}/api/v1/streaming/health?${Math.random()}`, { cache: "no-store", signal: limitSilence(1_000).signal }).catch(() => {});
 
 let asking = null;
 
@@ -120,6 +124,7 @@ async function request(method, path, body, headers, until) {
       if (until?.aborted) break;
       // Too many requests were answered: the service is there.
       if (!error.wait) isReached.set(false);
+      if (!error.wait) await checkGateway();
       if (error.name === "AbortError") await leaveDead();
       await sleep(Math.max(error.wait || 0, pause(count)));
     }

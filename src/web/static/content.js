@@ -1,6 +1,7 @@
 // The text of posts and profiles. It comes as HTML; only what we know is taken over, and nothing is ever run.
 
 import { h } from "./vendor/preact-htm.js";
+import { isOwnOrigin } from "./lib/gateways.js";
 import { withEmoji } from "./components/emoji.js";
 
 const LINK_CHARS_MAX = 42;
@@ -49,13 +50,13 @@ function address(text) {
 function link(node, children) {
   const url = address(node.getAttribute("href"));
   if (!/^https?:$/.test(url?.protocol)) return node.textContent;
-  if (node.classList.contains("mention") && url.origin === location.origin) {
+  if (node.classList.contains("mention") && isOwnOrigin(url.origin)) {
     return h("a", { href: url.pathname, class: "mention", dir: isTag(url) ? "auto" : "ltr" }, children());
   }
   const text = [...node.textContent.replace(/^https?:\/\/(www\.)?/i, "")];
   const short = text.length > LINK_CHARS_MAX ? `${text.slice(0, LINK_CHARS_MAX - 1).join("")}…` : text.join("");
   // A link to a post of this service opens here.
-  const elsewhere = url.origin === location.origin ? {} : { target: "_blank", rel: "nofollow noopener noreferrer" };
+  const elsewhere = isOwnOrigin(url.origin) ? {} : { target: "_blank", rel: "nofollow noopener noreferrer" };
   // Among Hebrew or Arabic words, an address would be turned, and could show another host than it opens.
   return h("a", { href: url.href, title: url.href, dir: "ltr", ...elsewhere }, short);
 }

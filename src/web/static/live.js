@@ -6,12 +6,15 @@
 import { account, isReached, leaveDead, pause, silenceAt } from "./api.js";
 import { readPostsAnew } from "./posts.js";
 import { Signal } from "./signal.js";
+import { checkGateway, gateway, hasOtherGateways } from "./lib/gateways.js";
 
 /** After such a pause, lists and posts are read anew: it is quicker than telling all that happened. */
 const ABSENCE_MAX = 10 * 60_000;
 /** A browser does not see that the other end of a silent connection is gone, so it asks there. */
 const CHECK_EVERY = 3_000;
 const CHECK_MAX = 3_000;
+/** Where the page can move to another gateway, it checks this often, and looks for one after as much silence. */
+const CHECK_LOCAL = 750;
 
 /** Streams by their names: where each goes on, and who listens. */
 const streams = new Map();
@@ -64,7 +67,7 @@ function connect() {
   if (socket || streams.size === 0) return;
   // The browser shows its token here, unless there is another one, if only an empty one.
   const token = account === "nobody" ? "?access_token=" : "";
-  const mine = new WebSocket(`${location.origin.replace("http", "ws")}/api/v1/streaming${token}`);
+  const mine = new WebSocket(`${(gateway.value || location.origin).replace("http", "ws")}/api/v1/streaming${token}`);
   socket = mine;
   // A browser would wait for minutes.
   setTimeout(() => mine.readyState === WebSocket.CONNECTING && giveUp(mine), silenceAt(attempts));
@@ -85,6 +88,7 @@ function connect() {
     if (streams.size === 0) return;
     isReached.set(false);
     isLive.set(false);
+    checkGateway();
     setTimeout(connect, pause(attempts++));
   };
 }
@@ -107,6 +111,7 @@ function check() {
   const asked = Date.now();
   checked.send('{"type":"ping"}');
   setTimeout(() => socket === checked && lastHeard < asked && giveUp(checked), CHECK_MAX);
+  setTimeout(() => socket === checked && lastHeard < asked && checkGateway(), CHECK_LOCAL);
 }
 
 function giveUp(silent) {
@@ -117,6 +122,8 @@ function giveUp(silent) {
 }
 
 setInterval(check, CHECK_EVERY);
+setInterval(() => hasOtherGateways() && check(), CHECK_LOCAL);
+gateway.watch(() => (socket ? giveUp(socket) : connect()));
 addEventListener("online", check);
 // A request has failed, so the socket's gateway may be gone too.
 isReached.watch((reached) => reached || check());

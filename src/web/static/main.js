@@ -1,6 +1,7 @@
 // The page: it opens the place that the address names, and keeps what is live in step.
 
 import "./needs.js";
+import { isOwnOrigin } from "./lib/gateways.js";
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { Settings, askToSwitch, goOnLeaving } from "./access.js";
 import { AccountMenu } from "./account.js";
@@ -27,7 +28,7 @@ import { FollowRequests } from "./personal/requests.js";
 import { place, start, useArrival } from "./router.js";
 import { Search, SearchField } from "./search.js";
 import { useSignal } from "./signal.js";
-import { AdminOffer, Announcements, SiteIcon, isStaff, loadSite, site, takeAnnouncementEvent } from "./site/site.js";
+import { AdminOffer, Announcements, SiteIcon, isAdmin, isStaff, loadSite, site, takeAnnouncementEvent } from "./site/site.js";
 import { Tag } from "./tag.js";
 import { Thread } from "./thread.js";
 import { Top } from "./top.js";
@@ -39,6 +40,7 @@ const About = onDemand(() => import("./site/about.js"));
 const Administration = onDemand(() => import("./admin/view.js"));
 const Explore = onDemand(() => import("./explore/view.js"));
 const Filters = onDemand(() => import("./personal/filters.js"));
+const Incidents = onDemand(() => import("./status/banner.js"));
 const Lists = onDemand(() => import("./personal/lists.js"));
 const NotificationPolicy = onDemand(() => import("./personal/policy.js"));
 const ScheduledPosts = onDemand(() => import("./composer/scheduled.js"));
@@ -222,7 +224,7 @@ function Connection() {
   // Behind a proxy, a door cannot tell that it was asked at another address. There, nothing is live.
   useEffect(() => void (isSaid && findService()), [isSaid]);
   const home = new URL(useSignal(service)?.configuration.urls.about ?? location).origin;
-  const moved = home !== location.origin && html`<p>The address of this server is <a href=${home}>${home}</a></p>`;
+  const moved = !isOwnOrigin(home) && html`<p>The address of this server is <a href=${home}>${home}</a></p>`;
   return html`<div class="connection" role="status">
     ${moved || (isSaid && html`<p><span class="busy" aria-hidden="true"></span> Reconnecting…${kept}</p>`)}
   </div>`;
@@ -328,7 +330,7 @@ function App() {
   return html`
     <a class="skip" href="#main" onClick=${toTitle}>Skip to content</a>
     <${Navigation} account=${account} mayRead=${mayRead} name=${name} />
-    <main id="main" key=${account?.id} data-place=${here.path}><${Refused} /><${OnTheirWay} />${body}</main>
+    <main id="main" key=${account?.id} data-place=${here.path}>${isAdmin() && here.path !== "/mesh" && html`<${Incidents} />`}<${Refused} /><${OnTheirWay} />${body}</main>
     <aside aria-label="Sidebar">
       ${mayRead && here.path !== "/search" && html`<${SearchField} />`} ${account && html`<${Suggestions} key=${account.id} isBeside />`}
       <footer><a href="/about">About</a> · <button class="plain" onClick=${showKeys}>Keyboard shortcuts</button>${account && html` · <a href="/mesh">Cluster status</a>`}</footer>

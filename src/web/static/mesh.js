@@ -1,88 +1,25 @@
 // The mesh, live, for those who look after it: which hosts and processes there are, who does what, what lags, and who took over.
 
-import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
-import { get } from "./api.js";
+import { html, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
+import { t } from "./lib/i18n.js";
+import { isAdmin } from "./site/site.js";
+import { Demo, FaultButton } from "./status/demo.js";
+import { Events } from "./status/events.js";
+import { Figures } from "./status/figures.js";
+import { DUTIES, serverText, usePolled } from "./status/parts.js";
 import { Top } from "./top.js";
 
-const EVERY = 1_000;
-const EVENTS_MAX = 50;
-const CARD_WIDTH = 236;
+const EVERY = 500;
+const CARD_WIDTH = 256;
 const ROW_HEIGHT = 28;
 /** So many hosts stand in a circle; more stand in rows. */
 const CIRCLE_MAX = 5;
 
-const DUTIES = [
-  { duty: "serve", field: "serving", text: "primary", task: "primary" },
-  { duty: "relay", field: "relaying", text: "relay", task: "relay" },
-  { duty: "direct", field: "directing", text: "router", task: "router" },
-];
+const LIVES = { dead: t("dead"), stopped: t("stopped"), left: t("shut down") };
 
 const isUp = ({ life }) => life === "up";
-
-/** What has changed between two states, in sentences. */
-function changes(before, after) {
-  const found = [];
-  const old = new Map(before.hosts.map((host) => [host.name, host]));
-  for (const host of after.hosts) {
-    const was = old.get(host.name);
-    if (!was) continue;
-    if (was.up !== host.up) {
-      // With a host, all that it did has ended or begun.
-      found.push({ isBad: !host.up, text: host.up ? `${host.name} is back online.` : `${host.name} is unreachable.` });
-      continue;
-    }
-    const lives = new Map(was.processes.map((process) => [process.id, isUp(process)]));
-    for (const process of host.processes) {
-      const [id, up] = [process.id, isUp(process)];
-      if (lives.get(id) !== up)
-        found.push({ isBad: !up, text: up ? `${id} on ${host.name} is back online.` : `${id} on ${host.name} is down.` });
-    }
-    for (const { field, task } of DUTIES) {
-      const [from, to] = [was[field], host[field]];
-      if (from === to) continue;
-      if (!to) found.push({ isBad: true, text: `${host.name} has no ${task}.` });
-      else
-        found.push({
-          text: from ? `${to} took over as ${task} from ${from} on ${host.name}.` : `${to} is now the ${task} on ${host.name}.`,
-        });
-    }
-  }
-  return found;
-}
-
-/** The state of the mesh, what happened while one looked, and how many entries each host takes a second. */
-function useMesh() {
-  const [mesh, setMesh] = useState({ status: null, events: [], rates: {} });
-  useEffect(() => {
-    let timer;
-    let isLeft = false;
-    const read = async () => {
-      const status = document.hidden ? null : await get("/api/gaggle/status").catch(() => null);
-      if (isLeft) return;
-      if (status) setMesh((last) => next(last, { ...status, at: Date.now() }));
-      timer = setTimeout(read, EVERY);
-    };
-    read();
-    return () => {
-      isLeft = true;
-      clearTimeout(timer);
-    };
-  }, []);
-  return mesh;
-}
-
-function next({ status: before, events }, status) {
-  if (!before) return { status, events, rates: {} };
-  const fresh = changes(before, status).map((event, at) => ({ ...event, at: status.at, key: `${status.at} ${at}` }));
-  const entries = new Map(before.hosts.map((host) => [host.name, host.entries]));
-  const seconds = (status.at - before.at) / 1_000;
-  const rate = (host) => Math.max(0, Math.round((host.entries - entries.get(host.name)) / seconds)) || 0;
-  return {
-    status,
-    events: [...fresh.reverse(), ...events].slice(0, EVENTS_MAX),
-    rates: Object.fromEntries(status.hosts.map((host) => [host.name, rate(host)])),
-  };
-}
+/** Heartbeats arrive at different times, so a busy host always seems to lag a little. */
+const isLate = ({ lag }) => lag > 20;
 
 /** The size of all cards: that of the host with most processes. */
 const cardOf = (hosts) => ({
@@ -92,9 +29,9 @@ const cardOf = (hosts) => ({
 
 /** Where the middle of each host's card is. */
 function places(count, width, card) {
-  const columns = Math.max(1, Math.floor(width / (card.width + 40)));
+  const columns = Math.max(1, Math.floor(width / (card.width + 24)));
   if (count <= CIRCLE_MAX && columns > 1) {
-    const height = count > 2 ? card.height * 2 + 110 : card.height + 20;
+    const height = count > 2 ? card.height * 2 + 50 : card.height + 20;
     const [across, up] = [(width - card.width) / 2, (height - card.height) / 2];
     const start = count > 2 ? -Math.PI / 2 : Math.PI;
     const angle = (at) => start + (at * 2 * Math.PI) / count;
@@ -134,21 +71,22 @@ function Ways({ hosts, spots, width, height, card }) {
   const ways = hosts.flatMap((from, a) => hosts.map((to, b) => ({ from, to, a, b })).filter(({ a, b }) => a !== b));
   return html`<svg class="ways" width=${width} height=${height} aria-hidden="true">
     ${ways.map(({ from, to, a, b }) => {
-      const state = !from.relaying || !to.serving || !from.up || !to.up ? "cut" : to.lag > 0 ? "late" : "";
+      const state = !from.relaying || !to.serving || !from.up || !to.up || to.unheard?.includes(from.name) ? "cut" : isLate(to) ? "late" : "";
       return html`<path key=${`${from.name} ${to.name}`} class=${state} d=${way(spots[a], spots[b], isColumn, card)} />`;
     })}
   </svg>`;
 }
 
-function Process({ process }) {
-  const duties = DUTIES.filter(({ duty }) => process.duties.includes(duty));
-  const does = isUp(process) ? duties.map(({ text }) => text).join(", ") || "standby" : process.life;
-  return html`<li class=${isUp(process) ? (duties[0]?.duty ?? "") : "down"} title=${process.role}>
-    <b>${process.id}</b> ${does}
+function Process({ process, demo }) {
+  const duties = Object.keys(DUTIES).filter((duty) => process.duties.includes(duty));
+  const does = isUp(process) ? duties.map((duty) => DUTIES[duty]).join(", ") || t("standby") : LIVES[process.life];
+  return html`<li class=${isUp(process) ? (duties[0] ?? "") : "down"} title=${process.role}>
+    <b>${process.id}</b> <span title=${does}>${does}</span>
+    ${demo && html`<${FaultButton} action="kill" target=${process.id} disabled=${!isUp(process)} />`}
   </li>`;
 }
 
-function Host({ host, rate, spot: [x, y], card }) {
+function Host({ host, demo, spot: [x, y], card }) {
   const style = {
     left: `${x - card.width / 2}px`,
     top: `${y - card.height / 2}px`,
@@ -156,36 +94,27 @@ function Host({ host, rate, spot: [x, y], card }) {
     height: `${card.height}px`,
   };
   const isServing = host.up && host.serving;
-  const state = !host.up
-    ? "unreachable"
-    : host.lag > 0
-      ? `${host.lag.toLocaleString()} behind`
-      : rate > 0
-        ? `${rate.toLocaleString()}/s`
-        : "in sync";
+  const state = host.up ? t("lag {count}", { count: host.lag }) : t("down");
   return html`<section class="host ${isServing ? "" : "down"}" style=${style} aria-label=${host.name}>
-    <h2>${host.name} <span class=${host.lag > 0 || !host.up ? "late" : ""}>${state}</span></h2>
+    <h2>${host.name} <span class=${isLate(host) || !host.up ? "late" : ""}>${state}</span></h2>
     <ul>
-      ${host.processes.map((process) => html`<${Process} key=${process.id} process=${process} />`)}
+      ${host.processes.map((process) => html`<${Process} key=${process.id} process=${process} demo=${demo} />`)}
     </ul>
   </section>`;
 }
-
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium" });
-
-const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part));
 
 /** What is known of a silent host is old, and its disk may be gone. */
 function copiesOf(hosts) {
   const [first, ...others] = hosts.filter((host) => host.up);
   if (!first) return "";
-  if ([first, ...others].some((host) => host.lag > 0)) return "Replicas are catching up.";
-  if (others.some((host) => host.digest !== first.digest)) return "Replicas currently differ.";
-  return `${others.length > 0 ? `${others.length + 1} identical replicas` : "One replica"} with ${first.entries.toLocaleString()} entries.`;
+  if ([first, ...others].some(isLate)) return t("Replicas are catching up.");
+  if ([first, ...others].some((host) => host.lag > 0)) return t("New entries are being replicated.");
+  if (others.some((host) => host.digest !== first.digest)) return t("Replicas currently differ.");
+  return t("{count} replica.|{count} identical replicas.", { count: others.length + 1 });
 }
 
 export function Mesh() {
-  const { status, events, rates } = useMesh();
+  const status = usePolled("/api/gaggle/status", EVERY);
   const board = useRef();
   const [width, setWidth] = useState(0);
   useLayoutEffect(() => {
@@ -196,34 +125,26 @@ export function Mesh() {
   const hosts = status?.hosts ?? [];
   const card = cardOf(hosts);
   const { height, spots } = places(hosts.length, width, card);
+  // In the demo, alarms go below the buttons, which they would move.
+  const alarms = status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${serverText(alarm)}</p>`);
   const up = hosts.filter((host) => host.up && host.serving).length;
   return html`
-    <${Top} title="Cluster status" />
+    <${Top} title=${t("Cluster status")} />
     <div class="mesh">
-      <p class="summary" role="status">${status && html`<b>${up} of ${hosts.length} hosts online.</b> ${copiesOf(hosts)}`}</p>
-      ${status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${withCode(alarm)}</p>`)}
+      <p class="summary">${status && html`<b role="status">${t("Hosts up: {up} of {all}.", { up, all: hosts.length })}</b> ${copiesOf(hosts)}`}</p>
+      ${status?.demo ? html`<${Demo} hosts=${hosts.map((host) => host.name)} ...${status.demo} />` : alarms}
       <div class="board" ref=${board} style=${{ height: `${height}px` }}>
         ${
           width > 0 &&
           status &&
           html`<${Ways} hosts=${hosts} spots=${spots} width=${width} height=${height} card=${card} /> ${hosts.map(
               (host, at) =>
-                html`<${Host} key=${host.name} host=${host} rate=${rates[host.name]} spot=${spots[at]} card=${card} />`,
+                html`<${Host} key=${host.name} host=${host} demo=${status.demo} spot=${spots[at]} card=${card} />`,
             )}`
         }
       </div>
-      <section class="events" aria-labelledby="events">
-        <h2 id="events">Recent events</h2>
-        ${events.length === 0 && html`<p>No events since you opened this page.</p>`}
-        <div role="log" aria-labelledby="events">
-          <ol>
-            ${events.map(
-              ({ key, at, text, isBad }) =>
-                html`<li key=${key} class=${isBad ? "bad" : ""}><time>${clock.format(at)}</time> ${text}</li>`,
-            )}
-          </ol>
-        </div>
-      </section>
+      ${status?.demo && alarms}
+      ${status && html`<${Events} events=${status.events} />${isAdmin() && html`<${Figures} />`}`}
     </div>
   `;
 }

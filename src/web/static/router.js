@@ -1,6 +1,7 @@
 // Places of the page: which one is open, and where one was in those left before.
 
 import { useLayoutEffect } from "./vendor/preact-htm.js";
+import { isOwnOrigin } from "./lib/gateways.js";
 import { Signal } from "./signal.js";
 
 /** The path as people read it. A `%` that stands for itself is left as it is. */
@@ -113,7 +114,7 @@ export function start() {
   });
   document.addEventListener("click", (event) => {
     const link = event.target.closest?.("a[href]");
-    if (!link || !isPlain(event) || link.target || link.origin !== location.origin) return;
+    if (!link || !isPlain(event) || link.target || !isOwnOrigin(link.origin)) return;
     event.preventDefault();
     const address = link.pathname + link.search;
     if (address !== location.pathname + location.search) go(address);

@@ -23,6 +23,7 @@ async function keep(answer) {
   const cache = await caches.open(version);
   if (!(await cache.match("/"))) await cache.addAll(files);
   await cache.put("/", new Response(text, { headers: answer.headers }));
+  await cache.add(GATEWAYS).catch(() => {});
   const others = (await caches.keys()).filter((name) => name !== version);
   await Promise.all(others.map((name) => caches.delete(name)));
 }
@@ -43,28 +44,49 @@ async function open(event) {
   return (await caches.match("/")) ?? asked;
 }
 
+const GATEWAYS = "/api/gaggle/gateways";
+/** After this time, a file is also requested from the other gateways on this machine. */
+const FILE_WAIT = 500;
+
+const localGateways = async () => (await caches.match(GATEWAYS))?.json() ?? [];
+
+// A page that has moved to another gateway still loads its modules from the first one's origin, even on its first visit.
+addEventListener("activate", (event) => event.waitUntil(localGateways().then((all) => all.length > 0 && clients.claim())));
+
+async function fetchFile(request) {
+  const own = fetch(request);
+  const quick = await Promise.race([own.catch(() => null), new Promise((done) => setTimeout(done, FILE_WAIT))]);
+  if (quick) return quick;
+  const from = async (origin) => {
+    const response = await fetch(origin + new URL(request.url).pathname);
+    // Without its URL, a module's imports resolve against the page's origin.
+    return new Response(response.body, response);
+  };
+  return Promise.any([own, ...(await localGateways()).map(from)]);
+}
+
 addEventListener("fetch", (event) => {
   const { request } = event;
   // Some browsers say of whatever is sent from here that it comes from our page, also if it is the form of another.
   if (request.method !== "GET") return;
   const { pathname } = new URL(request.url);
-  if (pathname.startsWith("/static/")) event.respondWith(caches.match(request).then((kept) => kept ?? fetch(request)));
+  if (pathname.startsWith("/static/")) event.respondWith(caches.match(request).then((kept) => kept ?? fetchFile(request)));
   // A link that lets somebody in works once.
   else if (request.mode === "navigate") event.respondWith(/^\/(login|oauth|api)\b/.test(pathname) ? ask(event) : open(event));
 });
 
 addEventListener("push", (event) => {
-  const { title, body, icon, notification_id: id } = event.data.json();
+  const { title, body, icon, path, notification_id: id } = event.data.json();
   // A message may arrive twice, and then replaces itself.
-  event.waitUntil(registration.showNotification(title, { body, icon, tag: String(id) }));
+  event.waitUntil(registration.showNotification(title, { body, icon, data: path, tag: String(id) }));
 });
 
-async function openNotifications() {
+async function openPlace(path) {
   const open = (await clients.matchAll({ type: "window" })).at(0);
-  await (open ? (await open.focus()).navigate("/notifications") : clients.openWindow("/notifications"));
+  await (open ? (await open.focus()).navigate(path) : clients.openWindow(path));
 }
 
 addEventListener("notificationclick", (event) => {
   event.notification.close();
-  event.waitUntil(openNotifications());
+  event.waitUntil(openPlace(event.notification.data ?? "/notifications"));
 });

@@ -138,6 +138,9 @@ async fn staff_hear_of_sign_ups_and_reports_and_once_of_the_death_of_the_host_th
     receiver.wait("/ann").await;
     ann.get("/api/gaggle/admin/alerts").is(200, "a is down");
     moe.get("/api/gaggle/admin/alerts").is(403, "admin role");
+    moe.get("/api/gaggle/admin/cluster").is(403, "admin role");
+    bob.get("/api/gaggle/status").is(200, "continued without it");
+    assert_eq!(ann.post("/api/gaggle/demo", json!({"id": 1, "action": "kill", "target": "C"})).status, 404);
 
     site.start(&["A"]).await;
     assert_eq!(receiver.wait_for_stages(&["opened", "resolved"]).await["since"], opened["since"]);

@@ -99,6 +99,10 @@ impl Cluster {
         for number in 1..=10 {
             text = text.replace(&format!("\"127.0.0.1:{}\"", 6_000 + number), &format!("\"{}\"", self.addr(number)));
         }
+        // Tests count the clients of the hosts with workers, so these have no gateway. The demo's test has them all.
+        for port in [6_083, 6_084] {
+            text = text.replace(&format!("http = \"127.0.0.1:{port}\"\n"), "");
+        }
         for (number, door) in self.doors().iter().enumerate() {
             text = text.replace(&format!("127.0.0.1:{}", 6_080 + number), door);
         }

@@ -93,6 +93,11 @@ impl Up {
         }
     }
 
+    /// The next line of its standard output.
+    pub fn line(&self, patience: Duration) -> String {
+        self.lines.recv_timeout(patience).unwrap_or_else(|error| panic!("{error}\n{}", self.log_tail()))
+    }
+
     /// The pid of `up`.
     pub fn pid(&self) -> i32 {
         self.pid.as_raw_nonzero().get()

@@ -1,6 +1,7 @@
 // The sections of Settings for moving in and out. They load with that page.
 
 import { html, useState } from "../vendor/preact-htm.js";
+import { gateway } from "../lib/gateways.js";
 import { account, pause, query, sleep } from "../api.js";
 import { forgetLists } from "../lists.js";
 import { Save } from "../save.js";
@@ -74,7 +75,8 @@ function send(path, file, owner) {
       else if ([0, 408, 502, 503, 504].includes(request.status)) resolve(null);
       else resolve({ finished: true, error: last().error ?? `The server rejected the file (status ${request.status}).` });
     };
-    request.open("POST", path);
+    request.open("POST", gateway.value + path);
+    request.withCredentials = true;
     request.setRequestHeader("X-Account", owner);
     request.setRequestHeader("Content-Type", "application/octet-stream");
     request.send(file);
@@ -167,7 +169,7 @@ export default function Archives() {
       <h2>Export</h2>
       <p>The archive and the lists are in Mastodon's formats. Your private posts are included.</p>
       <p class="choices">
-        ${DOWNLOADS.map(([file, label]) => html`<a class="quiet-button" href="/api/gaggle/export/${file}" target="_self" download>${label}</a>`)}
+        ${DOWNLOADS.map(([file, label]) => html`<a class="quiet-button" href="${gateway.value}/api/gaggle/export/${file}" target="_self" download>${label}</a>`)}
         <${Save} />
       </p>
     </section>`;

@@ -2,6 +2,7 @@
 // gateway has it. So it survives a failover and a reload, as text does.
 
 import { Refusal, account, get, leaveDead, pause, remove, sleep } from "../api.js";
+import { gateway } from "./gateways.js";
 import { Signal } from "../signal.js";
 
 /** @typedef {import("./entities.js").Attachment} Attachment */
@@ -76,7 +77,8 @@ function attempt(method, path, form, { by, onProgress, until }) {
     onProgress?.(loaded / total);
   };
   until?.addEventListener("abort", abort);
-  request.open(method, path);
+  request.open(method, gateway.value + path);
+  request.withCredentials = true;
   request.responseType = "json";
   request.setRequestHeader("X-Account", by);
   request.send(form);

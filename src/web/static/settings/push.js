@@ -2,6 +2,8 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, post, put, remove } from "../api.js";
+import { t } from "../lib/i18n.js";
+import { isStaff } from "../site/site.js";
 
 /** @typedef {{ endpoint: string, alerts: Record<string, boolean>, policy: string }} Subscription */
 
@@ -16,6 +18,7 @@ const ALERTS = {
   poll: "Ended polls",
   status: "Posts by accounts you enabled notifications for",
 };
+const STAFF_ALERTS = { "admin.report": t("New reports"), "admin.sign_up": t("New sign-ups") };
 const POLICIES = { all: "Everyone", followed: "People you follow", follower: "Your followers" };
 
 const pushManager = async () => (await navigator.serviceWorker.ready).pushManager;
@@ -44,7 +47,7 @@ async function subscribe() {
   // An earlier one may belong to another account, or to another key.
   await (await manager.getSubscription())?.unsubscribe();
   const local = await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key.replaceAll("=", "") });
-  const alerts = Object.fromEntries(Object.keys(ALERTS).map((name) => [name, true]));
+  const alerts = Object.fromEntries(Object.keys({ ...ALERTS, ...STAFF_ALERTS }).map((name) => [name, true]));
   return post(PATH, { subscription: { ...local.toJSON(), standard: true }, data: { alerts } }, {}, undefined);
 }
 
@@ -83,7 +86,7 @@ function Controls() {
     ${error && html`<p role="alert">${error}</p>`}
     ${
       subscription &&
-      html`${Object.entries(ALERTS).map(alert)}
+      html`${Object.entries({ ...ALERTS, ...(isStaff() && STAFF_ALERTS) }).map(alert)}
         <label>
           From
           <select name="policy" value=${subscription.policy} onChange=${onPolicy}>

@@ -1,0 +1,181 @@
+//! Injects and ends the demo's faults, and measures what follows each.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::bots::Bots;
+use crate::clock::now;
+use crate::error::Error;
+use crate::temporary_cluster::Cluster;
+use gaggle_client::{ClusterStatus, Duty, HostId, HostStatus, ProcessId, VersionVector};
+use gaggle_node::runtime::demo::DemoFolder;
+
+/// The requests whose ids are remembered.
+const IDS_MAX: usize = 64;
+/// The elections that are listed for one action.
+const ELECTIONS_MAX: usize = 8;
+
+/// What a button does.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(tag = "action", content = "target", rename_all = "snake_case")]
+enum Action {
+    /// Kills a process. The supervisor restarts it.
+    Kill(ProcessId),
+    /// Freezes all processes of a host, so that it is as silent as a machine without power.
+    Stop(HostId),
+    /// Kills those frozen processes, so that the host starts again from its disk.
+    Start(HostId),
+    /// Drops the heartbeats and the replication between two hosts.
+    Cut(HostId, HostId),
+    /// Ends that.
+    Restore(HostId, HostId),
+}
+
+/// A click. The page repeats it with the same id if it has hit the page's own gateway.
+#[derive(Debug, Deserialize)]
+pub(super) struct Request {
+    id: u64,
+    #[serde(flatten)]
+    action: Action,
+}
+
+/// The last action, and what has followed.
+struct Outcome {
+    action: Action,
+    at: Instant,
+    elections: Vec<(HostId, Duty, ProcessId)>,
+    /// The entries that existed at that time, and the most that a running host lacked.
+    entries: VersionVector,
+    missed: u64,
+    /// The time until every host that is not stopped had all its processes, and those entries.
+    recovery: Option<Duration>,
+}
+
+/// The faults in effect.
+pub(super) struct Faults {
+    folder: DemoFolder,
+    bots: Bots,
+    status: ClusterStatus,
+    stopped: BTreeSet<HostId>,
+    cut: BTreeSet<(HostId, HostId)>,
+    ids: VecDeque<u64>,
+    last: Option<Outcome>,
+}
+
+impl Faults {
+    pub(super) fn new(folder: DemoFolder, bots: Bots, status: ClusterStatus) -> Self {
+        Self { folder, bots, status, stopped: BTreeSet::new(), cut: BTreeSet::new(), ids: VecDeque::new(), last: None }
+    }
+
+    /// Performs a request once, and starts to measure.
+    pub(super) async fn perform(
+        &mut self,
+        cluster: &mut Cluster,
+        Request { id, action }: Request,
+    ) -> Result<(), Error> {
+        if self.ids.contains(&id) {
+            return Ok(());
+        }
+        let at = now();
+        self.inject(cluster, action).await?;
+        self.bots.begin_measurement();
+        self.ids.push_front(id);
+        self.ids.truncate(IDS_MAX);
+        let mut entries = VersionVector::new();
+        self.running().for_each(|host| entries.merge(&host.vector));
+        let missed = self.running().map(|host| host.lag).max().unwrap_or(0);
+        self.last = Some(Outcome { action, at, elections: Vec::new(), entries, missed, recovery: None });
+        Ok(())
+    }
+
+    fn running(&self) -> impl Iterator<Item = &HostStatus> {
+        self.status.hosts.iter().filter(|host| !self.stopped.contains(&host.name))
+    }
+
+    async fn inject(&mut self, cluster: &mut Cluster, action: Action) -> Result<(), Error> {
+        let is_host = |host| self.status.hosts.iter().any(|known| known.name == host);
+        match action {
+            Action::Kill(id) => cluster.signal(&[id], Signal::KILL).await?,
+            Action::Stop(host) if self.running().all(|running| running.name == host) => {
+                return Err(Error::invalid("one host must keep running, to serve this page"));
+            }
+            Action::Stop(host) if is_host(host) => {
+                self.stopped.insert(host);
+                signal_host(cluster, host, Signal::STOP).await;
+            }
+            Action::Start(host) if is_host(host) => {
+                if self.stopped.remove(&host) {
+                    signal_host(cluster, host, Signal::KILL).await;
+                }
+            }
+            Action::Cut(one, other) if one != other && is_host(one) && is_host(other) => {
+                std::fs::write(self.folder.cut(one, other), "").map_err(Error::failed)?;
+                self.cut.insert((one.min(other), one.max(other)));
+            }
+            Action::Restore(one, other) if is_host(one) && is_host(other) => {
+                if self.cut.remove(&(one.min(other), one.max(other))) {
+                    std::fs::remove_file(self.folder.cut(one, other)).map_err(Error::failed)?;
+                }
+            }
+            Action::Stop(_) | Action::Start(_) | Action::Cut(..) | Action::Restore(..) => {
+                return Err(Error::invalid("the demo has no such host or link"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the elections and the recovery that a new status shows.
+    pub(super) async fn observe(&mut self, cluster: &mut Cluster, status: ClusterStatus) -> Result<(), Error> {
+        cluster.take_events()?;
+        // A process that was dead when its host was stopped may have been restarted since.
+        for host in &self.stopped {
+            signal_host(cluster, *host, Signal::STOP).await;
+        }
+        let before = duties(&std::mem::replace(&mut self.status, status));
+        let Some(mut last) = self.last.take() else { return Ok(()) };
+        // When a link changes, duties only become visible or invisible from here.
+        if !matches!(last.action, Action::Cut(..) | Action::Restore(..)) {
+            let new = &duties(&self.status) - &before;
+            last.elections.retain(|known| !new.contains(known));
+            last.elections.extend(new);
+            last.elections.truncate(ELECTIONS_MAX);
+        }
+        if last.recovery.is_none()
+            && self.running().all(|host| cluster.is_running(host) && host.vector.covers(&last.entries))
+        {
+            last.recovery = Some(last.at.elapsed());
+            self.bots.recount();
+        }
+        self.last = Some(last);
+        Ok(())
+    }
+
+    /// What the status page shows.
+    pub(super) fn state(&self) -> Value {
+        let last = self.last.as_ref().map(|last| {
+            json!({
+                "fault": last.action,
+                "elections": last.elections,
+                "pause_ms": self.bots.longest_wait().as_millis(),
+                "missed": last.missed,
+                "recovery_ms": last.recovery.map(|time| time.as_millis()),
+            })
+        });
+        json!({"stopped": self.stopped, "cut": self.cut, "posts": self.bots.tally(), "last": last})
+    }
+}
+
+async fn signal_host(cluster: &mut Cluster, host: HostId, signal: Signal) {
+    let ids: Vec<_> = cluster.file().topology.processes().filter(|one| one.host == host).map(|one| one.id).collect();
+    // It fails only for processes that are dead already.
+    let _ = cluster.signal(&ids, signal).await;
+}
+
+fn duties(status: &ClusterStatus) -> BTreeSet<(HostId, Duty, ProcessId)> {
+    let processes = status.hosts.iter().flat_map(|host| host.processes.iter().map(|process| (host.name, process)));
+    processes.flat_map(|(host, process)| process.duties.iter().map(move |duty| (host, *duty, process.id))).collect()
+}

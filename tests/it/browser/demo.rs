@@ -1,0 +1,100 @@
+//! `gaggle up --demo`: its fault buttons and figures, and a page that outlives the host that served it.
+
+use std::path::Path;
+
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use super::{Driver, Page};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::binary;
+use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::{App, PATIENCE};
+
+/// Waits until the text of an element matches a regular expression.
+fn shows(page: &Page, selector: &str, pattern: &str) {
+    page.wait_until(&format!("/{pattern}/s.test(document.querySelector({selector:?})?.textContent)"));
+}
+
+fn press(page: &Page, fault: &str) {
+    let button = format!("document.querySelector('[data-fault=\"{fault}\"]:enabled')");
+    // Alarms come and go, and would move the button away from under a pointer.
+    page.wait_until(&format!("{button} && !{button}.click()"));
+    page.wait_until(&format!("document.querySelector('[data-outcome=\"{fault}\"]')"));
+}
+
+fn go(page: &Page, path: &str) {
+    page.ask(&format!("document.querySelector('nav [data-place=\"{path}\"]').click()"));
+}
+
+/// Only a page of one of the demo's gateways may use the cookie, and no other website may use even a token.
+fn check_guards(page: &Page, gateway: &str) {
+    let cookies = page.send("/goog/cdp/execute", &json!({"cmd": "Network.getCookies", "params": {}}));
+    let token = text(&cookies["cookies"][0]["value"]);
+    let other = text(&App::at(vec![gateway.to_owned()], "").get("/api/gaggle/gateways")[4]);
+    let (cookie, bearer) = (("cookie", format!("gaggle={token}")), ("authorization", format!("Bearer {token}")));
+    for (origin, (name, value), status) in [
+        (other.as_str(), &cookie, 422),
+        ("http://localhost:1", &cookie, 401),
+        ("https://elsewhere.example", &cookie, 401),
+        ("https://elsewhere.example", &bearer, 403),
+    ] {
+        let request = page.agent.post(format!("http://{gateway}/api/gaggle/demo")).header("origin", origin);
+        let response = request.header(*name, value).send(r#"{"id":1,"action":"stop","target":"unknown"}"#).unwrap();
+        assert_eq!(response.status(), status, "{origin} with {name}");
+        assert_eq!(response.headers().contains_key("access-control-allow-credentials"), origin == other);
+    }
+}
+
+#[test]
+fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
+    let Some(driver) = Driver::start() else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let temporary = format!("TMPDIR={}", folder.path().display());
+    let up = Up::other(&["env", &temporary, binary(), "up", "--demo", "--json"], folder.path());
+    let [topology, link] = ["topology", "url"].map(|key| text(&up.line(PATIENCE).parse::<Value>().unwrap()[key]));
+    let (page, link) = (Page::new(&driver, "guest"), link.trim_start_matches("http://"));
+    page.open(link);
+    page.click("form button");
+    shows(&page, "main article", "demo bot");
+    shows(&page, ".demo-link", "demo");
+    check_guards(&page, link.split('/').next().unwrap());
+    page.wait_until("navigator.serviceWorker.controller");
+    go(&page, "/mesh");
+
+    shows(&page, "[aria-label=lenss3] .serve b", "W");
+    let primary = text(&page.ask("return document.querySelector('[aria-label=lenss3] .serve b').textContent"));
+    press(&page, &format!("kill {primary}"));
+    shows(&page, "[data-outcome]", "[1-9][0-9,]* ms.*caught up");
+
+    // The page came from this host.
+    press(&page, "stop lenss1");
+    shows(&page, ".events", "lenss1 is down");
+    go(&page, "/admin");
+    page.wait_until("document.querySelector('main a[href=\"/admin/log\"]')");
+    go(&page, "/");
+    page.post("still here");
+    page.check(&["still here".into()]);
+    shows(&page, ".incidents", "lenss1 is down");
+    page.check_accessibility("alert");
+    go(&page, "/mesh");
+    page.wait_until("document.querySelectorAll('.plots svg').length === 6");
+    shows(&page, ".figures table", "lenss3.*B");
+    page.check_accessibility("demo");
+
+    page.set_size(390, 844);
+    press(&page, "start lenss1");
+    shows(&page, "[data-outcome]", "caught up.*[1-9][0-9,]* missed.*elected primary on lenss1");
+    press(&page, "cut lenss3,lenss4");
+    shows(&page, ".mesh", "lenss3 and lenss4 cannot reach each other");
+    press(&page, "restore lenss3,lenss4");
+    shows(&page, "[data-outcome]", "caught up");
+    let checked = "Number(document.querySelector('[data-count=checked]').textContent.replaceAll(',', ''))";
+    page.wait_until(&format!("{checked} > {} + 30", page.ask(&format!("return {checked}"))));
+    for count in ["lost", "doubled"] {
+        shows(&page, &format!("[data-count={count}]"), "^0$");
+    }
+    up.signal(Signal::INT);
+    assert_eq!(up.wait(PATIENCE), Some(0));
+    assert!(!Path::new(&topology).parent().unwrap().exists());
+}
