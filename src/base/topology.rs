@@ -17,6 +17,8 @@ mod media;
 mod model;
 mod parse;
 mod settings;
+#[doc(hidden)]
+pub mod shared;
 mod source;
 mod store;
 mod typed;
@@ -34,10 +36,12 @@ pub use bucket::BucketConfig;
 #[doc(hidden)]
 pub use email::{Email, SmtpSecurity};
 #[doc(hidden)]
-pub use file::{expand_paths, load, read_text};
+pub use file::{expand_paths, read_text};
 #[doc(hidden)]
 pub use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 #[doc(hidden)]
 pub use settings::Settings;
+#[doc(hidden)]
+pub use shared::load;
 pub use source::TopologyError;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::error::ClientError;
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
-use gaggle_base::topology::{expand_paths, read_text};
-use gaggle_net::{ClientEndpoint, Identity, Keyring, parse_topology};
+use gaggle_base::topology::shared::Layers;
+use gaggle_net::{ClientEndpoint, Identity, Keyring, effective_topology};
 
 /// How long a call waits for its response by default.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -78,10 +78,9 @@ impl ClientOptions {
     /// file names; the processes write them there when they first start. See also [`Self::topology`].
     pub fn from_topology(path: impl AsRef<Path>) -> Result<Self, ClientError> {
         let path = path.as_ref();
-        let text = read_text(path)
+        let layers = Layers::read(path)
             .map_err(|error| ClientError::Invalid(format!("cannot read {}: {error}", path.display())))?;
-        let (topology, _) = parse_topology(&text, &path.to_string_lossy())
-            .map(|parsed| expand_paths(parsed, path))
+        let (topology, _) = effective_topology(&layers, &path.to_string_lossy())
             .map_err(|error| ClientError::Invalid(error.to_string()))?;
         let certs = path.parent().unwrap_or(Path::new("")).join(&topology.certs);
         let keys = Keyring::load(&certs).map_err(|error| ClientError::Invalid(error.to_string()))?;

@@ -47,7 +47,7 @@ pub use places::{Place, Places};
 pub use pulses::PulseSender;
 pub use random::{NoRandomness, random_bytes};
 #[doc(hidden)]
-pub use resolve::{lookup, parse_topology};
+pub use resolve::{effective_topology, lookup, parse_topology};
 #[doc(hidden)]
 pub use severable::severable;
 pub use socket::BindError;

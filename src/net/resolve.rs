@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use gaggle_base::topology::shared::{Layers, Resolved};
 use gaggle_base::topology::{Settings, Topology, TopologyError};
 
 /// The age at which a result is refreshed.
@@ -28,6 +29,12 @@ struct Cached {
 /// Parses the text of a topology file and resolves its DNS names. `file_name` appears in the error only.
 pub fn parse_topology(text: &str, file_name: &str) -> Result<(Topology, Settings), TopologyError> {
     let (topology, settings) = Topology::parse_with_settings(text, file_name)?;
+    Ok((settings.resolved(&topology, lookup), settings))
+}
+
+/// Like [`parse_topology`], with the cluster's settings applied and paths expanded.
+pub fn effective_topology(layers: &Layers, file_name: &str) -> Result<(Topology, Settings), TopologyError> {
+    let Resolved { topology, settings, .. } = layers.resolve(file_name)?;
     Ok((settings.resolved(&topology, lookup), settings))
 }
 

@@ -6,4 +6,5 @@
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod files;
 pub mod runtime;
+pub mod settings;
 pub mod store;

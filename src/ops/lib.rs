@@ -23,6 +23,7 @@ pub mod media_folder;
 pub mod media_move;
 pub mod mirror;
 pub mod reporter;
+pub mod settings;
 pub mod site_pictures;
 pub mod temporary_cluster;
 pub mod topology_file;

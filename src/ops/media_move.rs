@@ -25,7 +25,7 @@ pub struct Moved {
 /// Moves the files of every host that has its data on this machine.
 pub async fn move_to_bucket(file: &TopologyFile, reporter: &dyn Reporter) -> Result<Moved, Error> {
     let Some(bucket) = &file.settings.bucket else {
-        let hint = "set `s3` under [media] on every machine, run `gaggle restart`, then run this again";
+        let hint = "run `gaggle config set media.s3 URL`, then run this again";
         return Err(Error::invalid(format!("{} names no bucket", file.shown())).hint(hint));
     };
     let hosts = hosts_here(&file.topology, &file.base());

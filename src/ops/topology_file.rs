@@ -8,9 +8,10 @@ use std::path::{Component, Path, PathBuf};
 
 use crate::error::Error;
 use gaggle_base::id::{HostId, ProcessId};
-use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology, expand_paths, read_text};
-use gaggle_client::{Identity, Keyring, PublicKey};
-use gaggle_node::runtime::{HostPlace, Occupied, occupied, parse_topology};
+use gaggle_base::topology::shared::Layers;
+use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
+use gaggle_client::{ClientOptions, Identity, Keyring, PublicKey};
+use gaggle_node::runtime::{HostPlace, Occupied, effective_topology, occupied};
 
 /// The file that commands use by default, relative to the working directory.
 pub const DEFAULT_TOPOLOGY: &str = "topology/lenss.toml";
@@ -32,15 +33,14 @@ pub struct TopologyFile {
 }
 
 impl TopologyFile {
-    /// Reads and validates a file.
+    /// Reads and validates a file, and applies the cluster's settings.
     pub fn read(path: &Path) -> Result<Self, Error> {
         let full = path.display();
-        let text = read_text(path).map_err(|error| {
+        let layers = Layers::read(path).map_err(|error| {
             Error::invalid(format!("{full}: {error}")).hint("specify a topology file with --topology FILE")
         })?;
         let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
-        let (topology, settings) = parse_topology(&text, &name)
-            .map(|parsed| expand_paths(parsed, path))
+        let (topology, settings) = effective_topology(&layers, &name)
             .map_err(|error| Error::invalid(error).hint(format!("fix {full}, then run: gaggle config check {full}")))?;
         Ok(Self { path: path.to_owned(), topology, settings })
     }
@@ -139,6 +139,19 @@ impl TopologyFile {
     pub(super) fn public_keys(&self) -> BTreeMap<ProcessId, PublicKey> {
         let Ok(keyring) = Keyring::load(&self.certs()) else { return BTreeMap::new() };
         keyring.iter().filter(|(id, _)| self.topology.process(*id).is_some()).collect()
+    }
+
+    /// A key that authenticates an operator.
+    pub(super) fn operator(&self) -> Result<Identity, Error> {
+        self.identities().pop().map(|(_, identity)| identity).ok_or_else(|| {
+            Error::failed("this command needs the private key of a cluster process")
+                .hint("run it on a cluster machine, as the user that runs Gaggle")
+        })
+    }
+
+    /// The options with which to connect as an operator.
+    pub(super) fn operator_options(&self) -> Result<ClientOptions, Error> {
+        Ok(ClientOptions::from_topology(&self.path)?.identity(self.operator()?))
     }
 
     /// The readable private keys that match their public keys, each with its process's host. Any of them authenticates an

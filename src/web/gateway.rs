@@ -148,7 +148,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     let all = options.topology.processes().count();
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
-    let mut gateway = Gateway::new(client, options.topology.clone(), settings, files, addr);
+    let mut gateway = Gateway::new(client, options.topology.clone(), settings, options.file.clone(), files, addr);
     gateway.demo = DemoFolder::find(&options.topology, options.base());
     let gateway = Arc::new(gateway);
     gateway.provide_time();

@@ -17,6 +17,7 @@ use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 
 mod admin;
 mod axe;
+mod config;
 mod demo;
 mod drafts;
 mod driver;

@@ -1,5 +1,7 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
+mod settings;
+
 use std::fs;
 use std::net::{TcpListener, UdpSocket};
 use std::path::PathBuf;

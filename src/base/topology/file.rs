@@ -29,8 +29,3 @@ pub fn expand_paths(parsed: (Topology, Settings), file: &Path) -> (Topology, Set
     }
     (topology, settings)
 }
-
-/// The topology and settings of a file, if it is readable and valid. DNS names are not resolved.
-pub fn load(file: &Path) -> Option<(Topology, Settings)> {
-    Some(expand_paths(Topology::parse_with_settings(&read_text(file).ok()?, "").ok()?, file))
-}

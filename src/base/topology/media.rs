@@ -10,7 +10,7 @@ use toml::Spanned;
 use super::bucket::BucketConfig;
 use super::source::{Source, TopologyError};
 
-/// The settings for pictures, video and audio. Each gateway and host applies those of its own file.
+/// The settings for pictures, video and audio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MediaConfig {
     /// The largest picture that may be uploaded.

@@ -21,7 +21,7 @@ use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers,
 use super::settings::Settings;
 use super::source::{Source, TopologyError};
 use super::store::RawStore;
-use super::typed;
+use super::typed::{self, Overrides};
 use crate::id::{HostId, ProcessId, is_word};
 use crate::limits::{CONFIGURATION_BYTES_MAX, HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
 
@@ -199,6 +199,16 @@ impl Topology {
     /// Like [`Self::parse`], and also returns the file's other settings.
     #[doc(hidden)]
     pub fn parse_with_settings(text: &str, file_name: &str) -> Result<(Self, Settings), TopologyError> {
+        Self::parse_overridden(text, file_name, &Overrides::new())
+    }
+
+    /// Like [`Self::parse_with_settings`], with some values replaced.
+    #[doc(hidden)]
+    pub fn parse_overridden(
+        text: &str,
+        file_name: &str,
+        overrides: &Overrides,
+    ) -> Result<(Self, Settings), TopologyError> {
         if text.len() > CONFIGURATION_BYTES_MAX {
             let reason = format!("it is larger than the limit of {} KiB", CONFIGURATION_BYTES_MAX >> 10);
             return Err(Source { text, file: file_name }.error(0..0, reason));
@@ -214,7 +224,7 @@ impl Topology {
             tcp: Vec::new(),
             is_http_safe: false,
         };
-        let raw: RawTopology = typed::deserialize(&checker.source)?;
+        let raw: RawTopology = typed::deserialize(&checker.source, overrides)?;
         Ok((checker.topology(raw)?, checker.settings))
     }
 }

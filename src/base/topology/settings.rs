@@ -42,6 +42,8 @@ pub struct Settings {
     pub allows_private_outbound: bool,
     /// Whether gateways fetch the pages that posts link to.
     pub has_link_previews: bool,
+    /// The stamp of the bucket's credentials, if they are the cluster's. Their path stays the same when they change.
+    pub(super) credentials_stamp: u64,
     /// The `public` address of each host that has one.
     pub(super) public: BTreeMap<HostId, IpAddr>,
     /// The `listen` address of each process that has one.
@@ -51,6 +53,18 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Whether a process behaves alike under both, so that it need not restart.
+    pub fn is_alike_for(&self, other: &Self, process: &ProcessSpec) -> bool {
+        let without_gateway = |settings: &Self| Self {
+            email: None,
+            alerts: Alerts::default(),
+            allows_private_outbound: false,
+            has_link_previews: false,
+            ..settings.clone()
+        };
+        self == other || (process.http.is_none() && without_gateway(self) == without_gateway(other))
+    }
+
     /// Whether gateways terminate TLS themselves, with certificate files or by ACME.
     pub fn is_https(&self, topology: &Topology) -> bool {
         topology.web.tls.is_some() || self.acme.is_some()

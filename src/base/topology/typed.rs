@@ -3,6 +3,7 @@
 //! Names (of the cluster, hosts and processes) and paths keep their case, because they identify stored data.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
 use toml::Spanned;
@@ -14,6 +15,9 @@ use super::source::{Source, TopologyError};
 const KEYWORDS: [&str; 4] = ["role", "ack", "registration", "max_age"];
 /// The keys whose values are paths. Only the file system can tell whether their spaces are meant.
 const PATHS: [&str; 6] = ["data", "certs", "cert", "key", "ca", "s3_credentials"];
+
+/// TOML values that replace those of a file, by dotted key. `None` removes the file's.
+pub type Overrides = BTreeMap<&'static str, Option<String>>;
 
 /// The text with what copying and pasting did to it undone. Valid TOML stays as it is, and every line keeps its number.
 pub(super) fn repaired(text: &str) -> Cow<'_, str> {
@@ -39,11 +43,35 @@ fn repaired_line(line: &str) -> String {
 }
 
 /// Deserializes a file, with its keys and keywords in lowercase and its strings trimmed.
-pub(super) fn deserialize<T: DeserializeOwned>(source: &Source<'_>) -> Result<T, TopologyError> {
+pub(super) fn deserialize<T: DeserializeOwned>(source: &Source<'_>, overrides: &Overrides) -> Result<T, TopologyError> {
     let invalid = |error: toml::de::Error| source.error(error.span().unwrap_or(0..0), one_line(error.message()));
     let mut root = DeTable::parse(source.text).map_err(invalid)?;
     fold_table(root.get_mut(), source)?;
+    for (path, literal) in overrides {
+        let value = literal.as_deref().map(DeValue::parse).transpose().map_err(invalid)?;
+        replace(root.get_mut(), path, value.map(Spanned::into_inner));
+    }
+    fold_table(root.get_mut(), source)?;
     T::deserialize(Deserializer::from(root)).map_err(invalid)
+}
+
+/// Sets or removes a dotted key. A table goes with its last key.
+fn replace<'a>(table: &mut DeTable<'a>, path: &'a str, value: Option<DeValue<'a>>) {
+    let (name, rest) = path.split_once('.').unwrap_or((path, ""));
+    let key = Spanned::new(0..0, Cow::Borrowed(name));
+    let old = table.remove(&key);
+    let new = if rest.is_empty() {
+        value.map(|value| Spanned::new(0..0, value))
+    } else {
+        let mut inner = old.unwrap_or_else(|| Spanned::new(0..0, DeValue::Table(DeTable::new())));
+        if let DeValue::Table(inner) = inner.get_mut() {
+            replace(inner, rest, value);
+        }
+        Some(inner).filter(|inner| !inner.get_ref().as_table().is_some_and(DeTable::is_empty))
+    };
+    if let Some(new) = new {
+        table.insert(key, new);
+    }
 }
 
 fn one_line(message: &str) -> String {

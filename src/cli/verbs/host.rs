@@ -1,24 +1,27 @@
 //! `host`.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use crate::context::Context;
+use super::init::FolderOwner;
+use crate::context::{Context, TopologyFile};
 use crate::failure::Failure;
 use crate::output::{Output, rfc3339};
-use crate::runner::{Verb, as_operator};
+use crate::runner::{Verb, as_operator, interruptible, on_one_thread};
 use crate::table::table_within;
 use gaggle_base::id::HostId;
 use gaggle_base::time::{DAY, Wall};
 use gaggle_client::hosts::Member;
+use gaggle_ops::hosts::address::{NewAddress, Saved, normalized};
 use gaggle_ops::hosts::admin::{Caution, Hosts, check_managed, short_id};
 
 /// The longest life of a token.
 const LIFETIME_DAYS_MAX: u32 = 7;
 
-/// Add, list and remove the hosts of a cluster that `gaggle init` created
+/// Add, list, move and remove the hosts of a cluster that `gaggle init` created
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle host add\n  gaggle host list")]
 pub(crate) struct Host {
@@ -41,6 +44,22 @@ enum Action {
         host: HostId,
         #[command(flatten)]
         force: ForceOption,
+    },
+    /// Move a host to another address, with its keys and data
+    #[command(
+        after_help = "Give the machine its new address first. Its host may be running or stopped.\n\nExample:\n  gaggle host set-address b 10.9.0.12"
+    )]
+    SetAddress {
+        /// The host's name
+        host: HostId,
+        /// The IP address or DNS name at which the other machines reach it
+        address: String,
+        /// The IP address to bind, behind NAT or in a container
+        #[arg(long, value_name = "IP")]
+        listen: Option<IpAddr>,
+        /// The IP address at which apps reach it
+        #[arg(long, value_name = "IP")]
+        public_address: Option<IpAddr>,
     },
 }
 
@@ -83,18 +102,44 @@ impl Verb for Host {
     fn run(self, context: &Context) -> Result<(), Failure> {
         let (file, output) = (context.topology()?, context.output);
         check_managed(&file)?;
-        as_operator(context, async |session| {
-            let mut hosts = Hosts::read(session.client(), &file, context.options.timeout).await?;
-            match &self.action {
-                Action::Add(add) => add.run(&mut hosts, output).await,
-                Action::List => list(&hosts, output),
-                Action::Remove { host, force } => {
-                    hosts.remove(*host, force.caution()).await?;
-                    output.print(json!({"removed": host.to_string()}), &format!("removed {host}"))
-                }
+        match self.action {
+            Action::Add(add) => with_hosts(context, &file, async |hosts| add.run(hosts, output).await),
+            Action::List => with_hosts(context, &file, async |hosts| list(hosts, output)),
+            Action::Remove { host, force } => with_hosts(context, &file, async |hosts| {
+                hosts.remove(host, force.caution()).await?;
+                output.print(json!({"removed": host.to_string()}), &format!("removed {host}"))
+            }),
+            Action::SetAddress { host, address, listen, public_address: public } => {
+                on_one_thread(interruptible(set_address(context, &file, NewAddress { host, address, listen, public })))
             }
-        })
+        }
     }
+}
+
+/// Runs a command that needs the running cluster.
+fn with_hosts(
+    context: &Context,
+    file: &TopologyFile,
+    command: impl AsyncFnOnce(&mut Hosts<'_>) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    as_operator(context, async move |session| {
+        command(&mut Hosts::read(session.client(), file, context.options.timeout).await?).await
+    })
+}
+
+async fn set_address(context: &Context, file: &TopologyFile, new: NewAddress) -> Result<(), Failure> {
+    let _owner = FolderOwner::assume(&file.path)?;
+    let is_shared = new.save(file, context.options.timeout).await? == Saved::InCluster;
+    if !is_shared {
+        let message = "no host responds, so only this machine knows the address: start it, and run the same command on \
+                       each machine that it cannot reach";
+        context.output.notice("offline", message);
+    }
+    let (host, address) = (new.host.to_string(), normalized(&new.address));
+    context.output.print(
+        json!({"host": host, "address": address, "replicated": is_shared}),
+        &format!("{host} is now at {address}"),
+    )
 }
 
 impl Add {

@@ -14,8 +14,9 @@ use crate::failure::Failure;
 use crate::runner::{Verb, interruptible, on_one_thread};
 use crate::verbs::device::new_code;
 use gaggle_base::id::HostId;
-use gaggle_base::topology::{Web, dns_name, origin};
+use gaggle_base::topology::{Web, origin};
 use gaggle_client::hosts::Machine;
+use gaggle_ops::hosts::address::normalized;
 use gaggle_ops::hosts::init::NewMachine;
 use gaggle_ops::hosts::{Https, NewCluster, Token, write_file};
 use gaggle_ops::keepalived;
@@ -152,8 +153,7 @@ impl Verb for Init {
 impl AddressOptions {
     fn machine(self, default_port: u16) -> Machine {
         let Self { address, port, listen, public_address, http, metrics } = self;
-        let address = address.trim().trim_start_matches('[').trim_end_matches(']');
-        let address = dns_name(address).unwrap_or_else(|| address.to_ascii_lowercase());
+        let address = normalized(&address);
         Machine { address, port: port.unwrap_or(default_port), listen, public: public_address, http, metrics }
     }
 }
@@ -189,10 +189,10 @@ impl HttpsOptions {
 }
 
 /// While it exists, root acts as the owner of the topology's folder, so that the user that runs the processes owns the files.
-struct FolderOwner(Option<Gid>);
+pub(super) struct FolderOwner(Option<Gid>);
 
 impl FolderOwner {
-    fn assume(topology: &Path) -> Result<Self, Failure> {
+    pub(super) fn assume(topology: &Path) -> Result<Self, Failure> {
         let folder = topology.parent().and_then(|folder| folder.metadata().ok());
         let Some(folder) = folder.filter(|folder| geteuid().is_root() && folder.uid() != 0) else {
             return Ok(Self(None));

@@ -9,7 +9,7 @@ use crate::output::bytes_text;
 use crate::runner::{Verb, interruptible, on_one_thread};
 use gaggle_ops::media_move::{Moved, move_to_bucket};
 
-const MOVE_HELP: &str = "First set `s3` under [media] on every machine, and run `gaggle restart`. A file leaves the disk only after it was read back from the bucket. Hosts may be running.\n\nExample:\n  gaggle media move";
+const MOVE_HELP: &str = "First run `gaggle config set media.s3 URL`. A file leaves the disk only after it was read back from the bucket. Hosts may be running.\n\nExample:\n  gaggle media move";
 
 /// Manage the media files on this machine
 #[derive(Debug, Args)]

@@ -118,6 +118,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     let all = || file.topology.hosts.iter().map(|host| host.id).filter(is_own).collect();
     let hosts: Vec<HostId> = if named.is_empty() { all() } else { named.to_vec() };
     file.check_user()?;
+    let file = gaggle_ops::hosts::address::catch_up(file).await?;
     check_free(&file, &hosts).await?;
     super::node::report_store_crashes(context, &file)?;
     check_no_host_is_renamed(&file.topology, &file.base()).map_err(Failure::failed)?;
@@ -159,6 +160,10 @@ async fn check_free(file: &TopologyFile, hosts: &[HostId]) -> Result<(), Failure
             None => return Ok(()),
             Some(Occupied::Elsewhere(id, addr)) => {
                 let message = format!("{addr}, the address of {id}, is not an address of this machine");
+                if let Some(own) = file.settings.this_host.filter(|own| hosts == [*own]) {
+                    let hint = format!("if the machine has a new one, run: gaggle host set-address {own} ADDRESS");
+                    return Err(Failure::failed(message).hint(hint));
+                }
                 let command = file.start_command(&file.hosts_here());
                 return Err(Failure::failed(message)
                     .hint(format!("start only this machine's hosts ({command}), or fix {}", file.shown())));

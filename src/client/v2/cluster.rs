@@ -42,6 +42,15 @@ impl Client {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
     }
 
+    /// The values of all records of a type; none if the server is too old to know it.
+    #[doc(hidden)]
+    pub async fn values_if_supported<T: OperatorRecord>(&self) -> Result<Vec<T>, ClientError> {
+        match self.records::<T>().await {
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => Ok(Vec::new()),
+            records => Ok(records?.into_iter().map(|record| record.value).collect()),
+        }
+    }
+
     /// All records of a type, by ascending key.
     #[doc(hidden)]
     pub async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {

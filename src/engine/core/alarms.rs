@@ -219,7 +219,7 @@ fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
 
 fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>) {
     let hosts: Vec<HostId> = files.keys().copied().collect();
-    let next = "if this lasts more than a few seconds, compare the output of `gaggle config check` on each machine, and copy the correct file to the others. If the files match, a process could not apply the new file; see its log";
+    let next = "if this lasts more than a few seconds, compare `gaggle config check` and `gaggle config get` on each machine. Use `gaggle config set` for a setting that differs, and correct hand-written hosts in the file. If they match, a process could not apply the new file; see its log";
     alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(|odd| {
         odd.alarm(
             "topology",

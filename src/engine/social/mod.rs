@@ -23,6 +23,7 @@ pub mod counts;
 mod dated;
 pub(crate) mod dates;
 pub mod evidence;
+pub mod expiry;
 mod export;
 mod graph;
 pub mod hosts;

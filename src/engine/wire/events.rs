@@ -27,6 +27,8 @@ pub enum EventKind {
     Backup,
     /// A disk hangs, or a store is nearly full.
     Storage,
+    /// A setting was changed.
+    Settings,
 }
 
 impl EventKind {
@@ -40,6 +42,7 @@ impl EventKind {
             Self::Clock => "clock",
             Self::Backup => "backup",
             Self::Storage => "storage",
+            Self::Settings => "settings",
         }
     }
 }

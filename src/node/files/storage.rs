@@ -37,6 +37,13 @@ impl Storage {
         Self { cache: disk.cache(), disk, bucket, downloads: Arc::default() }
     }
 
+    /// Checks that the bucket, if there is one, accepts the credentials.
+    pub async fn check_bucket(&self) -> Result<(), FileError> {
+        let Some(bucket) = self.bucket.clone() else { return Ok(()) };
+        on_transfer_thread(async move { bucket.find(Content { hash: FileHash([0; 32]), bytes: 0 }).await.map(drop) })
+            .await?
+    }
+
     /// The folder in which to receive a file, if the disk has space for it.
     pub(super) async fn temporary(&self, content: Content) -> io::Result<PathBuf> {
         let disk = self.disk.clone();

@@ -339,6 +339,9 @@ pub fn restore(
         false => failed(&error),
     })?;
     sync_folder(&folder).and_then(|()| sync_folder(&parent(&folder))).map_err(|error| failed(&error))?;
+    if let Err(error) = super::settings::recover(place) {
+        tracing::warn!(%error, "cannot save the restored settings: the host tries again when it runs");
+    }
     record(place, "a restore was requested", format!("read {} rows from {}", contents.summary.rows, path.display()));
     Ok(contents)
 }

@@ -36,6 +36,7 @@ mod process;
 mod reader;
 mod repair;
 mod restart;
+mod settings;
 mod shared;
 mod siblings;
 pub mod supervise;
@@ -54,10 +55,12 @@ pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occup
 #[doc(hidden)]
 pub use repair::crash::{exit_on_crash, exit_on_crash_below};
 pub use restart::{LocalNode, OPEN_DOOR};
+#[doc(hidden)]
+pub use settings::count_expiring;
 
 /// The header of a backup.
 pub use crate::store::BackupHead;
 pub use crate::store::disk_bytes;
 
 #[doc(hidden)]
-pub use gaggle_net::{lookup, parse_topology};
+pub use gaggle_net::{effective_topology, lookup, parse_topology};

@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
@@ -29,10 +29,12 @@ use super::repair::refill::Refiller;
 use super::repair::upkeep::Checks;
 use super::repair::watchdog;
 use super::restart::{self, Restart, Successor};
+use super::settings::SettingsSync;
 use super::supervise::{ChildMessage, PARENT};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::files::{FileServer, Files};
+use crate::settings::report::compare_gateways;
 use crate::store::{LmdbStore, OpenError, Store};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
@@ -240,7 +242,7 @@ async fn run(
     let lmdb = Arc::new(lmdb.with_limit(settings.store_limit));
     let store: Arc<dyn Store> = Arc::<LmdbStore>::clone(&lmdb);
     let store_in_use = Arc::downgrade(&store);
-    let endpoint = NodeEndpoint::over(socket, identity).map_err(start_error)?;
+    let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
     let signals = Signals::new().map_err(start_error)?;
     let mut ends = Signals::new().map_err(start_error)?;
@@ -260,6 +262,9 @@ async fn run(
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
     tasks.driver.last_replica = Some(Arc::clone(&repair.last_replica));
+    let (applied, layers) = watch::channel(None);
+    let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
+    start_settings(&tasks, sync, &settings, process);
     start_upkeep(&mut tasks, process, &repair, lmdb, history).map_err(start_error)?;
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
@@ -267,7 +272,7 @@ async fn run(
     let (ending, mut successor) = oneshot::channel();
     let turn = pids::pid_folder(&process.data, process.spec.host).join("turn");
     let restart = Restart { me: options.id, file, topology: options.topology.clone(), settings, turn, program };
-    tracker.spawn(restart.run(asked, cancel.clone(), events, ending));
+    tracker.spawn(restart.run(asked, applied, cancel.clone(), events, ending));
     ChildMessage::Ready { ready: options.id }.send();
     tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));
     tracing::info!(id = %options.id, addr = %process.spec.addr, pid = me.pid, "up");
@@ -292,6 +297,19 @@ fn start_history(repair: &Repair, me: ProcessId) -> (Arc<Notify>, AbortOnDropHan
     let due = Arc::new(Notify::new());
     let work = repair.files.clone().keep_history(me, LocalStatus::get().attach_history(), Arc::clone(&due));
     (due, AbortOnDropHandle::new(tokio::runtime::Handle::current().spawn(work)))
+}
+
+/// Starts following the cluster's settings.
+fn start_settings(
+    Tasks { tracker, cancel, .. }: &Tasks,
+    sync: SettingsSync,
+    settings: &Settings,
+    process: &LocalProcess,
+) {
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(sync.run()));
+    if process.spec.http.is_some() {
+        tracker.spawn(cancel.clone().run_until_cancelled_owned(compare_gateways(settings.clone())));
+    }
 }
 
 /// Starts everything that checks and repairs the open store.

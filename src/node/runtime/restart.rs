@@ -1,4 +1,4 @@
-//! Starts this process again in its place: when its topology file has changed, or when `gaggle restart` asks for it,
+//! Starts this process again in its place: when its topology file or a setting has changed, or when `gaggle restart` asks for it,
 //! for example because there is a new program.
 //!
 //! The process hands its duties over as at its end, closes the store, and becomes its successor (`exec`). It keeps its pid, so
@@ -21,14 +21,16 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
+use crate::settings::report;
 use gaggle_base::id::ProcessId;
-use gaggle_base::topology::{ProcessSpec, Settings, Topology, expand_paths, read_text};
+use gaggle_base::topology::shared::{Key, Layers, Origin, Resolved};
+use gaggle_base::topology::{PostsKept, ProcessSpec, Settings, Topology};
 use gaggle_engine::core::io::Input;
 use gaggle_net::{Handover, lookup};
 
@@ -69,6 +71,9 @@ enum Change {
     KeepsFewer,
 }
 
+/// Announces the layers that this process runs with.
+type Applied = watch::Sender<Option<Layers>>;
+
 /// Environment variable of a trial: where the present process serves browsers and apps.
 pub const OPEN_DOOR: &str = "GAGGLE_OPEN_DOOR";
 
@@ -98,11 +103,12 @@ impl Restart {
     pub(super) async fn run(
         self,
         asked: Signal,
+        applied: Applied,
         cancel: CancellationToken,
         events: mpsc::Sender<Event>,
         ending: oneshot::Sender<Successor>,
     ) {
-        let Some(successor) = cancel.run_until_cancelled(self.wait(asked)).await else { return };
+        let Some(successor) = cancel.run_until_cancelled(self.wait(asked, &applied)).await else { return };
         // The gateway needs this process until it has finished its requests.
         if cancel.run_until_cancelled(Handover::get().drain()).await.is_some() && ending.send(successor).is_ok() {
             // An error means that the driver has ended already.
@@ -120,12 +126,12 @@ impl Restart {
         release_turn();
     }
 
-    async fn wait(&self, mut signal: Signal) -> Successor {
+    async fn wait(&self, mut signal: Signal, applied: &Applied) -> Successor {
         let pid_path = self.turn.with_file_name(self.me.to_string());
         let _ = std::fs::remove_file(outdated_path(&pid_path));
+        let mut last = Layers::read(&self.file).ok();
         self.settle().await;
-        let (mut last, mut refused, mut asked) = (String::new(), String::new(), false);
-        let (mut harmless, mut has_moved) = (None, false);
+        let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
         let door = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
         let mut moved = std::pin::pin!(self.moved().fuse());
@@ -137,7 +143,7 @@ impl Restart {
             }
             pause = LOOK;
             let mut is_waiting = false;
-            let change = self.look(&mut last, &mut harmless);
+            let change = self.look(&mut last, applied);
             let is_changed = change != Ok(Change::Nothing);
             let reason = match change {
                 Ok(Change::Unsettled) => continue,
@@ -152,7 +158,7 @@ impl Restart {
                      revert the change, or confirm it with `gaggle restart`"
                         .to_owned()
                 }
-                Ok(change) => match self.try_turn(&last) {
+                Ok(change) => match self.try_turn(last.as_ref()) {
                     Ok(lock) if change == Change::Removed => {
                         drop(lock);
                         return Successor::None;
@@ -201,27 +207,30 @@ impl Restart {
         std::future::pending().await
     }
 
-    /// What the file means now. `last` is its text at the look before, and `harmless` one that is known to change nothing: to parse it
-    /// at each look would be a twelfth of all that an idle process does.
-    fn look(&self, last: &mut String, harmless: &mut Option<String>) -> Result<Change, String> {
-        let text = read_text(&self.file).map_err(|error| error.to_string())?;
-        if *last != text {
-            *last = text;
+    /// What the file and the cluster's settings mean now. `last` is what they were at the previous read, and `applied` is
+    /// known to change nothing: parsing them each time would be a twelfth of an idle process's work.
+    fn look(&self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, String> {
+        let Some(layers) = last.as_ref().filter(|layers| layers.is_current()) else {
+            *last = Some(Layers::read(&self.file).map_err(|error| error.to_string())?);
             return Ok(Change::Unsettled);
-        }
-        if harmless.as_ref() == Some(&text) {
+        };
+        if applied.borrow().as_ref() == Some(layers) {
             return Ok(Change::Nothing);
         }
-        let change = self.change(&text)?;
-        *harmless = (change == Change::Nothing).then_some(text);
+        let change = self.change(layers)?;
+        if let Some(process) = self.topology.process(self.me).filter(|_| change == Change::Nothing) {
+            report::applied(layers, process.host);
+            applied.send_replace(Some(layers.clone()));
+        }
         Ok(change)
     }
 
-    /// What this text means for this process, or why it could not start with it.
-    fn change(&self, text: &str) -> Result<Change, String> {
-        let parsed = Topology::parse_with_settings(text, &self.file.to_string_lossy());
-        let (topology, settings) = expand_paths(parsed.map_err(|error| error.to_string())?, &self.file);
-        if topology == self.settings.unresolved(&self.topology) && settings == self.settings {
+    /// What these layers mean for this process, or why it could not start with them.
+    fn change(&self, layers: &Layers) -> Result<Change, String> {
+        let Resolved { topology, settings, .. } =
+            layers.resolve(&self.file.to_string_lossy()).map_err(|error| error.to_string())?;
+        let is_alike = topology.process(self.me).is_some_and(|me| settings.is_alike_for(&self.settings, me));
+        if is_alike && topology == self.settings.unresolved(&self.topology) {
             return Ok(Change::Nothing);
         }
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
@@ -263,24 +272,30 @@ impl Restart {
                 return Err(cannot_use(error));
             }
         }
-        Ok(if topology.posts.is_below(self.topology.posts) { Change::KeepsFewer } else { Change::Something })
+        // `gaggle config set` has asked for confirmation already.
+        let is_typed = |name| Key::named(name).is_none_or(|key| layers.origin(key) != Origin::Cluster);
+        let typed = PostsKept {
+            max_age: topology.posts.max_age.filter(|_| is_typed("posts.max_age")),
+            max_count: topology.posts.max_count.filter(|_| is_typed("posts.max_count")),
+        };
+        Ok(if typed.is_below(self.topology.posts) { Change::KeepsFewer } else { Change::Something })
     }
 
-    /// The lock, if it is this process's turn. `text` is the topology file.
-    fn try_turn(&self, text: &str) -> Result<File, TryLockError> {
+    /// The lock, if it is this process's turn.
+    fn try_turn(&self, layers: Option<&Layers>) -> Result<File, TryLockError> {
         let file = File::options().create(true).append(true).open(&self.turn).map_err(TryLockError::Error)?;
         file.try_lock()?;
-        self.check_last(text).map_err(TryLockError::Error)?;
+        layers.map_or(Ok(()), |layers| self.check_last(layers)).map_err(TryLockError::Error)?;
         Ok(file)
     }
 
     /// Fails if the process that went last is dead, or has only just been started again: it may die each time. Not if this host does
     /// not have it any more.
-    fn check_last(&self, text: &str) -> io::Result<()> {
+    fn check_last(&self, layers: &Layers) -> io::Result<()> {
         let last = std::fs::read_to_string(&self.turn)?.parse::<ProcessId>().ok();
         let host_in = |topology: &Topology, id| topology.process(id).map(|process| process.host);
         let is_here = |last: &ProcessId| {
-            Topology::parse(text, "").is_ok_and(|all| host_in(&all, *last) == host_in(&self.topology, self.me))
+            layers.resolve("").is_ok_and(|all| host_in(&all.topology, *last) == host_in(&self.topology, self.me))
         };
         let Some(last) = last.filter(is_here) else { return Ok(()) };
         let path = self.turn.with_file_name(last.to_string());
@@ -445,6 +460,10 @@ mod tests {
         }
     }
 
+    fn file(text: &str) -> Layers {
+        Layers::with_text(Path::new("t.toml"), text.to_owned())
+    }
+
     fn restart(topology: &str, turn: PathBuf) -> Restart {
         let topology = Topology::parse(topology, "t.toml").unwrap();
         Restart {
@@ -463,19 +482,19 @@ mod tests {
         let pair = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
         let restart = restart(&pair, folder.path().join("turn"));
         std::fs::write(&restart.turn, "").unwrap();
-        assert!(restart.check_last(&pair).is_ok(), "nobody has gone yet");
+        assert!(restart.check_last(&file(&pair)).is_ok(), "nobody has gone yet");
         std::fs::write(&restart.turn, "W2").unwrap();
         let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
         pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
-        assert!(restart.check_last(&pair).unwrap_err().to_string().starts_with("W2 has not come up"));
-        assert!(restart.check_last(&pair.replace("W2", "W3")).is_ok(), "it was taken out");
-        assert!(restart.check_last(TWO_HOSTS).is_ok(), "it has moved to another host");
+        assert!(restart.check_last(&file(&pair)).unwrap_err().to_string().starts_with("W2 has not come up"));
+        assert!(restart.check_last(&file(&pair.replace("W2", "W3"))).is_ok(), "it was taken out");
+        assert!(restart.check_last(&file(TWO_HOSTS)).is_ok(), "it has moved to another host");
         pids::write_left(&path).unwrap();
-        assert!(restart.check_last(&pair).is_ok(), "it was stopped");
+        assert!(restart.check_last(&file(&pair)).is_ok(), "it was stopped");
         pids::write_pid_file(&path, me).unwrap();
-        assert!(restart.check_last(&pair).is_err(), "it may die again");
+        assert!(restart.check_last(&file(&pair)).is_err(), "it may die again");
         File::options().write(true).open(&path).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
-        assert!(restart.check_last(&pair).is_ok(), "it runs");
+        assert!(restart.check_last(&file(&pair)).is_ok(), "it runs");
     }
 
     #[test]
@@ -487,16 +506,16 @@ mod tests {
             TWO_HOSTS.replace(addr, &format!("{addr}\nmetrics = \"{metrics}:{port}\""))
         };
         let has_it = restart(&with("127.0.0.1"), PathBuf::new());
-        assert_eq!(has_it.change(&with("0.0.0.0")), Ok(Change::Something));
-        assert!(has_it.change(&with("192.0.2.1")).is_err(), "an address of no machine");
+        assert_eq!(has_it.change(&file(&with("0.0.0.0"))), Ok(Change::Something));
+        assert!(has_it.change(&file(&with("192.0.2.1"))).is_err(), "an address of no machine");
         let other = restart(TWO_HOSTS, PathBuf::new());
-        assert!(other.change(&with("0.0.0.0")).is_err(), "another program has it");
+        assert!(other.change(&file(&with("0.0.0.0"))).is_err(), "another program has it");
     }
 
     #[test]
     fn a_file_with_which_the_process_could_not_start_is_refused() {
         let restart = restart(TWO_HOSTS, PathBuf::new());
-        let change = |from: &str, to: &str| restart.change(&TWO_HOSTS.replace(from, to));
+        let change = |from: &str, to: &str| restart.change(&file(&TWO_HOSTS.replace(from, to)));
         assert_eq!(change("cluster", " cluster"), Ok(Change::Nothing));
         assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003"), Ok(Change::Something));
         assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009"), Ok(Change::Something));
@@ -506,11 +525,11 @@ mod tests {
         assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
         assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
         let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
-        assert!(restart.change(&renamed).unwrap_err().contains("cannot be renamed"));
+        assert!(restart.change(&file(&renamed)).unwrap_err().contains("cannot be renamed"));
         assert!(change("\"b\"", "\"z\"").unwrap_err().contains("cannot be renamed"), "it would go on alone");
         let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
         assert_eq!(
-            restart.change(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001")),
+            restart.change(&file(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001"))),
             Ok(Change::Something)
         );
         assert!(change("worker", "boss").is_err());
@@ -521,7 +540,7 @@ mod tests {
         let with = |limit: &str| format!("{TWO_HOSTS}\n[posts]\n{limit}\n");
         let restart = restart(&with("max_count = 100"), PathBuf::new());
         let changes =
-            ["max_count = 10", "max_age = \"9d\"", "max_count = 1000", ""].map(|new| restart.change(&with(new)));
+            ["max_count = 10", "max_age = \"9d\"", "max_count = 1000", ""].map(|new| restart.change(&file(&with(new))));
         assert_eq!(changes, [Change::KeepsFewer, Change::KeepsFewer, Change::Something, Change::Something].map(Ok));
     }
 }

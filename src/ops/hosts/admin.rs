@@ -71,7 +71,10 @@ impl<'a> Hosts<'a> {
                 published => break published?,
             }
         }
-        let own = file.identities().iter().find_map(|(_, key)| roster.owner_of(&key.public_key()).cloned());
+        let own = file
+            .identities()
+            .iter()
+            .find_map(|(_, key)| roster.owner_of(&key.public_key()).map(|own| roster.relocated(own)));
         let own = own.filter(|own| !roster.is_removed(own)).ok_or_else(|| {
             Error::failed("this machine is not a member of the cluster").hint("run the command on another host")
         })?;
@@ -141,8 +144,11 @@ impl<'a> Hosts<'a> {
         if ids.is_empty() {
             return Err(Error::invalid(format!("the cluster has no host {name}")).hint("see `gaggle host list`"));
         }
-        let (leaving, staying): (Vec<Member>, Vec<Member>) =
-            self.membership().members.into_iter().partition(|member| members.contains(&member));
+        let (leaving, staying): (Vec<Member>, Vec<Member>) = self
+            .membership()
+            .members
+            .into_iter()
+            .partition(|member| members.iter().any(|named| named.id() == member.id()));
         let checked = leaving.first().filter(|_| matches!(caution, Caution::Check));
         if let Some(leaving) = checked {
             self.check_dispensable(leaving.name, &staying).await?;

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use tokio::sync::watch;
+
+use super::address::roster_at;
 use super::admin::short_id;
 use super::files::Files;
 use super::records;
@@ -10,12 +13,15 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, ProcessId, PublicKey};
 use gaggle_base::time::DAY;
 use gaggle_base::topology::Role;
+use gaggle_base::topology::shared::Layers;
 use gaggle_client::hosts::{Conflict, Roster};
 use gaggle_client::v2::{Client, Operation};
 use gaggle_client::{Alarm, ClientError, ClientOptions, Identity, LocalStatus};
 
 /// The pause between two reads of the cluster's roster.
 const POLL: Duration = Duration::from_millis(500);
+/// The pause between two reads of another host's roster.
+const PEER_POLL: Duration = Duration::from_secs(10);
 /// How long one request may take.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The days for which the first user's invite is valid, from the cluster's first start.
@@ -35,7 +41,21 @@ pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let failed = |error| Error::failed(format!("cannot start the membership agent: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("membership".to_owned());
-    thread.spawn(move || runtime.block_on(agent.run())).map(drop).map_err(failed)
+    let (file, (sender, of_peers)) = (file.clone(), watch::channel(Roster::default()));
+    let work = async move { tokio::join!(agent.run(of_peers), read_peers(&file, sender)) };
+    thread.spawn(move || runtime.block_on(work)).map(drop).map_err(failed)
+}
+
+/// Reads the other hosts' rosters in turn. If this host was moved while it was down, they replicate to its new address,
+/// so its own store never learns of that.
+async fn read_peers(file: &TopologyFile, found: watch::Sender<Roster>) {
+    let peers = file.topology.hosts.iter().map(|host| host.id).filter(|host| Some(*host) != file.settings.this_host);
+    for peer in peers.collect::<Vec<_>>().into_iter().cycle() {
+        if let Ok(roster) = roster_at(file, peer).await {
+            found.send_replace(roster);
+        }
+        tokio::time::sleep(PEER_POLL).await;
+    }
 }
 
 /// Where the roster is read. After a failure, the agent tries the other.
@@ -54,12 +74,12 @@ struct Agent {
     identity: Identity,
     /// Everything that this machine has ever learnt. A lagging or emptied store therefore never shrinks the topology.
     roster: Roster,
-    /// The roster and the topology file's text when the files were last found or made current.
-    applied: Option<(Roster, String)>,
+    /// The roster and the topology when the files were last found or made current.
+    applied: Option<(Roster, Layers)>,
 }
 
 impl Agent {
-    async fn run(mut self) {
+    async fn run(mut self, of_peers: watch::Receiver<Roster>) {
         let (mut client, mut source) = (None, Source::Cluster);
         loop {
             if client.is_none() {
@@ -75,6 +95,7 @@ impl Agent {
                 source = if source == Source::Cluster { Source::OwnHost } else { Source::Cluster };
             }
             cluster.iter().for_each(|cluster| self.roster.merge(cluster));
+            self.roster.merge(&of_peers.borrow());
             if let Err(error) = self.apply(self.identity.public_key()) {
                 self.applied = None;
                 let next_step = error.hint.clone().unwrap_or_default();
@@ -99,20 +120,18 @@ impl Agent {
         Client::connect(options.identity(self.identity.clone()).near(self.host).timeout(TIMEOUT)).await
     }
 
-    /// Rewrites the files that differ from the roster. Keys come first, so that broken settings never delay a revocation.
+    /// Rewrites the files, if they or the roster have changed.
     fn apply(&mut self, key: PublicKey) -> Result<(), Error> {
-        let Some(own) = self.roster.owner_of(&key) else { return Ok(()) };
-        let text = self.files.text();
-        let is_current =
-            |(roster, applied): &(Roster, String)| *roster == self.roster && text.as_ref().ok() == Some(applied);
-        if self.applied.as_ref().is_some_and(is_current) {
+        if self.applied.as_ref().is_some_and(|(roster, layers)| *roster == self.roster && layers.is_current()) {
             return Ok(());
         }
-        let membership = self.files.save_keys(&self.roster, own)?;
-        let text = text?;
-        self.files.save_topology(self.files.settings(&text)?, &membership.members)?;
+        // `gaggle host set-address` writes there.
+        self.roster.merge(&self.files.roster());
+        let Some(own) = self.roster.owner_of(&key) else { return Ok(()) };
+        let previous = self.applied.as_ref().map_or("", |(_, layers)| layers.text());
+        let (membership, layers) = self.files.follow(&self.roster, own, previous)?;
         LocalStatus::get().set_alarms("membership", membership.conflicts.iter().map(alarm).collect());
-        self.applied = Some((self.roster.clone(), text));
+        self.applied = Some((self.roster.clone(), layers));
         Ok(())
     }
 

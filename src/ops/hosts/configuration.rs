@@ -74,7 +74,7 @@ impl Configuration {
     /// The configuration of a new cluster.
     pub(super) fn new(cluster: &NewCluster) -> Result<Self, Error> {
         let mut settings =
-            "# Every machine has its own copy of these settings: make each change on all of them.\n".to_owned();
+            "# Change settings with `gaggle config set`. `gaggle config get` shows the values in effect.\n".to_owned();
         settings += &format!("{}\n[web]\n{}", line("cluster", &cluster.name), line("url", &cluster.url));
         settings.extend(cluster.floating_address.map(|ip| line("floating_address", ip)));
         let mut acme_ca = None;
@@ -103,11 +103,9 @@ impl Configuration {
     /// This machine's current configuration. Roots travel only if they are in the file that `init` wrote.
     pub(super) fn of(file: &TopologyFile) -> Result<Self, Error> {
         let files = Files::of(file);
-        let text = files.text()?;
-        let shared =
-            files.settings(&text)?.split_inclusive('\n').filter(|line| !line.trim_start().starts_with("this_host"));
+        let settings = hosts::typed_settings(&files.text()?).ok_or_else(|| files.no_marker())?;
         let ca = file.settings.acme.as_ref().and_then(|acme| acme.ca.as_ref()).filter(|ca| *ca == Path::new(ACME_CA));
-        Ok(Self { settings: shared.collect(), acme_ca: ca.map(|ca| read_roots(&file.base().join(ca))).transpose()? })
+        Ok(Self { settings, acme_ca: ca.map(|ca| read_roots(&file.base().join(ca))).transpose()? })
     }
 
     /// The operator's part of the topology file of a host.

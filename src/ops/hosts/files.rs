@@ -1,14 +1,17 @@
 //! The files of an enrolled machine: its topology, its copy of the roster, and the public keys that it trusts.
 
-use std::fs::{self, File, Permissions};
-use std::io::{self, ErrorKind, Write};
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::topology::read_text;
-use gaggle_client::hosts::{self, MARKER, Member, Membership, Roster, render, settings_of};
+use gaggle_base::topology::shared::Layers;
+use gaggle_client::hosts::{self, MARKER, Member, Membership, Rewrite, Roster, settings_of};
+use gaggle_node::files::disk;
+use gaggle_node::settings::local;
 
 /// The paths of an enrolled machine.
 #[derive(Debug, Clone)]
@@ -42,12 +45,35 @@ impl Files {
         read_text(&self.topology).map_err(|error| file_error(&self.topology, &error))
     }
 
-    /// The operator's part of the topology file's text.
-    pub(super) fn settings<'a>(&self, text: &'a str) -> Result<&'a str, Error> {
-        settings_of(text).ok_or_else(|| {
-            Error::invalid(format!("{} has lost the line above its first [[host]]", self.topology.display()))
-                .hint(format!("restore it: {}", MARKER.trim_end()))
-        })
+    /// The error for a topology file without the marker.
+    pub(super) fn no_marker(&self) -> Error {
+        Error::invalid(format!("{} has lost the line above its first [[host]]", self.topology.display()))
+            .hint(format!("restore it: {}", MARKER.trim_end()))
+    }
+
+    /// The topology file with the cluster's settings.
+    pub(super) fn layers(&self) -> Result<Layers, Error> {
+        Ok(Layers::with_text(&self.topology, self.text()?))
+    }
+
+    /// Rewrites the files that differ from the roster. Keys come first, so that broken settings never delay a revocation.
+    /// `previous` is the last topology that the caller had written. Returns the layers that it started from.
+    pub(super) fn follow(&self, roster: &Roster, own: &Member, previous: &str) -> Result<(Membership, Layers), Error> {
+        let (membership, layers) = (self.save_keys(roster, own)?, self.layers()?);
+        settings_of(layers.text()).ok_or_else(|| self.no_marker())?;
+        let rewrite =
+            Rewrite { host: own.name, members: &membership.members, overrides: &layers.overrides(), roster, previous };
+        let text = rewrite.apply(layers.text()).map_err(|reason| {
+            Error::invalid(format!("cannot update {}: {reason}", self.topology.display())).hint("fix its settings")
+        })?;
+        // Once `this_host` is corrected, the values of a copied file would pass for edits.
+        let is_marked = layers.misnamed_host().is_none() || layers.adopt(disk::now()) == layers.copy;
+        if !is_marked {
+            local::adopt(&layers).map_err(|error| file_error(&self.certs, &error))?;
+        } else if text != layers.text() && self.text()? == layers.text() {
+            write_file(&self.topology, text.as_bytes())?;
+        }
+        Ok((membership, layers))
     }
 
     /// Saves the roster, and trusts exactly the keys of its members. `own` is this machine.
@@ -55,7 +81,7 @@ impl Files {
         write_file(&self.roster_path(), &hosts::encode(roster))?;
         let mut membership = roster.membership(own.founder);
         // A machine that was replaced must not take its successor's entry for its own.
-        membership.members.retain(|member| member == own || member.name != own.name);
+        membership.members.retain(|member| member.id() == own.id() || member.name != own.name);
         let path = |id| self.certs.join(format!("{id}.pub"));
         let is_member = |name| membership.members.iter().any(|member| member.name == name);
         let former = roster.enrolled.values().filter(|member| !is_member(member.name) && member.name != own.name);
@@ -70,14 +96,6 @@ impl Files {
         }
         Ok(membership)
     }
-
-    /// Writes the topology file with these settings and members.
-    pub(super) fn save_topology(&self, settings: &str, members: &[Member]) -> Result<(), Error> {
-        let text = render(settings, members).map_err(|reason| {
-            Error::invalid(format!("cannot update {}: {reason}", self.topology.display())).hint("fix its settings")
-        })?;
-        write_file(&self.topology, text.as_bytes())
-    }
 }
 
 pub(super) fn file_error(path: &Path, error: &io::Error) -> Error {
@@ -86,19 +104,6 @@ pub(super) fn file_error(path: &Path, error: &io::Error) -> Error {
 
 /// Replaces a file atomically and durably, unless it has this content. It keeps its mode; a new one is readable by all.
 pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
-    if fs::read(path).is_ok_and(|present| present == bytes) {
-        return Ok(());
-    }
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let write = || {
-        fs::create_dir_all(folder)?;
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        let mode = fs::metadata(path).map_or(Permissions::from_mode(0o644), |present| present.permissions());
-        file.as_file().set_permissions(mode)?;
-        file.write_all(bytes)?;
-        file.as_file().sync_all()?;
-        file.persist(path)?;
-        File::open(folder)?.sync_all()
-    };
-    write().map_err(|error| file_error(path, &error))
+    let mode = fs::metadata(path).map_or(0o644, |present| present.permissions().mode());
+    local::replace_file(path, bytes, mode).map_err(|error| file_error(path, &error))
 }

@@ -5,20 +5,22 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::address::check_own;
 use super::configuration::{ACME_CA, Configuration, NewCluster};
-use super::files::{Files, write_file};
+use super::files::{Files, file_error, write_file};
 use super::records;
 use super::token::Token;
 use crate::clock::now;
 use crate::error::Error;
 use crate::keepalived;
-use crate::topology_file::{TopologyFile, is_foreign};
+use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, PublicKey, UserId};
-use gaggle_base::topology::expand_paths;
-use gaggle_client::hosts::{Machine, Member, Membership, PROCESSES, Roster, render};
+use gaggle_base::topology::shared::{Layers, Setting};
+use gaggle_client::hosts::{MARKER, Machine, Member, Membership, PROCESSES, Rewrite, Roster, render};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions, ErrorCode, Identity, Keyring, Refusal};
-use gaggle_node::runtime::{lookup, parse_topology};
+use gaggle_node::runtime::parse_topology;
+use gaggle_node::settings::{self, local};
 
 /// The pause between attempts to read the cluster's records, until the issuing host trusts this machine's keys.
 const TRUST_PAUSE: Duration = Duration::from_millis(200);
@@ -45,17 +47,7 @@ impl NewMachine {
             return Err(Error::invalid(format!("this machine is already set up: {} exists", self.path.display()))
                 .hint("to start over, stop Gaggle and move that file aside, with the folders certs and data"));
         }
-        let Machine { address, listen, .. } = &self.machine;
-        if let Some(ip) = listen.or(self.machine.ip()).filter(|ip| is_foreign(*ip)) {
-            return Err(Error::invalid(format!("{ip} is not an address of this machine"))
-                .hint("check `ip address`; behind NAT or in a container, add --listen 0.0.0.0"));
-        }
-        // Hosts tell clients the addresses that they resolve themselves.
-        if self.machine.ip().is_none() && address != "localhost" && lookup(address).iter().any(|ip| ip.is_loopback()) {
-            return Err(Error::invalid(format!("{address} resolves to loopback on this machine"))
-                .hint("remove it from /etc/hosts, or pass the machine's IP address"));
-        }
-        Ok(())
+        check_own(&self.machine)
     }
 
     /// Validates a new cluster with this machine as `host`, and writes nothing.
@@ -105,7 +97,9 @@ impl NewMachine {
         let client = Client::connect(options.identity(identity)).await.map_err(|error| again(error.into()))?;
         let fetched = fetch_when_trusted(&client, token, timeout).await;
         client.close().await;
-        let (configuration, mut roster) = fetched.map_err(again)?;
+        let (configuration, mut roster, shared) = fetched.map_err(again)?;
+        let layers = Layers::with_text(&self.path, configuration.settings_for(own.name));
+        local::merge(layers.location(), shared).map_err(|error| file_error(&layers.location().certs, &error))?;
         roster.add(own.clone());
         self.install(&configuration, &roster, &own)
     }
@@ -137,9 +131,8 @@ impl NewMachine {
         if let Some(roots) = &configuration.acme_ca {
             write_file(&self.folder().join(ACME_CA), roots.as_bytes())?;
         }
-        let text = render(&settings, std::slice::from_ref(own)).map_err(Error::invalid)?;
-        let (topology, _) = expand_paths(parse_topology(&text, "").map_err(Error::invalid)?, &files.topology);
-        let certs = self.folder().join(topology.certs);
+        let layers = Layers::with_text(&self.path, settings + MARKER);
+        let certs = layers.location().certs.clone();
         if certs != files.certs {
             let (made, wanted) = (files.certs.display(), certs.display());
             return Err(Error::invalid(format!(
@@ -148,7 +141,16 @@ impl NewMachine {
             .hint("remove `certs` from the settings of the issuing host, and replace this host"));
         }
         let membership = files.save_keys(roster, own)?;
-        files.save_topology(&settings, &membership.members)?;
+        let rewrite = Rewrite {
+            host: own.name,
+            members: &membership.members,
+            overrides: &layers.overrides(),
+            roster,
+            previous: "",
+        };
+        write_file(&self.path, rewrite.apply(layers.text()).map_err(Error::invalid)?.as_bytes())?;
+        // What changes in the file from now on is an edit.
+        local::adopt(&files.layers()?).map_err(|error| file_error(&certs, &error))?;
         TopologyFile::read(&self.path)
     }
 }
@@ -158,7 +160,7 @@ async fn fetch_when_trusted(
     client: &Client,
     token: &Token,
     timeout: Duration,
-) -> Result<(Configuration, Roster), Error> {
+) -> Result<(Configuration, Roster, Vec<Setting>), Error> {
     let deadline = now() + timeout;
     loop {
         match records::fetch(client).await {
@@ -166,8 +168,8 @@ async fn fetch_when_trusted(
                 tokio::time::sleep(TRUST_PAUSE).await;
             }
             roster => {
-                let roster = roster?;
-                return Ok((Configuration::fetch(client, token.grant.configuration).await?, roster));
+                let (roster, shared) = (roster?, settings::records::fetch(client).await?);
+                return Ok((Configuration::fetch(client, token.grant.configuration).await?, roster, shared));
             }
         }
     }

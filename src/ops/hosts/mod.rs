@@ -4,6 +4,7 @@
 //! processes notice changed files and restart one at a time, as they do when an operator edits them. The tests are in
 //! `tests/it/setup.rs`.
 
+pub mod address;
 pub mod admin;
 pub mod agent;
 mod configuration;

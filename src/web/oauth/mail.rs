@@ -215,3 +215,16 @@ impl Sender<'_> {
         Ok(builder.build())
     }
 }
+
+/// Sends a test message at once, without a job, so that the admin sees why it fails.
+pub(crate) async fn send_test(config: &Email, base: &str, to: &str) -> ApiResult<()> {
+    let sender = Sender { config, id: key_of(typed_code()?), base };
+    let sent = sender.send(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
+    let reason = match tokio::time::timeout(SMTP_TIMEOUT, sent).await {
+        Ok(Ok(Outcome::Sent)) => return Ok(()),
+        Ok(Ok(Outcome::Rejected)) => "the SMTP server has rejected the sender or the recipient".to_owned(),
+        Ok(Err(retry)) => retry.error,
+        Err(_) => "the SMTP server does not respond".to_owned(),
+    };
+    Err(ApiError::unprocessable(format!("The e-mail was not sent: {reason}")))
+}

@@ -18,9 +18,10 @@ use futures_util::future::join_all;
 use tokio::time::sleep;
 
 use gaggle_base::id::{HostId, ProcessId};
-use gaggle_base::topology::{Settings, Topology, read_text};
+use gaggle_base::topology::shared::Layers;
+use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::LocalStatus;
-use gaggle_node::runtime::parse_topology;
+use gaggle_node::runtime::effective_topology;
 pub(crate) use holders::HOLDER_GAUGE;
 pub use holders::floating_holders;
 pub(crate) use ports::is_unreachable;
@@ -52,7 +53,7 @@ pub(crate) async fn run(mut topology: Topology, settings: Settings, file: PathBu
     loop {
         sleep(if blocked.0.is_empty() && problems.0.is_empty() { PAUSE } else { PAUSE_SUSPICIOUS }).await;
         if settings.has_names() {
-            let parsed = read_text(&file).ok().and_then(|text| parse_topology(&text, "").ok());
+            let parsed = Layers::read(&file).ok().and_then(|layers| effective_topology(&layers, "").ok());
             topology = parsed.map_or(topology, |(resolved, _)| resolved);
         }
         let targets = ports::targets(&topology, &settings, me);

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -50,6 +51,8 @@ pub(crate) struct Gateway {
     pub(crate) topology: Topology,
     /// The settings in effect. The process restarts in place when they change.
     pub(crate) settings: Settings,
+    /// The path of the topology file.
+    pub(crate) topology_file: PathBuf,
     pub(crate) files: Files,
     pub(crate) outbound: Outbound,
     /// Whether it fetches the previews of links.
@@ -77,7 +80,14 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    pub(crate) fn new(client: Client, topology: Topology, settings: &Settings, files: Files, addr: SocketAddr) -> Self {
+    pub(crate) fn new(
+        client: Client,
+        topology: Topology,
+        settings: &Settings,
+        topology_file: PathBuf,
+        files: Files,
+        addr: SocketAddr,
+    ) -> Self {
         let scheme = if settings.is_https(&topology) { "https" } else { "http" };
         let names = base_urls(topology.web.url.as_deref(), scheme, addr);
         Self {
@@ -89,6 +99,7 @@ impl Gateway {
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,
+            topology_file,
             settings: settings.clone(),
             upload_slots: UploadSlots::new(files.config()),
             files,

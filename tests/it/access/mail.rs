@@ -169,3 +169,37 @@ async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
     new().post("/reset", json!({"username": "ann", "code": code, "password": "battery staple"})).is(400, "expired");
     assert!(ann.is_logged_in());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start("").await;
+    let (mut ann, mut bob) = (admin(&single).await, Browser::at(&single));
+    let (config, test) = ("/api/gaggle/admin/config", "/api/gaggle/admin/config/test_email");
+    let to = || json!({"to": "ann@example.org"});
+    bob.sign_up("bob", json!({})).ok();
+    for (method, path) in [("GET", config), ("PATCH", config), ("POST", test)] {
+        bob.send(method, path, &Value::Null).is(403, "admin role");
+    }
+    ann.post(test, to()).is(422, "first");
+    ann.send("PATCH", config, &json!({"posts.max_count": 1})).is(422, "not a setting that admins");
+    ann.send("PATCH", config, &json!({"alerts.after": "1m", "email.from": "club"})).is(422, "e-mail address");
+    assert_eq!(ann.get(config).ok()["alerts.after"]["value"], "5m");
+
+    let server = format!("smtp://127.0.0.1:{port}");
+    let form = json!({"email.from": "club@example.org", "email.smtp": server, "email.username": "club", "email.password": "x"});
+    ann.send("PATCH", config, &form).ok();
+    ann.post(test, to()).is(422, "535");
+    let set = single.gaggle(&["config", "set", "email.password", "-", "--json"], b"sesame\n").await;
+    assert_eq!((&set.json()["value"], &set.json()["source"]), (&Value::Null, &json!("cluster")));
+    ann.post(test, to()).ok();
+    assert!(smtp.next("ann@example.org").await.contains("This is a test"));
+    ann.post("/api/gaggle/admin/invites", json!({"email": "cat@example.org"})).ok();
+    smtp.next("cat@example.org").await;
+
+    ann.send("PATCH", config, &json!({"email.smtp": "smtp://127.0.0.1:1"})).is(422, "password again");
+    for path in [config, "/api/gaggle/admin/log"] {
+        let body = ann.get(path).body;
+        assert!(body.contains("email.password") && !body.contains("sesame"), "{body}");
+    }
+}

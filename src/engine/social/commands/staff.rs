@@ -32,6 +32,9 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
         let Operation::Record(Record { collection, key, value }) = op.clone() else {
             return Err(forbidden("Staff can change only the site's records"));
         };
+        if collection.configures_hosts() {
+            return Err(forbidden("Only operators can change hosts and their settings"));
+        }
         let key = key.try_map(|name| names::resolve(view.rows, &name))?;
         check(view, user, role, &Record { collection, key, value })
     })

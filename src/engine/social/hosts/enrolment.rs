@@ -5,7 +5,7 @@
 use super::roster::Roster;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
-use crate::social::model::host::{Grant, Member, Removal};
+use crate::social::model::host::{Grant, Member, Relocation, Removal};
 use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::records::cluster::list;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -32,7 +32,8 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
         return Err(invalid());
     }
     let enrolled = list::<Member>(cx.view()).into_iter().map(|stored| stored.value);
-    let roster = Roster::new(enrolled, list::<Removal>(cx.view()).into_iter().map(|stored| stored.key));
+    let mut roster = Roster::new(enrolled, list::<Removal>(cx.view()).into_iter().map(|stored| stored.key));
+    roster.relocations.extend(list::<Relocation>(cx.view()).into_iter().map(|stored| stored.value));
     check(&roster, (cx.user, &grant), &member, cx.wall.0)?;
     Ok(record)
 }

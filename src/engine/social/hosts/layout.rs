@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use crate::social::model::host::{Machine, Member, PROCESSES};
 use gaggle_base::id::{HostId, InvalidName, ProcessId, PublicKey};
+use gaggle_base::topology::shared::Overrides;
 use gaggle_base::topology::{Role, Topology, TopologyError, Web, is_dns_name};
 
 /// Separates the operator's part of the file from the generated part.
@@ -41,15 +42,29 @@ pub fn settings_of(text: &str) -> Option<&str> {
 
 /// The valid topology file with these settings and members.
 pub fn render(settings: &str, members: &[Member]) -> Result<String, LayoutError> {
-    let parse = |text: &str| Topology::parse_with_settings(text, "").map_err(LayoutError::Topology);
-    let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
-    let (topology, extra) = parse(&format!("{settings}{MARKER}{probe}"))?;
-    let hosts = members
-        .iter()
-        .map(|member| member.section(&topology.web, extra.floating_address))
-        .collect::<Result<String, _>>()?;
-    let text = format!("{settings}{MARKER}{hosts}");
-    parse(&text).map(|_| text)
+    let text = format!("{settings}{MARKER}{}", Layout::new(settings, &Overrides::new())?.hosts(members)?);
+    Topology::parse(&text, "")?;
+    Ok(text)
+}
+
+/// The settings on which the generated part depends.
+pub(super) struct Layout {
+    web: Web,
+    floating: Option<IpAddr>,
+}
+
+impl Layout {
+    /// Validates the operator's part of a file, together with the cluster's settings.
+    pub(super) fn new(settings: &str, overrides: &Overrides) -> Result<Self, LayoutError> {
+        let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
+        let (topology, extra) = Topology::parse_overridden(&format!("{settings}{MARKER}{probe}"), "", overrides)?;
+        Ok(Self { web: topology.web, floating: extra.floating_address })
+    }
+
+    /// The `[[host]]` tables of these members.
+    pub(super) fn hosts(&self, members: &[Member]) -> Result<String, LayoutError> {
+        members.iter().map(|member| member.section(&self.web, self.floating)).collect()
+    }
 }
 
 /// Checks that these members can form one cluster. It ignores this machine's settings, so that all machines agree.
@@ -97,6 +112,21 @@ impl Machine {
     /// Its address, unless that is a DNS name.
     pub fn ip(&self) -> Option<IpAddr> {
         self.address.parse().ok()
+    }
+
+    /// The machine at another address. What it bound or published at the old IP address moves along.
+    pub fn moved_to(&self, address: &str) -> Self {
+        let new = address.parse::<IpAddr>().ok();
+        let ip = |old: IpAddr| new.filter(|_| Some(old) == self.ip()).unwrap_or(old);
+        let socket = |old: SocketAddr| SocketAddr::new(ip(old.ip()), old.port());
+        Self {
+            address: address.to_owned(),
+            port: self.port,
+            listen: self.listen.map(ip),
+            public: self.public.map(ip),
+            http: self.http.map(socket),
+            metrics: self.metrics.map(socket),
+        }
     }
 
     /// The UDP ports of its processes.

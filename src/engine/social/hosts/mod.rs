@@ -6,13 +6,15 @@
 
 pub(super) mod enrolment;
 mod layout;
+mod rewrite;
 mod roster;
 #[cfg(test)]
 mod tests;
 
 pub use layout::{MARKER, render, settings_of};
+pub use rewrite::{Rewrite, typed_settings};
 pub use roster::{Conflict, Membership, Roster};
 
-pub use super::model::host::{ConfigurationPart, Grant, Machine, Member, PROCESSES, Removal};
+pub use super::model::host::{ConfigurationPart, Grant, Machine, Member, PROCESSES, Relocation, Removal};
 pub use super::model::record::key_of;
 pub use super::model::tagged::{decode, encode};

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::{Decode, Encode};
 
 use super::layout;
-use crate::social::model::host::Member;
+use crate::social::model::host::{Member, Relocation};
 use gaggle_base::id::{PublicKey, UserId};
 
-/// Enrolments and removals. It only grows, so merging commutes, associates and absorbs repeats.
+/// Enrolments, removals and relocations. It only grows, so merging commutes, associates and absorbs repeats.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct Roster {
@@ -18,6 +18,9 @@ pub struct Roster {
     /// The ids of removed members and revoked tokens.
     #[n(1)]
     pub removed: BTreeSet<UserId>,
+    /// Every change of an address. Since version 10.
+    #[cbor(n(2), default)]
+    pub relocations: BTreeSet<Relocation>,
 }
 
 /// The hosts of a cluster.
@@ -41,7 +44,7 @@ pub struct Conflict {
 impl Roster {
     /// A roster with these enrolments and removals.
     pub fn new(enrolled: impl IntoIterator<Item = Member>, removed: impl IntoIterator<Item = UserId>) -> Self {
-        let mut roster = Self { enrolled: BTreeMap::new(), removed: removed.into_iter().collect() };
+        let mut roster = Self { removed: removed.into_iter().collect(), ..Self::default() };
         enrolled.into_iter().for_each(|member| roster.add(member));
         roster
     }
@@ -57,6 +60,21 @@ impl Roster {
     pub fn merge(&mut self, other: &Self) {
         other.enrolled.values().cloned().for_each(|member| self.add(member));
         self.removed.extend(&other.removed);
+        self.relocations.extend(other.relocations.iter().cloned());
+    }
+
+    /// An enrolment with its machine's current addresses.
+    pub fn relocated(&self, member: &Member) -> Member {
+        let last = self.relocations.iter().rfind(|relocation| relocation.id == member.id());
+        Member { machine: last.map_or(&member.machine, |last| &last.machine).clone(), ..member.clone() }
+    }
+
+    /// Every enrolment, at every address that it has had.
+    pub(super) fn history(&self) -> impl Iterator<Item = Member> {
+        let moved = self.relocations.iter().filter_map(|relocation| {
+            Some(Member { machine: relocation.machine.clone(), ..self.enrolled.get(&relocation.id)?.clone() })
+        });
+        self.enrolled.values().cloned().chain(moved)
     }
 
     /// The enrolment of the machine that has this process key.
@@ -76,7 +94,7 @@ impl Roster {
         candidates.sort();
         let mut membership = Membership::default();
         for candidate in candidates {
-            membership.admit(candidate.clone());
+            membership.admit(self.relocated(candidate));
         }
         membership
     }

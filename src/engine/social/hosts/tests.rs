@@ -136,3 +136,27 @@ fn the_file_keeps_its_settings_and_places_gateways_by_the_url() {
         assert_eq!(gateways.collect::<Vec<_>>(), [format!("h0-master {http}"), format!("frankfurt-1-m {http}")]);
     }
 }
+
+#[test]
+fn a_rewrite_follows_a_relocation_and_keeps_what_was_typed_below_the_marker() {
+    let members = [member(0, 0, 1), member(1, 1, 2)];
+    let mut roster = Roster::new(members.clone(), []);
+    let mail = "# ours\n[email]\nfrom = 'a@g.example'\n\nsmtp = 'smtp://g.example'\n";
+    let text = render("this_host = \"h1\"\ncluster = \"c\"\n", &members).unwrap() + "listen = '0.0.0.0:9'\n" + mail;
+    for (stamp, address) in [(2, "192.0.2.77"), (1, "192.0.2.88")] {
+        let machine = members[1].machine.moved_to(address);
+        roster.relocations.insert(super::Relocation { id: members[1].id(), stamp, machine });
+    }
+    let (members, overrides) = (&roster.membership(founder()).members, &[].into());
+    let rewrite = super::Rewrite { host: members[0].name, members, overrides, roster: &roster, previous: "" };
+    let new = rewrite.apply(&text).unwrap();
+    let hosts = render("this_host = \"h0\"\ncluster = \"c\"\n", members).unwrap();
+    assert_eq!(
+        new,
+        format!("{hosts}\n# Not applied (use `gaggle host` or `gaggle config`): listen = '0.0.0.0:9'\n{mail}")
+    );
+    assert!(new.contains("192.0.2.77") && rewrite.apply(&new).unwrap() == new);
+    assert!(super::typed_settings(&new).unwrap().ends_with(mail));
+    assert!(rewrite.apply(&format!("{new}[emial]\n")).is_err());
+    assert_eq!(super::decode::<Roster>(&[0xa2, 0, 0xa0, 1, 0x80]).unwrap(), Roster::default(), "of version 9");
+}

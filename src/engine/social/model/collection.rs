@@ -26,6 +26,7 @@ use crate::replica::fork::Missed;
 use crate::replica::rows;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_base::topology::shared::Setting;
 
 /// The value of a record in `PostingDefaults`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
@@ -355,6 +356,10 @@ collections! {
     ClockCorrection: Id, typed::<super::calendar::Correction>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
     /// Refers readers of the log to a write that a repair has brought. Only the primary writes it.
     RepairNotice: Id, NOTICE, Operators, Local, ("store", "stored"), limits::VERSION_10;
+    /// A setting of the cluster, which may be a secret.
+    ClusterSetting: Id, typed::<Setting>(), Operators, Cluster, ("set", "set"), limits::VERSION_10;
+    /// A new address of a member.
+    HostRelocation: Id, typed::<host::Relocation>(), Operators, Cluster, ("move", "moved"), limits::VERSION_10;
     /// The latest incident with one key, by the hash of that key.
     Incident: Id, large::<Incident>(), Operators, Cluster, ("store", "stored"), limits::VERSION_10;
 }
@@ -404,6 +409,14 @@ impl OperatorRecord for host::Member {
 
 impl OperatorRecord for host::Grant {
     const COLLECTION: Collection = Collection::HostGrant;
+}
+
+impl OperatorRecord for host::Relocation {
+    const COLLECTION: Collection = Collection::HostRelocation;
+}
+
+impl OperatorRecord for Setting {
+    const COLLECTION: Collection = Collection::ClusterSetting;
 }
 
 impl OperatorRecord for host::Removal {
@@ -460,6 +473,12 @@ impl Collection {
     /// Whether it holds the cluster's own state, such as its members and certificates.
     pub(crate) fn is_of_cluster(self) -> bool {
         self.schema().access == Access::Cluster
+    }
+
+    /// Whether it configures the machines, which no role of an account allows.
+    pub(crate) fn configures_hosts(self) -> bool {
+        matches!(self, Self::HostMember | Self::HostGrant | Self::HostRemoval | Self::HostConfiguration)
+            || matches!(self, Self::HostRelocation | Self::ClusterSetting)
     }
 
     /// Whether only moderators may read it. It may refer to restricted posts.

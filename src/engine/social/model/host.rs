@@ -62,6 +62,21 @@ impl Member {
     }
 }
 
+/// New addresses of a member. Of those for one member, the greatest counts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub struct Relocation {
+    /// The id of the member.
+    #[n(0)]
+    pub id: UserId,
+    /// When it moved, in microseconds since 1970, and after every relocation that its author knew.
+    #[n(1)]
+    pub stamp: u64,
+    /// Its addresses from then on.
+    #[n(2)]
+    pub machine: Machine,
+}
+
 /// The permission to enrol one machine. Its id is the hash of a public key whose private half only the token's text holds.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]

@@ -1,6 +1,7 @@
 //! Reads of the cluster's own records, which operators own and no user may see.
 
 use super::list;
+use crate::replica::rows::Rows;
 use crate::social::context::bad_request;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value, operator_id};
@@ -31,6 +32,11 @@ pub fn read(
 /// All records of a type, by ascending key.
 pub fn list<T: OperatorRecord>(view: View<'_>) -> Vec<Stored<T>> {
     list::all(view, operator_id(), T::COLLECTION).filter_map(|item| Stored::decode(with_id(item)?)).collect()
+}
+
+/// [`list()`] of everything that a store holds, also of entries that readers do not see yet.
+pub fn stored<T: OperatorRecord>(rows: &dyn Rows) -> Vec<Stored<T>> {
+    list(View::of_all(rows))
 }
 
 fn id(key: &RecordKey) -> Option<UserId> {

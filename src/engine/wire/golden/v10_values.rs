@@ -75,3 +75,23 @@ pub(super) fn dates() -> Vec<Sample> {
         value("ExportItem.post_created", &item),
     ]
 }
+
+#[test]
+fn settings_and_relocations_have_their_golden_bytes() {
+    use crate::social::hosts::{Machine, Relocation, Roster};
+    use gaggle_base::topology::shared::{LocalCopy, Setting};
+
+    let setting = Setting { key: "ack".into(), stamp: 7, file_of: Some(host()), value: Some("all".into()) };
+    let mut copy = LocalCopy { adopted: Some([("ack".into(), "all".into())].into()), ..LocalCopy::default() };
+    copy.merge([setting.clone()]);
+    let machine = Machine { address: "b".into(), port: 1, listen: None, public: None, http: None, metrics: None };
+    let relocation = Relocation { id: user(), stamp: 7, machine };
+    let samples = vec![
+        sample("Collections", [Collection::ClusterSetting, Collection::HostRelocation]),
+        value("Setting", &setting),
+        value("LocalCopy", &copy),
+        value("Relocation", &relocation),
+        value("Roster", &Roster { relocations: [relocation].into(), ..Roster::default() }),
+    ];
+    super::check("settings-10.txt", samples);
+}

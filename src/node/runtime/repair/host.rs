@@ -53,7 +53,7 @@ pub(super) fn held_by(store: &LmdbStore) -> Option<VersionVector> {
 }
 
 /// Whether this process has taken the store's newest epoch. It then does the work that one process does for its host. Blocks.
-pub(super) fn is_writer(store: &LmdbStore) -> bool {
+pub(in crate::runtime) fn is_writer(store: &LmdbStore) -> bool {
     let mut writer = None;
     store.read(&mut |rows| writer = commit::writer(rows)).is_ok()
         && writer.is_some_and(|writer| writer.pid == std::process::id())

@@ -4,6 +4,7 @@
 //! and write through [`Staff::act`](crate::server::staff::Staff::act), so that every change is in the audit log.
 
 mod accounts;
+mod config;
 mod listing;
 mod log;
 mod posts;
@@ -16,6 +17,7 @@ use crate::server::state::Routes;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .merge(accounts::routes())
+        .merge(config::routes())
         .merge(log::routes())
         .merge(posts::routes())
         .merge(reports::routes())

@@ -16,6 +16,7 @@ const SECTIONS = {
   invites: { title: "Invites", View: onDemand(() => import("./invites.js")) },
   removed: { title: "Removed", View: onDemand(() => import("./posts.js")) },
   site: { title: "Site", View: onDemand(() => import("./site.js")), isForAdmins: true },
+  config: { title: "Settings", View: onDemand(() => import("./config.js")), isForAdmins: true },
   announcements: { title: "Announcements", View: onDemand(() => import("./announcements.js")), isForAdmins: true },
   log: { title: "Log", View: onDemand(() => import("./log.js")) },
 };

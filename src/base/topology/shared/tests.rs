@@ -1,0 +1,153 @@
+//! Which value counts, what the cluster adopts, and what it rejects.
+
+use std::path::Path;
+
+use super::keys::FILE_ONLY;
+use super::{Change, KEYS, Key, Layers, LocalCopy, Origin, SettingError};
+use crate::time::Wall;
+use crate::topology::model::Registration;
+
+const HOST: &str = "[[host]]\nname = 'a'\n[[host.process]]\nid = 'A'\nrole = 'worker'\naddr = '127.0.0.1:1'\n";
+const MANAGED: &str = "this_host = 'a'\n";
+const MAIL: &str = "[email]\nfrom = 'a@c.test'\nsmtp = 'smtp://c.test'\n";
+/// The clock stands still, so that only stamps order the changes.
+const NOW: Wall = Wall(5_000);
+
+fn key(name: &str) -> &'static Key {
+    Key::find(name).unwrap()
+}
+
+fn layers(settings: &str, copy: LocalCopy) -> Layers {
+    let mut layers = Layers::with_text(Path::new("/missing/t.toml"), format!("cluster = 'c'\n{settings}\n{HOST}"));
+    layers.copy = copy;
+    layers
+}
+
+fn fresh(settings: &str) -> Layers {
+    layers(settings, LocalCopy::default())
+}
+
+fn set(layers: &Layers, name: &str, value: &str) -> Result<Layers, SettingError> {
+    Ok(layers.changed(&[Change::set(Key::find(name)?, value)?], NOW)?.0)
+}
+
+fn unset(layers: &Layers, name: &str) -> Layers {
+    layers.changed(&[Change::unset(key(name))], NOW).unwrap().0
+}
+
+fn registration(layers: &Layers) -> (Registration, Origin) {
+    (layers.resolve("").unwrap().topology.registration, layers.origin(key("people.registration")))
+}
+
+#[test]
+fn every_key_of_the_parser_is_classified_and_has_the_default_that_is_shown() {
+    let known = |header: &str| -> Vec<String> {
+        let error = fresh(&format!("{header}\nprobe = 1")).resolve("").err().unwrap();
+        let expected = error.reason().split_once("unknown field `probe`").map_or("", |(_, rest)| rest);
+        expected.split('`').skip(1).step_by(2).map(str::to_owned).collect()
+    };
+    let mut all = Vec::new();
+    for name in known("") {
+        let inner: Vec<_> = known(&format!("[{name}]")).iter().map(|inner| format!("{name}.{inner}")).collect();
+        all.extend(if inner.is_empty() { vec![name] } else { inner });
+    }
+    let mut classified: Vec<_> = KEYS.iter().map(Key::path).chain(FILE_ONLY).collect();
+    all.sort();
+    classified.sort_unstable();
+    assert_eq!(all, classified);
+
+    let plain = fresh("web.url = 'https://c.test'\nmedia.s3 = 's3://b'\nbackup.to = 'b'\n[acme]\n[dns]");
+    let before = plain.resolve("").unwrap();
+    for (name, shown) in KEYS.iter().filter_map(|key| Some((key.name, plain.shown(key, &before)?))) {
+        let after = set(&plain, name, &shown).unwrap().resolve("").unwrap();
+        assert_eq!((&after.topology, &after.settings), (&before.topology, &before.settings), "{name}");
+    }
+}
+
+#[test]
+fn a_hand_written_file_is_overridden_until_unset_and_never_adopted() {
+    let file = fresh("[People]\nRegistration = 'invite'");
+    assert_eq!(file.adopt(NOW), LocalCopy::default());
+    let closed = set(&file, "People.Registration", " Closed ").unwrap();
+    assert_eq!(registration(&closed), (Registration::Closed, Origin::Cluster));
+    assert_eq!(registration(&unset(&closed, "people.registration")), (Registration::Invite, Origin::File));
+}
+
+#[test]
+fn in_a_managed_file_the_later_of_an_edit_and_a_command_wins() {
+    let with = |value: &str| format!("{MANAGED}people.registration = '{value}'");
+    let closed = set(&fresh(&with("open")), "people.registration", "closed").unwrap();
+    assert_eq!(closed.adopt(NOW), closed.copy);
+    let tidied = layers(MANAGED, closed.copy.clone());
+    assert_eq!(registration(&layers(MANAGED, tidied.adopt(NOW))).0, Registration::Closed);
+
+    let edited = layers(&with("invite"), closed.copy.clone());
+    assert_eq!(registration(&edited), (Registration::Invite, Origin::File));
+    let mut other = closed;
+    other.copy.merge(edited.adopt(NOW).settings.into_values());
+    assert_eq!(registration(&other), (Registration::Invite, Origin::Cluster));
+    other.copy.merge(layers(MANAGED, edited.adopt(NOW)).adopt(NOW).settings.into_values());
+    assert_eq!(registration(&other), (Registration::Open, Origin::Default), "the line was deleted");
+
+    let slip = layers(&format!("{MANAGED}posts.max_count = 1"), fresh(MANAGED).adopt(NOW));
+    assert!(slip.adopt(NOW).settings.is_empty());
+}
+
+#[test]
+fn values_from_before_an_upgrade_only_fill_gaps() {
+    let found = LocalCopy { adopted: None, ..fresh(&format!("{MANAGED}{MAIL}")).adopt(NOW) };
+    let server = |text: &str| layers(text, found.clone()).resolve("").unwrap().settings.email.unwrap().host;
+    assert_eq!(server(MANAGED), "c.test");
+    assert_eq!(server(&format!("{MANAGED}{}", MAIL.replace("c.test", "own.test"))), "own.test");
+}
+
+#[test]
+fn keys_that_need_each_other_are_set_one_at_a_time() {
+    let email = |layers: &Layers| layers.resolve("").unwrap().settings.email;
+    let half = set(&set(&fresh(""), "email.password", "sesame").unwrap(), "email.smtp", "smtp://c.test").unwrap();
+    assert_eq!((email(&half), half.missing_for(key("email.smtp"))), (None, vec!["email.from"]));
+    let whole = set(&half, "email.from", "a@c.test").unwrap();
+    assert_eq!(email(&whole).unwrap().login, None);
+    let name = "a\" \\ [web]";
+    let login = set(&whole, "email.username", name).unwrap();
+    assert_eq!(email(&login).unwrap().login, Some((name.into(), "/missing/certs/private/c.email.password".into())));
+    assert_eq!(login.copy.redacted().settings["email.password"].value.as_deref(), Some(""));
+    assert_eq!(email(&unset(&login, "email.smtp")), None);
+}
+
+#[test]
+fn invalid_changes_are_rejected_without_quoting_secrets() {
+    for (name, value, reason) in [
+        ("people.registraton", "open", "there is no setting"),
+        ("data", "/srv", "topology file"),
+        ("email.password=sesame", "x", "by a space"),
+        ("people.registration", "ajar", "expected one of"),
+        ("people.public", "1", "true or false"),
+        ("log.kept", "1\n[web]", "whole number"),
+        ("log.max", "1", "at least [log] kept"),
+        ("email.smtp", "smtp://a:sesame@c.test", "without credentials"),
+        ("alerts.webhook", "sesame", "http or https"),
+        ("alerts.after", "soon", "a duration"),
+        ("backup.encrypt_to", "AGE-SECRET-KEY-sesame", "public key"),
+        ("media.s3_credentials", "sesame", "AWS_ACCESS_KEY_ID"),
+        ("web.contact", "x".repeat(4_000).as_str(), "longer than"),
+    ] {
+        let error = set(&fresh(""), name, value).unwrap_err().to_string();
+        assert!(error.contains(reason) && !error.contains("sesame"), "{name}: {error}");
+    }
+}
+
+#[test]
+fn concurrent_changes_converge_and_a_conflict_costs_only_its_table() {
+    let start = set(&fresh(""), "people.registration", "closed").unwrap();
+    let side = |name, value| set(&set(&start, name, value).unwrap(), "web.contact", name).unwrap();
+    let (mut left, mut right) = (side("log.kept", "500000"), side("log.max", "200000"));
+    let sent = left.copy.clone();
+    left.copy.merge(right.copy.settings.clone().into_values());
+    right.copy.merge(sent.settings.into_values());
+    assert_eq!(left.copy, right.copy);
+    assert_eq!(left.resolve("").unwrap().rejected.into_keys().collect::<Vec<_>>(), ["log"]);
+    assert_eq!(registration(&left).0, Registration::Closed);
+    assert!(set(&left, "ack", "all").is_ok());
+    assert!(unset(&left, "log.max").resolve("").unwrap().rejected.is_empty());
+}

@@ -1,0 +1,9 @@
+//! Stores the cluster's settings: as [`records`] in the cluster, and in a machine's [`local`] copy.
+//!
+//! `gaggle_base::topology::shared` decides which value counts, and `runtime::settings` keeps both in step.
+
+pub mod local;
+pub mod records;
+pub(crate) mod report;
+
+pub use report::REVISION_GAUGE;

@@ -1,0 +1,162 @@
+//! Changes the cluster's settings: validates a change, finds out what it would cost, stores it and waits for it.
+
+use std::time::Duration;
+
+use crate::clock::now;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::ProcessId;
+use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
+use gaggle_client::v2::Client;
+use gaggle_client::{ClientError, ClusterHealth, ErrorCode, Life};
+use gaggle_node::files::{Storage, disk};
+use gaggle_node::runtime::{count_expiring, hosts_here};
+use gaggle_node::settings::{REVISION_GAUGE, local, records};
+
+/// How long a read waits for the cluster, before this machine's copy is shown.
+const READ_WAIT: Duration = Duration::from_secs(2);
+/// How long a change waits for a cluster that has just started to agree on its version.
+const VERSION_WAIT: Duration = Duration::from_secs(10);
+/// How long a change waits for the running processes to apply it.
+const APPLY_WAIT: Duration = Duration::from_secs(30);
+/// The pause between two attempts.
+const POLL: Duration = Duration::from_millis(200);
+
+impl From<SettingError> for Error {
+    fn from(error: SettingError) -> Self {
+        let hint = match error {
+            SettingError::Unknown(_) => "`gaggle config get` lists the keys",
+            SettingError::FileOnly(_) => "edit that file, or see `gaggle host --help`",
+            SettingError::Form(..)
+            | SettingError::TooLong(_)
+            | SettingError::Repeated(_)
+            | SettingError::Invalid(_) => "nothing was changed",
+        };
+        Self::invalid(error).hint(hint)
+    }
+}
+
+/// This machine's file and copy, with whatever newer the cluster has, if it responds to this user.
+pub async fn current(file: &TopologyFile) -> Result<Layers, Error> {
+    let online = async {
+        let client = Client::connect(file.operator_options()?.timeout(READ_WAIT)).await?;
+        let layers = read(file, Some(&client)).await;
+        client.close().await;
+        layers
+    };
+    if let Ok(layers) = online.await { Ok(layers) } else { read(file, None).await }
+}
+
+async fn read(file: &TopologyFile, client: Option<&Client>) -> Result<Layers, Error> {
+    let mut layers = Layers::read(&file.path).map_err(|error| Error::failed(format!("{}: {error}", file.shown())))?;
+    if let Some(client) = client {
+        layers.copy.merge(records::fetch(client).await?);
+    }
+    Ok(layers)
+}
+
+/// A valid change that is not stored yet.
+pub struct Proposal<'a> {
+    file: &'a TopologyFile,
+    /// `None` changes only this machine's copy, which its host publishes when it runs.
+    client: Option<&'a Client>,
+    settings: Vec<Setting>,
+    before: Resolved,
+    after: Resolved,
+    /// The layers with the change.
+    pub layers: Layers,
+}
+
+impl<'a> Proposal<'a> {
+    /// Validates changes against the current settings.
+    pub async fn new(file: &'a TopologyFile, client: Option<&'a Client>, changes: &[Change]) -> Result<Self, Error> {
+        let current = read(file, client).await?;
+        let (layers, settings) = current.changed(changes, disk::now())?;
+        let resolve = |layers: &Layers| layers.resolve("").map_err(SettingError::from);
+        Ok(Self { file, client, settings, before: resolve(&current)?, after: resolve(&layers)?, layers })
+    }
+
+    /// What the change would delete or break. The operator must confirm each.
+    pub async fn warnings(&self) -> Result<Vec<String>, Error> {
+        let found =
+            [self.deleted_posts(), self.deleted_backups(), self.abandoned_media().await, self.bucket_problem().await?];
+        Ok(found.into_iter().flatten().collect())
+    }
+
+    fn deleted_posts(&self) -> Option<String> {
+        let kept = Some(self.after.topology.posts).filter(|kept| kept.is_below(self.before.topology.posts))?;
+        let hosts = hosts_here(&self.file.topology, &self.file.base());
+        let counted = hosts.iter().find_map(|host| count_expiring(&self.file.place(*host), kept).ok());
+        let amount =
+            counted.map_or("an unknown number of".to_owned(), |found| format!("{} of {}", found.removed, found.total));
+        Some(format!("this permanently deletes {amount} posts, and later every post that passes the limit"))
+    }
+
+    fn deleted_backups(&self) -> Option<String> {
+        let (before, after) = self.before.settings.backup.as_ref().zip(self.after.settings.backup.as_ref())?;
+        let excess = before.keep.saturating_sub(after.keep);
+        (excess > 0).then(|| format!("this permanently deletes up to {excess} backups"))
+    }
+
+    async fn abandoned_media(&self) -> Option<String> {
+        let place = |resolved: &Resolved| resolved.settings.bucket.clone().map(|at| (at.endpoint, at.name, at.prefix));
+        let (_, name, _) = place(&self.before).filter(|old| Some(old) != place(&self.after).as_ref())?;
+        let health = self.health().await;
+        let gauges = health.processes.iter().flat_map(|report| &report.gauges);
+        let files = gauges.filter(|gauge| gauge.name == "media_bucket_files").map(|gauge| gauge.value).max();
+        let amount = files.map_or("all".to_owned(), |files| format!("about {files}"));
+        Some(format!("{amount} media files in the bucket {name} become unavailable, unless you have copied them"))
+    }
+
+    /// Tries a new bucket or new credentials.
+    async fn bucket_problem(&self) -> Result<Option<String>, Error> {
+        let is_changed = self.settings.iter().any(|setting| setting.key.starts_with("media.s3"));
+        let Some(mut bucket) = self.after.settings.bucket.clone().filter(|_| is_changed) else { return Ok(None) };
+        let draft = tempfile::NamedTempFile::new().map_err(Error::failed)?;
+        if let Some(variables) = self.layers.value(Key::find("media.s3_credentials")?) {
+            std::fs::write(&draft, variables).map_err(Error::failed)?;
+            bucket.credentials = Some(draft.path().to_owned());
+        }
+        let topology = &self.after.topology;
+        let checked =
+            Storage::new(topology, &self.file.base(), topology.hosts[0].id, Some(&bucket)).check_bucket().await;
+        Ok(checked
+            .err()
+            .map(|error| format!("uploads would fail with these media.s3 and media.s3_credentials: {error}")))
+    }
+
+    /// The processes' reports; none while the cluster does not respond.
+    async fn health(&self) -> ClusterHealth {
+        let Some(client) = self.client else { return ClusterHealth::default() };
+        client.health().await.map(|(_, health)| health).unwrap_or_default()
+    }
+
+    /// Stores the change, and waits until it is in effect. Returns the running processes that have not applied it in time.
+    pub async fn commit(&self) -> Result<Vec<ProcessId>, Error> {
+        let Some(client) = self.client else {
+            local::merge(self.layers.location(), self.settings.clone())
+                .map_err(|error| Error::failed(format!("cannot write to {}: {error}", self.file.certs().display())))?;
+            return Ok(Vec::new());
+        };
+        let processes = client.status().await?.hosts.into_iter().filter(|host| host.up).flat_map(|host| host.processes);
+        let mut pending: Vec<ProcessId> = processes.filter(|one| one.life == Life::Up).map(|one| one.id).collect();
+        let started = now();
+        while let Err(error) = records::store(client, &self.settings, None).await {
+            let is_early = matches!(&error, ClientError::Refused(error) if error.code == ErrorCode::NeedsUpgrade);
+            if !is_early || started.elapsed() > VERSION_WAIT {
+                return Err(error.into());
+            }
+            tokio::time::sleep(POLL).await;
+        }
+        let revision = self.layers.copy.revision();
+        while !pending.is_empty() && started.elapsed() < APPLY_WAIT {
+            tokio::time::sleep(POLL).await;
+            for report in self.health().await.processes {
+                if report.gauges.iter().any(|gauge| gauge.name == REVISION_GAUGE && gauge.value >= revision) {
+                    pending.retain(|process| *process != report.process);
+                }
+            }
+        }
+        Ok(pending)
+    }
+}

@@ -1,0 +1,136 @@
+// The cluster's everyday settings, and the test e-mail.
+
+import { html, useState } from "../vendor/preact-htm.js";
+import { useLoaded } from "./parts.js";
+import { account, patch } from "../api.js";
+import { useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
+import { notice } from "../posts.js";
+
+const CONFIG = "/api/gaggle/admin/config";
+
+/** @typedef {{ value: string | null, source: "default" | "file" | "cluster", secret: boolean, needs: string[] }} Setting */
+/** @typedef {{ name: string, label: string, choices?: Record<string, string>, placeholder?: string, type?: string }} Field */
+
+const YES_OR_NO = { true: t("Yes"), false: t("No") };
+
+/** @type {{ id: string, title: string, fields: Field[] }[]} */
+const GROUPS = [
+  {
+    id: "access",
+    title: t("Access"),
+    fields: [
+      {
+        name: "people.registration",
+        label: t("Who can sign up"),
+        choices: { open: t("Anyone"), invite: t("People with an invite"), closed: t("No one") },
+      },
+      { name: "people.public", label: t("Visitors can read public posts"), choices: YES_OR_NO },
+      { name: "outbound.link_previews", label: t("Fetch previews of links"), choices: YES_OR_NO },
+    ],
+  },
+  {
+    id: "email",
+    title: t("Outgoing e-mail"),
+    fields: [
+      { name: "email.from", label: t("Sender"), placeholder: "social@example.org" },
+      { name: "email.smtp", label: t("SMTP server"), placeholder: "smtps://mail.example.org" },
+      { name: "email.username", label: t("SMTP user name") },
+      { name: "email.password", label: t("SMTP password"), type: "password" },
+    ],
+  },
+  {
+    id: "alerts",
+    title: t("Alerts for admins"),
+    fields: [
+      { name: "alerts.after", label: t("Send after (such as 30s, 5m or 1h)") },
+      { name: "alerts.webhook", label: t("Webhook URL"), type: "url" },
+      { name: "alerts.ping", label: t("URL of an outside monitor"), type: "url" },
+    ],
+  },
+  {
+    id: "uploads",
+    title: t("Upload limits"),
+    fields: [
+      { name: "media.picture_megabytes", label: t("Largest picture (MB)"), type: "number" },
+      { name: "media.video_megabytes", label: t("Largest video (MB)"), type: "number" },
+      { name: "media.quota_megabytes", label: t("Storage per account (MB)"), type: "number" },
+    ],
+  },
+];
+
+/**
+ * One setting. `draft` is what the admin has entered, if anything; an empty one removes the setting.
+ * @param {{ field: Field, setting: Setting, draft?: string, onDraft: (text?: string) => void }} props
+ */
+function Input({ field: { name, label, choices, placeholder, type }, setting, draft, onDraft }) {
+  const value = draft ?? setting.value ?? "";
+  /** @param {{ target: HTMLInputElement }} event */
+  const onInput = ({ target }) => onDraft(target.value === (setting.value ?? "") ? undefined : target.value);
+  if (choices) {
+    const options = Object.entries(choices).map(([choice, text]) => html`<option value=${choice}>${text}</option>`);
+    return html`<label>${label} <select name=${name} value=${value} onChange=${onInput}>${options}</select></label>`;
+  }
+  const hint = setting.secret && setting.source !== "default" ? t("Saved, and not shown") : placeholder;
+  const attributes = { name, type, value, placeholder: hint, autocomplete: type === "password" ? "new-password" : "off" };
+  const toggle = () => onDraft(draft === "" ? undefined : "");
+  const removal = html`<label class="check">
+    <input type="checkbox" checked=${draft === ""} onChange=${toggle} /> ${t("Remove: {setting}", { setting: label })}
+  </label>`;
+  return html`<label>${label} <input dir="ltr" autocapitalize="none" spellcheck=${false} onInput=${onInput} ...${attributes} /></label>
+    ${setting.secret && setting.source === "cluster" && removal}`;
+}
+
+/** @param {{ id: string, fields: Field[], loaded: Record<string, Setting> }} props */
+function Group({ id, fields, loaded }) {
+  const [saved, setSaved] = useState(loaded);
+  // Only the changes are sent, because another admin may be editing other fields.
+  const [drafts, setDrafts] = useState({});
+  const { onSubmit, isBusy, error } = useForm(async () => {
+    setSaved(await patch(CONFIG, drafts));
+    // What was typed during the request stays.
+    setDrafts((/** @type {object} */ now) => (now === drafts ? {} : now));
+    notice.set(t("Saved. Every host applies it within seconds."));
+  });
+  /** @param {Field} field */
+  const render = (field) => {
+    /** @param {string} [text] */
+    const onDraft = (text) => setDrafts((/** @type {object} */ now) => ({ ...now, [field.name]: text }));
+    return html`<${Input} field=${field} setting=${saved[field.name]} draft=${drafts[field.name]} onDraft=${onDraft} />`;
+  };
+  const missing = fields.filter(({ name }) => fields.some((other) => saved[other.name].needs.includes(name)));
+  return html`<form class="form admin-form" onSubmit=${onSubmit}>
+    ${fields.map(render)}
+    ${missing.map(({ label }) => html`<p role="status">${t("Still missing: {setting}", { setting: label })}</p>`)}
+    ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+    <button class="button" data-action=${`save-${id}`} disabled=${isBusy}>${t("Save")}</button>
+  </form>`;
+}
+
+/** Sends a message with the saved settings. */
+function TestEmail() {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    // The usual client repeats a slow request, and each repeat would send another message.
+    const response = await fetch(`${CONFIG}/test_email`, { method: "POST", headers: { "X-Account": account }, body: new FormData(form) });
+    if (!response.ok) throw new Error((await response.json()).error);
+    notice.set(t("The SMTP server has accepted the e-mail."));
+  });
+  return html`<form class="form admin-form" onSubmit=${onSubmit}>
+    <label>${t("Recipient of a test with the saved settings")} <input name="to" type="email" dir="ltr" required /></label>
+    ${error && html`<p role="alert">${error}</p>`}
+    <button class="quiet-button" data-action="test-email" disabled=${isBusy}>${t("Send a test e-mail")}</button>
+  </form>`;
+}
+
+/** The page. */
+export default function Config() {
+  const [loaded, , error] = useLoaded(CONFIG);
+  if (!loaded) return error && html`<p class="empty" role="alert">${error}</p>`;
+  return GROUPS.map(
+    ({ id, title, fields }) => html`<section class="settings">
+      <h2>${title}</h2>
+      <${Group} id=${id} fields=${fields} loaded=${loaded} />
+      ${id === "email" && html`<${TestEmail} />`}
+    </section>`,
+  );
+}
