@@ -4,6 +4,7 @@
 //! this process can exceed it, an assertion fails. The compiler checks how limits depend on each other, at the end.
 
 mod archives;
+mod backups;
 mod commands;
 mod compaction;
 mod damage;
@@ -17,6 +18,7 @@ mod versions;
 use std::time::Duration;
 
 pub use archives::*;
+pub use backups::*;
 pub use commands::*;
 pub use compaction::*;
 pub use damage::*;
@@ -337,19 +339,6 @@ pub const STOPPED_GROWTH_MAX: u64 = 256 << 20;
 /// Bytes by which the store may grow before it looks for the reader slots of dead processes. A killed backup leaves
 /// one, and nobody reports its death.
 pub const STALE_READER_GROWTH_MAX: u64 = 16 << 20;
-
-// Backups.
-
-/// Bytes of rows under one checksum. A longer row has one to itself.
-pub const BACKUP_CHUNK_BYTES: usize = 256 << 10;
-/// Bytes of one frame of a backup, far above the longest row. A longer one is refused before any memory is allocated
-/// for it.
-pub const BACKUP_FRAME_BYTES_MAX: usize = 16 << 20;
-/// Bytes of a host's own state in a backup: some hundred for each origin. They are held in memory while the backup is
-/// checked; a backup with more is refused.
-pub const BACKUP_META_BYTES_MAX: u64 = 16 << 20;
-/// Bytes of rows that a restore writes in one transaction, since each transaction waits for two syncs.
-pub const RESTORE_BATCH_BYTES: usize = 8 << 20;
 
 // Heartbeats and failure detection.
 

@@ -15,6 +15,7 @@ mod context;
 mod embeds;
 mod escape;
 mod failure;
+mod folder_owner;
 mod input;
 mod log_filter;
 mod options;

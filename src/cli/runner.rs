@@ -3,6 +3,7 @@
 use std::pin::{Pin, pin};
 
 use tokio::runtime::Builder;
+use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
 use crate::failure::{Failure, Kind};
@@ -63,6 +64,23 @@ pub(crate) async fn interruptible<T>(command: impl Future<Output = Result<T, Fai
         result = command => result,
         () = interrupt => Err(Failure::interrupted()),
     }
+}
+
+/// Runs blocking work on another thread. An interruption cancels the work, and waits until it has cleaned up.
+pub(crate) async fn cancellable<T: Send + 'static>(
+    work: impl FnOnce(&CancellationToken) -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let (interrupt, cancel) = (interrupted(), CancellationToken::new());
+    let cancelled = cancel.clone();
+    let mut working = tokio::task::spawn_blocking(move || work(&cancelled));
+    let joined = tokio::select! {
+        joined = &mut working => joined,
+        () = interrupt => {
+            cancel.cancel();
+            working.await
+        }
+    };
+    joined.map_err(|error| Failure::failed(format!("the work was interrupted: {error}")))?
 }
 
 /// Runs a command for the user of the current profile, and prints what happens to the connection.

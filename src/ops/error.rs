@@ -1,6 +1,7 @@
 //! The error type of the operator tools.
 
 use gaggle_client::{ClientError, NoRandomness};
+use gaggle_node::runtime::{BackupError, Blame};
 
 /// What kind of thing went wrong. It decides the exit status of a command.
 #[derive(Debug)]
@@ -58,6 +59,17 @@ impl From<ClientError> for Error {
     fn from(error: ClientError) -> Self {
         let message = error.to_string();
         Self::new(Cause::Client(Box::new(error)), message)
+    }
+}
+
+impl From<BackupError> for Error {
+    fn from(error: BackupError) -> Self {
+        let cause = match error.blame {
+            Blame::Request => Cause::Invalid,
+            Blame::Machine => Cause::Failed,
+            Blame::Interrupted => Cause::Interrupted,
+        };
+        Self::new(cause, error.message).hint(error.hint)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Tools for operators: [`doctor`], [`export`], [`import`], [`mirror`], [`bench`](mod@bench) and [`drill`].
+//! Tools for operators: [`backups`], [`doctor`], [`export`], [`import`], [`mirror`], [`bench`](mod@bench) and [`drill`].
 //!
 //! Nothing here parses arguments or prints. A tool returns data or an [`Error`](error::Error), and sends notices to a
 //! [`Reporter`](reporter::Reporter) while it runs. The command line renders all three. The tests on real processes are in
@@ -6,6 +6,7 @@
 
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
+pub mod backups;
 pub mod bench;
 pub mod clock;
 pub mod demo;

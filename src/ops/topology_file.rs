@@ -9,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use crate::error::Error;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::shared::Layers;
-use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
+use gaggle_base::topology::{BackupConfig, HostSpec, ProcessSpec, Settings, Topology};
 use gaggle_client::{ClientOptions, Identity, Keyring, PublicKey};
 use gaggle_node::runtime::{HostPlace, Occupied, effective_topology, occupied};
 
@@ -61,6 +61,13 @@ impl TopologyFile {
     /// The folder of public keys.
     pub fn certs(&self) -> PathBuf {
         self.base().join(&self.topology.certs)
+    }
+
+    /// The `[backup]` table, for commands that need it.
+    pub fn backup(&self) -> Result<&BackupConfig, Error> {
+        self.settings.backup.as_ref().ok_or_else(|| {
+            Error::invalid("automatic backups are off").hint("turn them on: gaggle config set backup.to FOLDER-OR-URL")
+        })
     }
 
     /// The location of a host's data.

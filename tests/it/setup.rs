@@ -1,5 +1,6 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
+mod backups;
 mod settings;
 
 use std::fs;

@@ -13,6 +13,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("backup-1.txt", "4374a8054ee076e1a20648ecdd7af6474c5be83bab03c28b1d9a5a70956ed423"),
     ("backup-2.txt", "b9d1bd14148eb1e0204bcdd26d2e4617c293d2c1c357acd10b38d8fc974e3bba"),
     ("settings-10.txt", "b507273922e871037d3f728b05b1d9e4bca80a4d14b8f733d9677caf1337b9ee"),
+    ("destination-1.txt", "0889bb958b8b4d4a0edc73dc44fe94b7c7b98617b97e791cb7cacbb947bd56c0"),
     ("export-3.txt", "4b6633eff304e6cec51cd5cedf32cc244914e6962cd9b9ea1d084e838317add5"),
     ("export-4.txt", "f01aac9a5b2db12c020d1890b8538b1f3c0998224cab91a9488186b6ac6b91bd"),
     ("disk-1.txt", "af909163df0a0a7d5cd4c39f59b36c8af140e76e847b3bc77693bd3b449d9679"),

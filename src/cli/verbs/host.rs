@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use super::init::FolderOwner;
 use crate::context::{Context, TopologyFile};
 use crate::failure::Failure;
+use crate::folder_owner::FolderOwner;
 use crate::output::{Output, rfc3339};
 use crate::runner::{Verb, as_operator, interruptible, on_one_thread};
 use crate::table::table_within;

@@ -1,23 +1,25 @@
 //! `init`.
 
 use std::net::{IpAddr, SocketAddr};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rustix::process::{Gid, Uid, getegid, geteuid};
-use rustix::thread::{set_thread_res_gid, set_thread_res_uid};
+use rustix::process::geteuid;
 use serde_json::json;
 
 use crate::context::{Context, TopologyFile};
 use crate::failure::Failure;
-use crate::runner::{Verb, interruptible, on_one_thread};
+use crate::folder_owner::FolderOwner;
+use crate::output::seconds_text;
+use crate::runner::{Verb, cancellable, interruptible, on_one_thread};
+use crate::verbs::backup::SourceOptions;
 use crate::verbs::device::new_code;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Web, origin};
 use gaggle_client::hosts::Machine;
 use gaggle_ops::hosts::address::normalized;
 use gaggle_ops::hosts::init::NewMachine;
+use gaggle_ops::hosts::restore::{Changes, Restored};
 use gaggle_ops::hosts::{Https, NewCluster, Token, write_file};
 use gaggle_ops::keepalived;
 use gaggle_ops::topology_file::{SYSTEM_TOPOLOGY, shown};
@@ -28,14 +30,14 @@ const PORT: u16 = 6101;
 /// The standard port of DNS.
 const DNS_PORT: u16 = 53;
 
-/// Set this machine up as the first host of a new cluster, or add it to one
+/// Set this machine up as the first host of a new or restored cluster, or add it to one
 #[derive(Debug, Args)]
 #[command(
-    after_help = "An https URL gets a certificate from Let's Encrypt, whose terms you thereby accept.\n\nExamples:\n  gaggle init ourclub --url https://social.example --address 192.0.2.1\n  gaggle init --token TOKEN --address 192.0.2.2"
+    after_help = "An https URL gets a certificate from Let's Encrypt, whose terms you thereby accept.\n\nExamples:\n  gaggle init ourclub --url https://social.example --address 192.0.2.1\n  gaggle init --token TOKEN --address 192.0.2.2\n  gaggle init --restore /mnt/backups --identity backup.key --address 192.0.2.1"
 )]
 pub(crate) struct Init {
     /// The new cluster's permanent name
-    #[arg(required_unless_present = "token", conflicts_with = "token", requires = "url")]
+    #[arg(required_unless_present_any = ["token", "restore"], conflicts_with = "token")]
     cluster: Option<String>,
     /// Join the cluster that printed this token in `gaggle host add`
     #[arg(long)]
@@ -46,6 +48,11 @@ pub(crate) struct Init {
     name: NameOptions,
     #[command(flatten)]
     https: HttpsOptions,
+    /// Restore the data and settings of the newest automatic backup in this folder or bucket
+    #[arg(long, value_name = "FROM", conflicts_with = "token")]
+    restore: Option<String>,
+    #[command(flatten)]
+    source: SourceOptions,
 }
 
 #[derive(Debug, Args)]
@@ -74,16 +81,16 @@ struct AddressOptions {
 #[group(conflicts_with = "token")]
 struct NameOptions {
     /// The public URL, such as `https://social.example`
-    #[arg(long)]
+    #[arg(long, required_unless_present_any = ["token", "restore"])]
     url: Option<String>,
-    /// This host's name [default: a]
+    /// This host's name [default: a, or that of the restored backup]
     #[arg(long, value_name = "NAME")]
     host: Option<HostId>,
     /// Write keepalived's configuration for this address
     #[arg(long, value_name = "IP")]
     floating_address: Option<IpAddr>,
     /// Answer DNS queries for the URL's name
-    #[arg(long)]
+    #[arg(long, requires = "url")]
     dns: bool,
     /// The port for --dns [default: 53]
     #[arg(long, value_name = "PORT", requires = "dns")]
@@ -91,7 +98,7 @@ struct NameOptions {
 }
 
 #[derive(Debug, Args)]
-#[group(conflicts_with = "token")]
+#[group(conflicts_with = "token", requires = "url")]
 struct HttpsOptions {
     /// The directory of another ACME server
     #[arg(long, value_name = "URL")]
@@ -123,30 +130,48 @@ impl Verb for Init {
         let machine = self.addresses.machine(token.as_ref().map_or(PORT, Token::port));
         let new = NewMachine { path: context.path_for_init()?, machine };
         new.check()?;
+        if self.restore.is_none() && self.source != SourceOptions::default() {
+            return Err(Failure::usage("these flags choose a backup").hint("add --restore FROM"));
+        }
         if let Some(token) = token {
             return on_one_thread(interruptible(async {
                 let owner = FolderOwner::assume(&new.path)?;
                 let file = new.join(&token, context.options.timeout).await?;
                 drop(owner);
-                report(context, &file, token.grant.name, None)
+                report(context, &file, token.grant.name, Setup::Joined)
             }));
         }
         let NameOptions { url, host, floating_address, dns, dns_port } = self.name;
         // The topology's parser reports an invalid URL.
-        let url = url.map(|url| origin(&url).unwrap_or(url)).unwrap_or_default();
-        let cluster = NewCluster {
-            name: self.cluster.unwrap_or_default(),
-            https: self.https.choose(&url)?,
+        let url = url.map(|url| origin(&url).unwrap_or(url));
+        let https = url.as_ref().map(|url| self.https.choose(url)).transpose()?;
+        let cluster = url.zip(https).map(|(url, https)| NewCluster {
+            name: self.cluster.clone().unwrap_or_default(),
             url,
+            https,
             floating_address,
             dns_port: dns.then(|| dns_port.unwrap_or(DNS_PORT)),
-        };
+        });
+        if let Some(from) = &self.restore {
+            // Root's key and credentials are read before it acts as another user.
+            let source = self.source.open(context, Some(from), self.cluster)?;
+            let changes = Changes::new(cluster.as_ref(), floating_address, host)?;
+            return on_one_thread(async {
+                let restored = cancellable(move |cancel| {
+                    let _owner = FolderOwner::assume(&new.path)?;
+                    Ok(new.restore(&source, changes, cancel)?)
+                })
+                .await?;
+                report(context, &restored.file, restored.id.host, Setup::Restored(&restored))
+            });
+        }
+        let cluster = cluster.ok_or_else(|| Failure::usage("a new cluster needs --url"))?;
         let host = host.map_or_else(|| "a".parse::<HostId>(), Ok).map_err(|error| Failure::usage(error.to_string()))?;
         let (plan, invite) = (new.plan(&cluster, host)?, new_code(4)?);
         let owner = FolderOwner::assume(&new.path)?;
         let file = new.found(&plan, &invite)?;
         drop(owner);
-        report(context, &file, host, Some(&invite))
+        report(context, &file, host, Setup::Founded(&invite))
     }
 }
 
@@ -188,32 +213,6 @@ impl HttpsOptions {
     }
 }
 
-/// While it exists, root acts as the owner of the topology's folder, so that the user that runs the processes owns the files.
-pub(super) struct FolderOwner(Option<Gid>);
-
-impl FolderOwner {
-    pub(super) fn assume(topology: &Path) -> Result<Self, Failure> {
-        let folder = topology.parent().and_then(|folder| folder.metadata().ok());
-        let Some(folder) = folder.filter(|folder| geteuid().is_root() && folder.uid() != 0) else {
-            return Ok(Self(None));
-        };
-        let guard = Self(Some(getegid()));
-        set_thread_res_gid(None, Gid::from_raw(folder.gid()), None)
-            .and_then(|()| set_thread_res_uid(None, Uid::from_raw(folder.uid()), None))
-            .map_err(|error| Failure::failed(format!("cannot act as the owner of {}: {error}", topology.display())))?;
-        Ok(guard)
-    }
-}
-
-impl Drop for FolderOwner {
-    fn drop(&mut self) {
-        if let Some(group) = self.0 {
-            // If this fails, the next write as root fails and reports it.
-            let _ = set_thread_res_uid(None, Uid::ROOT, None).and_then(|()| set_thread_res_gid(None, group, None));
-        }
-    }
-}
-
 /// Writes keepalived's configuration. It runs commands as root, so with the package it goes where only root can write.
 fn write_keepalived(file: &TopologyFile, host: HostId) -> Result<PathBuf, Failure> {
     let beside = if file.is_of_package() && geteuid().is_root() { Path::new(SYSTEM_TOPOLOGY) } else { &file.path };
@@ -224,8 +223,18 @@ fn write_keepalived(file: &TopologyFile, host: HostId) -> Result<PathBuf, Failur
     Ok(path)
 }
 
-/// Prints what was set up and what to do next. Only the first machine has an invite.
-fn report(context: &Context, file: &TopologyFile, host: HostId, invite: Option<&str>) -> Result<(), Failure> {
+/// How this machine became a host.
+#[derive(Clone, Copy)]
+enum Setup<'a> {
+    /// With the first user's invite.
+    Founded(&'a str),
+    Joined,
+    Restored(&'a Restored),
+}
+
+/// Prints what was set up and what to do next.
+fn report(context: &Context, file: &TopologyFile, host: HostId, setup: Setup<'_>) -> Result<(), Failure> {
+    let invite = if let Setup::Founded(invite) = setup { Some(invite) } else { None };
     let (topology, settings) = (&file.topology, &file.settings);
     let (url, start) = (topology.web.url.clone().unwrap_or_default(), context.start_command(file));
     let mut lines = vec![format!("this machine is the host {host} of {} ({})", topology.cluster, shown(&file.path))];
@@ -253,7 +262,7 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, invite: Option<&
         link.iter()
             .map(|link| format!("then register the first user:\n  {link}\nand add machines:\n  gaggle host add")),
     );
-    let value = json!({
+    let mut value = json!({
         "cluster": topology.cluster,
         "host": host.to_string(),
         "topology": file.path.to_string_lossy(),
@@ -263,5 +272,12 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, invite: Option<&
         "invite": invite,
         "url": link.unwrap_or(url),
     });
+    if let Setup::Restored(Restored { id, warnings, .. }) = setup {
+        warnings.iter().for_each(|warning| context.output.notice("restore", warning));
+        lines.insert(0, format!("restored the backup {id}"));
+        lines.push("then add machines:\n  gaggle host add".to_owned());
+        lines.push(format!("and repeat all suspensions, revocations and deletions since {}", seconds_text(id.made())));
+        value["restored"] = json!(id.to_string());
+    }
     context.output.print(value, &lines.join("\n"))
 }

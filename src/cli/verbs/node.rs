@@ -79,6 +79,7 @@ impl Verb for Node {
             .map_err(|error| Failure::failed(format!("cannot keep the restart lock: {error}")))?;
         open_door(&file, self.id)?;
         agent::start(&file, self.id)?;
+        gaggle_ops::backups::scheduler::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
     }
 }

@@ -31,6 +31,7 @@ mod storage;
 mod tests;
 mod transfer;
 
+pub use bucket::objects::Objects;
 pub use error::FileError;
 pub use events::{EventFolder, parse_event};
 pub use handle::Files;

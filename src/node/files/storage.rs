@@ -73,6 +73,12 @@ impl Storage {
         on_transfer_thread(async move { bucket.put(&Arc::new(file), content).await.map(drop) }).await?
     }
 
+    /// Like [`Self::upload`], unless the bucket lists the file. Use it only on the thread for transfers.
+    pub(crate) async fn upload_if_absent(&self, file: File, content: Content) -> Result<(), FileError> {
+        let bucket = self.bucket.as_ref().ok_or(FileError::Unavailable)?;
+        if bucket.find(content).await?.is_empty() { self.upload(file, content).await } else { Ok(()) }
+    }
+
     /// Moves a temporary file into the cache or, without a bucket, onto the disk.
     async fn install(&self, path: &Path, content: Content) -> io::Result<File> {
         let (folder, path) = (if self.bucket.is_some() { &self.cache } else { &self.disk }.clone(), path.to_owned());

@@ -26,15 +26,15 @@ use crate::files::EventFolder;
 use crate::files::{Content, Storage};
 use crate::store::DataFolder;
 use crate::store::{
-    BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Progress, RestoreError, SUBFOLDER, StoreError,
-    disk_bytes, restore_rows, write_backup_with_files,
+    BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Media, Progress, RestoreError, SUBFOLDER,
+    StoreError, disk_bytes, restore_rows, write_backup_with_files,
 };
 use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::core::node::too_old;
 use gaggle_engine::wire::VERSION;
 use gaggle_engine::wire::events::{Event, EventKind};
-use media::MediaSource;
+pub use media::{MediaSource, restore_to_bucket};
 
 /// Bytes read or written at once.
 const BUFFER_BYTES: usize = 1 << 16;
@@ -141,15 +141,63 @@ pub fn create(
     if path.symlink_metadata().is_ok() {
         return Err(taken(path));
     }
+    let (store, mut source) = open_host(place, bucket, path)?;
+    let mut open = |hash, bytes| source.open(Content { hash, bytes });
+    let contents = save(place, &store, Media::Include(&mut open), path, cancel)?;
+    record(place, "a backup was requested", format!("wrote {} rows to {}", contents.summary.rows, path.display()));
+    Ok(contents)
+}
+
+/// A verified backup without media files, and the files that it needs.
+pub struct RowsBackup {
+    /// What it holds.
+    pub summary: BackupSummary,
+    /// The media files that its rows need.
+    pub needed: Vec<Content>,
+    /// Opens those files. None is collected while this exists.
+    pub source: MediaSource,
+}
+
+/// [`create`], for a caller that stores the media files separately.
+pub fn create_rows(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<RowsBackup, BackupError> {
+    let (store, source) = open_host(place, bucket, path)?;
+    let mut needed = Vec::new();
+    let summary = save(place, &store, Media::List(&mut needed), path, cancel)?.summary;
+    Ok(RowsBackup { summary, needed, source })
+}
+
+/// Opens what the backup at `path` reads.
+fn open_host(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    path: &Path,
+) -> Result<(LmdbStore, MediaSource), BackupError> {
     let store = place.open_existing().map_err(|error| {
         BackupError::machine(
             error.to_string(),
             "run this command on the host's machine, as the user that runs its processes",
         )
     })?;
+    let source = MediaSource::new(place, storage(place, bucket), parent(path));
+    Ok((store, source.map_err(|error| BackupError::io(&place.folder(), &error))?))
+}
+
+/// Writes and verifies a draft, and then names it `path`.
+fn save(
+    place: &HostPlace,
+    store: &LmdbStore,
+    media: Media<'_>,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
     let failed = |error: io::Error| BackupError::io(path, &error);
     let file = NamedTempFile::with_prefix_in(draft_prefix(), parent(path)).map_err(failed)?;
-    write(place, bucket, &store, file.as_file(), path, cancel)?;
+    write(place, media, store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
     let contents = verify(file.path(), path, cancel).map_err(|error| {
@@ -162,7 +210,6 @@ pub fn create(
         false => failed(error.error),
     })?;
     sync_folder(&parent(path)).map_err(failed)?;
-    record(place, "a backup was requested", format!("wrote {} rows to {}", contents.summary.rows, path.display()));
     Ok(contents)
 }
 
@@ -182,7 +229,7 @@ pub fn remove_drafts(path: &Path) {
 
 fn write(
     place: &HostPlace,
-    bucket: Option<&BucketConfig>,
+    media: Media<'_>,
     store: &LmdbStore,
     file: &File,
     path: &Path,
@@ -192,11 +239,7 @@ fn write(
     let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
     let out = BufWriter::with_capacity(BUFFER_BYTES, out);
     let made = Clock::start().now().wall;
-    let media = MediaSource::new(place, storage(place, bucket), parent(path));
-    let mut media = media.map_err(|error| BackupError::io(&place.folder(), &error))?;
-    let mut open = |hash, bytes| media.open(Content { hash, bytes });
-    let written =
-        write_backup_with_files(store, (&place.identity(), made), out, Some(&mut open), &|| cancel.is_cancelled());
+    let written = write_backup_with_files(store, (&place.identity(), made), out, media, &|| cancel.is_cancelled());
     // Writing a backup also flushes it.
     written.map(drop).map_err(|error| match error {
         CreateError::Io(error) => failed(error),

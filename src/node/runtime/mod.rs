@@ -46,7 +46,9 @@ mod testing;
 mod writer;
 
 #[doc(hidden)]
-pub use backup::{BackupContents, create, remove_drafts, restore, verify};
+pub use backup::{
+    BackupContents, MediaSource, RowsBackup, create, create_rows, remove_drafts, restore, restore_to_bucket, verify,
+};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]

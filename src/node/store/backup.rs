@@ -27,7 +27,8 @@ use serde::{Deserialize, Serialize};
 use super::interface::{Store, StoreError};
 use super::lmdb::{FORMAT, LmdbStore, StoreIdentity};
 pub use error::{CreateError, InvalidBackup, RestoreError};
-use files::{FILE, FileChecker, MISSING, OpenFile, VisitFile};
+pub(crate) use files::Media;
+use files::{FILE, FileChecker, MISSING, VisitFile};
 use gaggle_base::convert::{self, to_usize};
 use gaggle_base::id::{Digest, HostId, VersionVector};
 use gaggle_base::limits;
@@ -38,6 +39,7 @@ use gaggle_engine::service::rows::{Table, Walk};
 use gaggle_engine::service::tables::Tables;
 use gaggle_engine::service::{DigestSum, digest_of, search_index};
 use gaggle_engine::social::uploads;
+use gaggle_engine::wire::files::Content;
 
 const MAGIC: [u8; 12] = *b"gagglebackup";
 /// The newest file format, which has media files.
@@ -189,15 +191,15 @@ pub fn write_backup<W: Write>(
     out: W,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<W, CreateError> {
-    write_backup_with_files(store, (identity, made), out, None, is_cancelled)
+    write_backup_with_files(store, (identity, made), out, Media::Omit, is_cancelled)
 }
 
-/// [`write_backup`], followed by the media files that the rows need if `open` is given.
+/// [`write_backup`], with a choice of what to do with media files.
 pub(crate) fn write_backup_with_files<W: Write>(
     store: &dyn Store,
     (identity, made): (&StoreIdentity, Wall),
     out: W,
-    open: Option<&mut OpenFile<'_>>,
+    mut media: Media<'_>,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<W, CreateError> {
     let (mut out, mut needed) = (Some(out), BTreeMap::new());
@@ -215,8 +217,14 @@ pub(crate) fn write_backup_with_files<W: Write>(
                 );
             }
             let head = BackupHead::of(identity, made, &store_state);
-            if open.is_some() {
-                needed = uploads::needed(rows, &[], made);
+            match &mut media {
+                Media::Omit => {}
+                Media::Include(_) => needed = uploads::needed(rows, &[], made),
+                Media::List(list) => list.extend(
+                    uploads::needed(rows, &[], made)
+                        .into_iter()
+                        .map(|(hash, file)| Content { hash, bytes: file.bytes }),
+                ),
             }
             let mut writer = Writer::begin(out, &head, if needed.is_empty() { VERSION_ROWS_ONLY } else { VERSION })?;
             for table in Table::ALL {
@@ -239,7 +247,7 @@ pub(crate) fn write_backup_with_files<W: Write>(
     // The end is written last: the store reports damaged rows only when the read transaction has ended.
     let mut writer = result?;
     writer.flush()?;
-    if let Some(open) = open {
+    if let Media::Include(open) = media {
         for (hash, file) in needed {
             if is_cancelled() {
                 return Err(CreateError::Cancelled);

@@ -17,10 +17,10 @@ mod scrub;
 #[cfg(test)]
 mod suite;
 
-pub(crate) use backup::write_backup_with_files;
 pub use backup::{
     BackupHead, BackupReader, CreateError, InvalidBackup, Progress, RestoreError, restore_rows, write_backup,
 };
+pub(crate) use backup::{Media, write_backup_with_files};
 pub(crate) use damage::{DataFolder, SUBFOLDER, SetAside, StoreId, finding_in};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
 pub use lmdb::{LmdbStore, StoreIdentity};

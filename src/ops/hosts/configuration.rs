@@ -50,7 +50,7 @@ pub enum Https {
 #[cbor(map)]
 pub(super) struct Configuration {
     #[n(0)]
-    settings: String,
+    pub(super) settings: String,
     /// The content of `[acme] ca`.
     #[n(1)]
     pub(super) acme_ca: Option<String>,

@@ -37,7 +37,7 @@ pub struct NewMachine {
 #[derive(Debug)]
 pub struct Plan {
     host: HostId,
-    configuration: Configuration,
+    pub(super) configuration: Configuration,
 }
 
 impl NewMachine {
@@ -52,7 +52,10 @@ impl NewMachine {
 
     /// Validates a new cluster with this machine as `host`, and writes nothing.
     pub fn plan(&self, cluster: &NewCluster, host: HostId) -> Result<Plan, Error> {
-        let configuration = Configuration::new(cluster)?;
+        self.plan_with(Configuration::new(cluster)?, host)
+    }
+
+    pub(super) fn plan_with(&self, configuration: Configuration, host: HostId) -> Result<Plan, Error> {
         let text = render(&configuration.settings_for(host), &[self.draft(host)]).map_err(Error::invalid)?;
         let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
         if settings.floating_address.is_some() {
@@ -104,29 +107,34 @@ impl NewMachine {
         self.install(&configuration, &roster, &own)
     }
 
-    fn folder(&self) -> &Path {
+    pub(super) fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
     }
 
-    fn files(&self) -> Files {
+    pub(super) fn files(&self) -> Files {
         Files { topology: self.path.clone(), certs: self.folder().join("certs") }
     }
 
     /// This machine as a first member, with placeholders for its keys.
-    fn draft(&self, name: HostId) -> Member {
+    pub(super) fn draft(&self, name: HostId) -> Member {
         let keys = [0, 1, 2, 3].map(|process| PublicKey([process; 32]));
         Member { issued: 0, keys, founder: UserId::of(&keys[0]), token: None, name, machine: self.machine.clone() }
     }
 
     /// Creates or loads the private keys of a host's processes. Returns one of them, and all public keys.
-    fn make_keys(&self, host: HostId) -> Result<(Identity, [PublicKey; PROCESSES]), Error> {
+    pub(super) fn make_keys(&self, host: HostId) -> Result<(Identity, [PublicKey; PROCESSES]), Error> {
         let make = |id| Identity::load_or_make(&Keyring::private_key(&self.files().certs, id)).map_err(Error::failed);
         let ids = Member::process_ids(host).map_err(Error::invalid)?;
         let identities = ids.into_iter().map(make).collect::<Result<Vec<_>, _>>()?;
         Ok((identities[0].clone(), std::array::from_fn(|process| identities[process].public_key())))
     }
 
-    fn install(&self, configuration: &Configuration, roster: &Roster, own: &Member) -> Result<TopologyFile, Error> {
+    pub(super) fn install(
+        &self,
+        configuration: &Configuration,
+        roster: &Roster,
+        own: &Member,
+    ) -> Result<TopologyFile, Error> {
         let (files, settings) = (self.files(), configuration.settings_for(own.name));
         if let Some(roots) = &configuration.acme_ca {
             write_file(&self.folder().join(ACME_CA), roots.as_bytes())?;

@@ -11,6 +11,7 @@ mod configuration;
 mod files;
 pub mod init;
 mod records;
+pub mod restore;
 mod token;
 
 pub use configuration::{Https, NewCluster};

@@ -6,6 +6,7 @@
 
 mod access;
 mod http;
+pub(super) mod objects;
 
 use std::error::Error;
 use std::fs::File;
@@ -130,13 +131,16 @@ impl Bucket {
 
     /// Creates an object. Fails with `InvalidData`, and creates none, if the file does not match the hash.
     pub(super) async fn put(&self, file: &Arc<File>, content: Content) -> Result<Object, FileError> {
-        let (client, object) =
-            (self.client()?, Object { hash: content.hash, stored: disk::now(), bytes: content.bytes });
-        let key = self.key(object);
+        let object = Object { hash: content.hash, stored: disk::now(), bytes: content.bytes };
+        self.put_key(self.key(object), file, content).await.map(|()| object)
+    }
+
+    async fn put_key(&self, key: Key, file: &Arc<File>, content: Content) -> Result<(), FileError> {
+        let client = self.client()?;
         let mut parts = Chunks::new(file, content, PART_BYTES.max(content.bytes.div_ceil(PARTS_MAX)));
         if content.bytes <= PART_BYTES {
             let whole = parts.next().await?.unwrap_or_default();
-            return self.step(content.bytes, client.put(&key, whole.into())).await.map(|_| object);
+            return self.step(content.bytes, client.put(&key, whole.into())).await.map(drop);
         }
         let mut upload = self.step(0, client.put_multipart(&key)).await?;
         let result = async {
@@ -150,7 +154,7 @@ impl Bucket {
             // If this fails too, the parts stay until the bucket's lifecycle rule removes them.
             let _ = self.step(0, upload.abort()).await;
         }
-        result.map(|_| object)
+        result.map(drop)
     }
 
     /// Downloads an object into a temporary file in a folder. `None` if it does not match its hash.
@@ -196,7 +200,11 @@ impl Bucket {
     }
 
     pub(super) async fn delete(&self, object: Object) -> Result<(), FileError> {
-        let (client, key) = (self.client()?, self.key(object));
+        self.delete_key(self.key(object)).await
+    }
+
+    async fn delete_key(&self, key: Key) -> Result<(), FileError> {
+        let client = self.client()?;
         let delete = async {
             // Another host may have been faster, which some stores report.
             let is_gone = |error: &_| matches!(error, object_store::Error::NotFound { .. });

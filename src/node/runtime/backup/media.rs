@@ -20,7 +20,7 @@ const FAILED_FETCHES_MAX: u32 = 5;
 
 /// Where a backup gets its files: from the host's machine, from its bucket, or from another host if repair has not
 /// brought one yet.
-pub(super) struct MediaSource {
+pub struct MediaSource {
     storage: Storage,
     peers: Option<Arc<Peers>>,
     /// The folder of the backup, for fetched files.
@@ -42,7 +42,7 @@ impl MediaSource {
     }
 
     /// A verified copy of a file, positioned at its start.
-    pub(super) fn open(&mut self, content: Content) -> io::Result<Option<File>> {
+    pub fn open(&mut self, content: Content) -> io::Result<Option<File>> {
         let own = self.storage.peek(content)?.filter(|file| disk::content_of(file).is_ok_and(|found| found == content));
         if own.is_some() {
             return Ok(own);
@@ -74,6 +74,12 @@ impl MediaSource {
             Err(error @ (FileError::DiskFull | FileError::Bucket(_) | FileError::Io(_))) => Err(error.into()),
         }
     }
+}
+
+/// Uploads a verified file to the media bucket, unless that has it. Blocks.
+pub fn restore_to_bucket(storage: &Storage, file: File, content: Content) -> io::Result<()> {
+    let storage = storage.clone();
+    Ok(block_on_transfer_thread(async move { storage.upload_if_absent(file, content).await })??)
 }
 
 /// Adds the files of a backup to a host's storage. Stops early if it is cancelled.

@@ -8,6 +8,7 @@ use std::io::{self, Read};
 
 use gaggle_base::limits;
 use gaggle_engine::social::model::files::FileHash;
+use gaggle_engine::wire::files::Content;
 
 /// The kind of a frame with a part of a file.
 pub(super) const FILE: u8 = 3;
@@ -16,6 +17,16 @@ pub(super) const MISSING: u8 = 4;
 
 /// Opens a file with this hash and size for a backup, after verifying it; `None` if there is no good copy.
 pub(crate) type OpenFile<'a> = dyn FnMut(FileHash, u64) -> io::Result<Option<File>> + 'a;
+
+/// What a backup does with the media files that its rows need.
+pub(crate) enum Media<'a> {
+    /// Nothing.
+    Omit,
+    /// It contains them.
+    Include(&'a mut OpenFile<'a>),
+    /// It adds them to this list, for a caller that stores them separately.
+    List(&'a mut Vec<Content>),
+}
 
 /// Gets each part of each file.
 pub(crate) type VisitFile<'a> = dyn FnMut(FileHash, &[u8]) + 'a;

@@ -1,0 +1,263 @@
+//! Makes one backup of a host: the index, new media files, the rows, the inventory, and last the manifest.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io::{self, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use serde::Serialize;
+use tempfile::TempDir;
+use tokio_util::sync::CancellationToken;
+
+use super::catalog::Series;
+use super::destination::{Destination, bucket_url, check_space, local_error};
+use super::format::{self, Backup, BackupId, Checksum, Inventory, Manifest};
+use super::format::{FORMAT, INDEX, INVENTORY, MANIFEST, PRUNING, ROWS};
+use super::keys::Encryption;
+use super::{parallel, plan, prune};
+use crate::clock::unix_time;
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::convert::text::read_file;
+use gaggle_base::id::{HostId, UserId};
+use gaggle_base::limits;
+use gaggle_base::topology::BackupTarget;
+use gaggle_base::topology::shared::{KEYS, Layers, Scope};
+use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_node::files::{Content, EventFolder, disk};
+use gaggle_node::runtime::{MediaSource, RowsBackup, create_rows};
+
+/// The file in a host's data folder with the time of the newest backup that the host has made or seen.
+pub(super) const LAST: &str = "backup.last";
+/// The file there that is locked during a backup.
+const LOCK: &str = "backup.lock";
+/// The folder there for temporary files.
+const SCRATCH: &str = "backup.tmp";
+
+/// The backups of one host. Only one process of the host has a job at a time. All calls block.
+pub struct Job {
+    file: TopologyFile,
+    host: HostId,
+    destination: Destination,
+    series: String,
+    encryption: Encryption,
+    keep: usize,
+    scratch: TempDir,
+    _lock: File,
+}
+
+/// A new backup.
+#[derive(Debug)]
+pub struct Created {
+    pub backup: Backup,
+    /// The media files that the destination did not have yet.
+    pub new_media_files: usize,
+    /// The old backups that were deleted.
+    pub pruned: usize,
+}
+
+/// What a backup did about one media file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Saved {
+    Reused,
+    Uploaded,
+    /// Neither the destination nor a reachable host has it.
+    Missing,
+}
+
+impl Job {
+    /// `founder` tells the cluster from others with its name. Returns `None` while another process has the host's job.
+    pub fn try_new(file: &TopologyFile, host: HostId, founder: UserId) -> Result<Option<Self>, Error> {
+        let (config, folder) = (file.backup()?, file.place(host).folder());
+        let failed = |error: io::Error| {
+            Error::failed(format!("{}: {error}", folder.display()))
+                .hint("run this command on the host's machine, as the user that runs its processes")
+        };
+        let lock = File::create(folder.join(LOCK)).map_err(failed)?;
+        match lock.try_lock() {
+            Ok(()) => {}
+            Err(TryLockError::WouldBlock) => return Ok(None),
+            Err(TryLockError::Error(error)) => return Err(failed(error)),
+        }
+        // A killed backup leaves its files here.
+        disk::found(fs::remove_dir_all(folder.join(SCRATCH))).map_err(failed)?;
+        DirBuilder::new().mode(0o700).create(folder.join(SCRATCH)).map_err(failed)?;
+        let name = file.topology.cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        Ok(Some(Self {
+            file: file.clone(),
+            host,
+            destination: Destination::open(&config.to, &file.base())?,
+            series: format!("{name:.64}-{:.12}", format::sum(&format!("{} {founder}", file.topology.cluster))),
+            encryption: Encryption::new(config.encrypt_to.as_deref())?,
+            keep: config.keep,
+            scratch: TempDir::new_in(folder.join(SCRATCH)).map_err(failed)?,
+            _lock: lock,
+        }))
+    }
+
+    fn series(&self) -> Series<'_> {
+        Series { destination: &self.destination, name: &self.series }
+    }
+
+    /// Whether the destination lacks a backup from the last day.
+    pub fn is_due(&self) -> Result<bool, Error> {
+        let backups = self.series().backups()?;
+        let current = plan::current(&backups, self.encryption.label().as_deref(), unix_time().as_secs());
+        let newest = backups.iter().rfind(|backup| backup.manifest.is_some()).map(|backup| backup.id);
+        self.note_last(current.or(newest).map_or(0, |id| id.seconds))?;
+        Ok(current.is_none())
+    }
+
+    fn note_last(&self, seconds: u64) -> Result<(), Error> {
+        let (draft, path) = (self.scratch.path().join(LAST), self.file.place(self.host).folder().join(LAST));
+        fs::write(&draft, seconds.to_string()).and_then(|()| fs::rename(&draft, path)).map_err(local_error)
+    }
+
+    /// Makes a backup, and then prunes.
+    pub fn run(self, cancel: &CancellationToken) -> Result<Created, Error> {
+        let number = self.series().files()?.keys().next_back().map_or(1, |id| id.number.saturating_add(1));
+        let (place, path) = (self.file.place(self.host), self.scratch.path().join(ROWS));
+        let mut inventory = settings_of(&self.file)?;
+        let RowsBackup { summary, needed, source } =
+            create_rows(&place, self.file.settings.bucket.as_ref(), &path, cancel)?;
+        let id = BackupId { number, seconds: summary.head.made.0 / 1_000_000, host: self.host };
+
+        let mut media: BTreeMap<_, _> = needed.iter().map(|one| (self.encryption.media_name(one.hash), *one)).collect();
+        self.put(id, INDEX, &self.encode(&media.keys().collect::<Vec<_>>())?)?;
+        std::thread::sleep(prune::stop_others(self.series(), id)?);
+        prune::abandoned(self.series(), id)?;
+        let saved = self.save_media(id, &media, source, cancel)?;
+        media.retain(|name, _| saved.get(name) != Some(&Saved::Missing));
+        inventory.media = media.iter().map(|(name, one)| (name.clone(), (one.hash.to_string(), one.bytes))).collect();
+
+        let manifest = Manifest {
+            format: FORMAT,
+            cluster: summary.head.cluster,
+            encrypted_to: self.encryption.label(),
+            vector: summary.head.vector.iter().map(|(origin, seq)| (origin.to_string(), seq.0)).collect(),
+            rows: self.put(id, ROWS, &self.seal(File::open(&path).map_err(local_error)?)?)?,
+            inventory: self.put(id, INVENTORY, &self.seal(self.encode(&inventory)?)?)?,
+            media_files: media.len() as u64,
+            media_bytes: media.values().map(|one| one.bytes).sum(),
+            missing_media_files: (needed.len() - media.len()) as u64,
+        };
+        self.check_whole(id, &media)?;
+        self.put(id, MANIFEST, &self.encode(&manifest)?)?;
+        self.note_last(id.seconds)?;
+
+        let new_media_files = saved.values().filter(|saved| **saved == Saved::Uploaded).count();
+        let found = format!(
+            "{} rows and {} media files, of which {new_media_files} were new and {} unavailable",
+            summary.rows,
+            needed.len(),
+            manifest.missing_media_files
+        );
+        let done = format!("saved and verified the backup {id} in {}", self.destination);
+        EventFolder::new(&place.folder(), self.host).record(&Event::new(EventKind::Backup, found, done), None);
+        let pruned = self.prune(id, cancel).map_err(|error| Error {
+            message: format!("the backup {id} is complete, but old ones were not deleted: {}", error.message),
+            ..error
+        })?;
+        Ok(Created { backup: Backup { series: self.series, id, manifest: Some(manifest) }, new_media_files, pruned })
+    }
+
+    /// Uploads the files of which the destination has no good copy.
+    fn save_media(
+        &self,
+        id: BackupId,
+        media: &BTreeMap<String, Content>,
+        source: MediaSource,
+        cancel: &CancellationToken,
+    ) -> Result<BTreeMap<String, Saved>, Error> {
+        let (stored, source) = (self.series().media()?, Mutex::new(source));
+        let bytes = media.values().map(|content| content.bytes).sum();
+        let save = |name: &String, content: Content| -> Result<Saved, Error> {
+            let key = |copy: &Checksum| format::media_key(&self.series, name, copy);
+            for copy in stored.get(name).into_iter().flatten() {
+                if !plan::is_scrubbed(&content.hash.0, id.number, bytes)
+                    || self.destination.verify(&key(copy), copy, &mut io::sink())?
+                {
+                    return Ok(Saved::Reused);
+                }
+                // Otherwise the next backup would trust it, if this one fails.
+                self.destination.delete(&key(copy))?;
+            }
+            let opened = source.lock().unwrap_or_else(PoisonError::into_inner).open(content);
+            let unreadable =
+                |error| Error::failed(format!("cannot read a media file: {error}")).hint("run `gaggle doctor`");
+            let Some(file) = opened.map_err(unreadable)? else { return Ok(Saved::Missing) };
+            self.destination.put(&self.seal(file)?, key).map(|_| Saved::Uploaded)
+        };
+        let saved = parallel::map(media.iter(), cancel, |(name, content)| Ok((name.clone(), save(name, *content)?)))?;
+        Ok(saved.into_iter().collect())
+    }
+
+    /// A host with a wrong clock may have taken this backup for an abandoned one.
+    fn check_whole(&self, id: BackupId, media: &BTreeMap<String, Content>) -> Result<(), Error> {
+        let (stored, files) = (self.series().media()?, self.series().files()?.remove(&id).unwrap_or_default());
+        let is_whole = media.keys().all(|name| stored.contains_key(name))
+            && [INDEX, ROWS, INVENTORY].iter().all(|extension| files.contains(*extension));
+        if is_whole {
+            Ok(())
+        } else {
+            Err(self.destination.error("files of the backup disappeared while it was written"))
+        }
+    }
+
+    fn prune(&self, id: BackupId, cancel: &CancellationToken) -> Result<usize, Error> {
+        let (series, marker) = (self.series(), id.key(&self.series, PRUNING));
+        let pruned = prune::backups(series, id, self.keep)?;
+        // A marker delays other hosts, so it is written only if there is work.
+        if !prune::unused_media(series)?.is_empty() {
+            self.put(id, PRUNING, &self.encode(&())?)?;
+            prune::media(series, &marker, &prune::unused_media(series)?, cancel)?;
+            self.destination.delete(&marker)?;
+        }
+        Ok(pruned)
+    }
+
+    fn put(&self, id: BackupId, extension: &str, file: &File) -> Result<Checksum, Error> {
+        self.destination.put(file, |_| id.key(&self.series, extension))
+    }
+
+    fn encode(&self, value: &impl Serialize) -> Result<File, Error> {
+        let mut file = tempfile::tempfile_in(&self.scratch).map_err(local_error)?;
+        file.write_all(format::encode(value).map_err(Error::failed)?.as_bytes()).map_err(local_error)?;
+        Ok(file)
+    }
+
+    fn seal(&self, file: File) -> Result<File, Error> {
+        let (folder, bytes) = (self.scratch.path(), file.metadata().map_err(local_error)?.len());
+        let temporary = || check_space(folder, bytes).and_then(|()| tempfile::tempfile_in(folder));
+        self.encryption.seal(file, temporary).map_err(local_error)
+    }
+}
+
+/// The settings that the store may lack: the topology file, and the files that it names.
+fn settings_of(file: &TopologyFile) -> Result<Inventory, Error> {
+    let (settings, tls) = (&file.settings, file.topology.web.tls.as_ref());
+    let bucket = if let BackupTarget::Bucket(bucket) = &file.backup()?.to { Some(bucket) } else { None };
+    let named: [(&str, Option<&PathBuf>); 6] = [
+        ("web.cert", tls.map(|(cert, _)| cert)),
+        ("web.key", tls.map(|(_, key)| key)),
+        ("acme.ca", settings.acme.as_ref().and_then(|acme| acme.ca.as_ref())),
+        ("email.password_file", settings.email.as_ref().and_then(|email| email.login.as_ref()).map(|(_, path)| path)),
+        ("media.s3_credentials", settings.bucket.as_ref().and_then(|bucket| bucket.credentials.as_ref())),
+        ("backup.s3_credentials", bucket.and_then(|bucket| bucket.credentials.as_ref())),
+    ];
+    // A host without a gateway lacks some of them. That must not stop its backups.
+    let read = |path: &Path| read_file(&file.base().join(path), limits::BACKUP_TEXT_BYTES_MAX).ok();
+    let layers = Layers::read(&file.path).map_err(|error| Error::failed(format!("{}: {error}", file.shown())))?;
+    let (overrides, network) = (layers.overrides(), KEYS.iter().filter(|key| key.scope == Scope::Network));
+    Ok(Inventory {
+        topology: layers.text().to_owned(),
+        network: network
+            .filter_map(|key| Some(format!("{} = {}\n", key.name, overrides.get(key.name)?.as_ref()?)))
+            .collect(),
+        files: named.into_iter().filter_map(|(key, path)| Some((key.to_owned(), read(path?)?))).collect(),
+        media_bucket: settings.bucket.as_ref().map(bucket_url),
+        media: BTreeMap::new(),
+    })
+}

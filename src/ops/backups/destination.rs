@@ -1,0 +1,192 @@
+//! A folder or a bucket, as a store of files that appear whole or not at all. All calls block.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Seek, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use tempfile::NamedTempFile;
+
+use super::format::Checksum;
+use crate::error::Error;
+use gaggle_base::limits;
+use gaggle_base::topology::{BackupTarget, BucketConfig};
+use gaggle_node::files::{Content, Objects, disk};
+use gaggle_node::runtime::disk_bytes;
+
+const BUCKET_HINT: &str = "check the bucket's URL and its credentials";
+const FOLDER_HINT: &str = "check that the folder is mounted, has free space and belongs to the user that runs Gaggle; \
+                           the packaged service can write to /var/backups/gaggle";
+
+/// Where backups are stored.
+pub struct Destination {
+    /// The path or URL, which has no secret.
+    name: String,
+    store: Store,
+}
+
+enum Store {
+    Folder(PathBuf),
+    Bucket(Objects),
+}
+
+impl fmt::Display for Destination {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.name)
+    }
+}
+
+/// The URL of a bucket.
+pub(super) fn bucket_url(BucketConfig { endpoint, name, prefix, .. }: &BucketConfig) -> String {
+    format!("{}/{name}/{prefix}", endpoint.as_deref().unwrap_or("s3:/")).trim_end_matches('/').to_owned()
+}
+
+impl Destination {
+    /// Reads a bucket's credentials, and nothing else. Relative paths start from `base`.
+    pub fn open(target: &BackupTarget, base: &Path) -> Result<Self, Error> {
+        match target {
+            BackupTarget::Folder(folder) => {
+                let folder = base.join(folder);
+                Ok(Self { name: folder.display().to_string(), store: Store::Folder(folder) })
+            }
+            BackupTarget::Bucket(config) => {
+                let name = bucket_url(config);
+                let failed = |error| Error::failed(format!("{name}: {error}")).hint(BUCKET_HINT);
+                Ok(Self { store: Store::Bucket(Objects::open(config, base).map_err(failed)?), name })
+            }
+        }
+    }
+
+    /// A failure of this destination.
+    pub(super) fn error(&self, problem: impl fmt::Display) -> Error {
+        let hint = if matches!(self.store, Store::Bucket(_)) { BUCKET_HINT } else { FOLDER_HINT };
+        Error::failed(format!("{self}: {problem}")).hint(hint)
+    }
+
+    /// The sizes of all files below a folder, by their keys relative to it.
+    pub(super) fn list(&self, folder: &str) -> Result<BTreeMap<String, u64>, Error> {
+        let found = match &self.store {
+            Store::Folder(root) => walk(&root.join(folder)),
+            Store::Bucket(objects) => objects.list(folder),
+        };
+        found.map_err(|error| self.error(error))
+    }
+
+    /// Stores a file durably, under the key that follows from its checksum, and reads it back.
+    pub(super) fn put(&self, file: &File, key: impl FnOnce(&Checksum) -> String) -> Result<Checksum, Error> {
+        let checksum = disk::content_of(file).map_err(local_error)?.into();
+        let key = key(&checksum);
+        let stored = match &self.store {
+            Store::Folder(root) => write(root, &key, file),
+            Store::Bucket(objects) => objects.put(&key, file),
+        };
+        stored.map_err(|error| self.error(error))?;
+        if self.verify(&key, &checksum, &mut io::sink())? {
+            return Ok(checksum);
+        }
+        self.delete(&key)?;
+        Err(self.error(format!("{key} did not read back as it was written")))
+    }
+
+    /// Copies a file to `out`, and returns whether it exists and has this checksum.
+    pub(super) fn verify(&self, key: &str, checksum: &Checksum, out: &mut dyn Write) -> Result<bool, Error> {
+        Ok(self.get(key, checksum.bytes, out)?.as_ref() == Some(checksum))
+    }
+
+    /// A whole file; `None` if it is missing or too large.
+    pub(super) fn read(&self, key: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, Error> {
+        let mut bytes = Vec::new();
+        Ok(self.get(key, bytes_max as u64, &mut bytes)?.map(|_| bytes))
+    }
+
+    fn get(&self, key: &str, bytes_max: u64, out: &mut dyn Write) -> Result<Option<Checksum>, Error> {
+        let mut out = HashingWriter { out, hasher: blake3::Hasher::new(), bytes_max };
+        let copied = match &self.store {
+            Store::Folder(root) => {
+                File::open(root.join(key)).and_then(|mut file| io::copy(&mut file, &mut out).map(drop))
+            }
+            Store::Bucket(objects) => objects.get(key, &mut out),
+        };
+        match copied {
+            Ok(()) => Ok(Some(Content { hash: out.hasher.finalize().into(), bytes: out.hasher.count() }.into())),
+            Err(error) if error.kind() == ErrorKind::NotFound || out.hasher.count() > bytes_max => Ok(None),
+            Err(error) if error.kind() == ErrorKind::StorageFull => Err(local_error(error)),
+            Err(error) => Err(self.error(error)),
+        }
+    }
+
+    /// Deletes a file, if it exists.
+    pub(super) fn delete(&self, key: &str) -> Result<(), Error> {
+        let deleted = match &self.store {
+            Store::Folder(root) => disk::found(fs::remove_file(root.join(key))).map(drop),
+            Store::Bucket(objects) => objects.delete(key),
+        };
+        deleted.map_err(|error| self.error(error))
+    }
+}
+
+/// A failure of this machine's temporary files.
+pub(super) fn local_error(error: impl fmt::Display) -> Error {
+    Error::failed(format!("cannot use a temporary file: {error}")).hint("check this machine's disk and its free space")
+}
+
+/// Fails if so many more bytes would nearly fill a folder's disk, which may also hold a host's data.
+pub(super) fn check_space(folder: &Path, bytes: u64) -> io::Result<()> {
+    let (free, size) = disk_bytes(folder)?;
+    if free.saturating_sub(bytes) < limits::disk_low_bytes(size) {
+        return Err(io::Error::new(ErrorKind::StorageFull, "the disk is nearly full"));
+    }
+    Ok(())
+}
+
+fn walk(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
+    let mut found = BTreeMap::new();
+    for entry in disk::found(fs::read_dir(folder))?.into_iter().flatten() {
+        let entry = entry?;
+        let (Ok(name), Some(metadata)) = (entry.file_name().into_string(), disk::found(entry.metadata())?) else {
+            continue;
+        };
+        if metadata.is_dir() {
+            found.extend(walk(&entry.path())?.into_iter().map(|(key, bytes)| (format!("{name}/{key}"), bytes)));
+        } else {
+            found.insert(name, metadata.len());
+        }
+    }
+    Ok(found)
+}
+
+/// The draft's name starts with the file's, so what a crash leaves is pruned with it.
+fn write(root: &Path, key: &str, mut file: &File) -> io::Result<()> {
+    let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
+    let folder = root.join(folder);
+    DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+    check_space(&folder, file.metadata()?.len())?;
+    let mut draft = NamedTempFile::with_prefix_in(format!("{name}."), &folder)?;
+    file.rewind()?;
+    io::copy(&mut file, draft.as_file_mut())?;
+    draft.as_file().sync_all()?;
+    draft.persist(folder.join(name))?;
+    folder.ancestors().take_while(|one| one.starts_with(root)).try_for_each(|one| File::open(one)?.sync_all())
+}
+
+/// Hashes what it passes on, and fails beyond a size.
+struct HashingWriter<'a> {
+    out: &'a mut dyn Write,
+    hasher: blake3::Hasher,
+    bytes_max: u64,
+}
+
+impl Write for HashingWriter<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.hasher.update(bytes).count() > self.bytes_max {
+            return Err(ErrorKind::FileTooLarge.into());
+        }
+        self.out.write_all(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+}

@@ -1,0 +1,31 @@
+//! Automatic backups to a folder or a bucket. `docs/design/backups.md` explains why hosts can share a destination.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`format`](mod@format), [`keys`] | what is stored, and its encryption |
+//! | [`destination`], [`catalog`] | reads and writes a destination, and lists its backups |
+//! | [`plan`] | decides when to back up, what to prune and what to restore; pure |
+//! | [`create`], [`prune`], [`fetch`] | makes, deletes and reads backups |
+//! | [`parallel`] | transfers several media files at once |
+//! | [`scheduler`] | runs the daily backup in a child process, and raises alarms |
+//!
+//! `hosts::restore` sets a machine up from a backup. The tests on real processes are in `tests/it/setup/backups.rs`.
+
+mod catalog;
+mod create;
+mod destination;
+mod fetch;
+mod format;
+mod keys;
+mod parallel;
+mod plan;
+mod prune;
+pub mod scheduler;
+
+pub use catalog::list;
+pub use create::{Created, Job};
+pub use destination::Destination;
+pub use fetch::{Fetched, OnDamagedMedia, Source};
+pub(crate) use format::Inventory;
+pub use format::{Backup, BackupId, Manifest};
+pub use keys::Identities;

@@ -1,0 +1,84 @@
+//! Decides when to back up, what to prune and what to restore. Times are seconds since 1970.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::format::{Backup, BackupId};
+use gaggle_base::limits;
+
+/// The pause after the first failure. It doubles with each further one.
+const RETRY: Duration = Duration::from_secs(10);
+/// The longest pause between two checks of the destination.
+const CHECK_MAX: Duration = Duration::from_secs(3_600);
+
+/// Whether a time is near `now`. One far in the future comes from a wrong clock, and must not suspend backups.
+fn is_within(time: u64, now: u64, span: Duration) -> bool {
+    time.abs_diff(now) < span.as_secs()
+}
+
+/// The backup that makes another one unnecessary for now. `label` is that of the present recipient.
+pub(super) fn current(backups: &[Backup], label: Option<&str>, now: u64) -> Option<BackupId> {
+    let is_usable = |backup: &&Backup| backup.manifest.as_ref().is_some_and(|one| one.encrypted_to.as_deref() == label);
+    let ids = backups.iter().filter(is_usable).map(|backup| backup.id);
+    ids.filter(|id| is_within(id.seconds, now, limits::BACKUP_INTERVAL)).max()
+}
+
+/// The pause before a host checks the destination again.
+pub(super) fn pause(last: u64, failures: u32, now: u64) -> Duration {
+    let until_due = Duration::from_secs(last.saturating_add(limits::BACKUP_INTERVAL.as_secs()).saturating_sub(now));
+    let backoff = |doublings| RETRY.saturating_mul(2_u32.saturating_pow(doublings));
+    failures.checked_sub(1).map_or(until_due, backoff).clamp(RETRY, CHECK_MAX)
+}
+
+/// Whether backups are late, given the newest that each host knows, and how long this one has been trying.
+pub(super) fn is_late(known: &[u64], trying: Duration, now: u64) -> bool {
+    if known.is_empty() {
+        return trying >= limits::BACKUP_GRACE;
+    }
+    !known.iter().any(|last| is_within(*last, now, limits::BACKUP_INTERVAL + limits::BACKUP_GRACE))
+}
+
+fn covers(one: &Backup, other: &Backup) -> bool {
+    one.manifest.as_ref().zip(other.manifest.as_ref()).is_some_and(|(one, other)| one.covers(other))
+}
+
+/// The backups of a series to delete after `new` has finished. `backups` has the oldest first.
+///
+/// An isolated or emptied host must not displace a better backup, so one stays for a while unless a kept one covers it.
+pub(super) fn expired(backups: &[Backup], new: BackupId, keep: usize) -> Vec<BackupId> {
+    let (mut kept, mut expired) = (Vec::<&Backup>::new(), Vec::new());
+    for backup in backups.iter().rev() {
+        let is_wanted = backup.id >= new || kept.iter().filter(|one| one.manifest.is_some()).count() < keep;
+        let is_unique = is_within(backup.id.seconds, new.seconds, limits::BACKUP_UNCOVERED_MAX)
+            && !kept.iter().any(|newer| covers(newer, backup));
+        if is_wanted || is_unique { kept.push(backup) } else { expired.push(backup.id) }
+    }
+    expired
+}
+
+/// Whether nobody works on an unfinished backup any more, now that `new` has begun. A host runs one at a time.
+pub(super) fn is_abandoned(unfinished: BackupId, new: BackupId) -> bool {
+    unfinished < new
+        && (unfinished.host == new.host || !is_within(unfinished.seconds, new.seconds, limits::BACKUP_UNFINISHED_MAX))
+}
+
+/// The newest backup, followed by those with writes that it lacks. If there are several, the operator must choose.
+/// `backups` has the oldest of each series first.
+pub(super) fn candidates(backups: &[Backup]) -> Vec<&Backup> {
+    let last: BTreeMap<&str, u64> = backups.iter().map(|one| (one.series.as_str(), one.id.seconds)).collect();
+    let mut all: Vec<&Backup> = backups.iter().collect();
+    all.sort_by_key(|one| (last.get(one.series.as_str()).copied(), one.series.as_str(), one.id));
+    let mut found: Vec<&Backup> = all.pop().into_iter().collect();
+    for backup in all.into_iter().rev().filter(|one| one.manifest.is_some()) {
+        if !found.iter().any(|newer| covers(newer, backup)) {
+            found.push(backup);
+        }
+    }
+    found
+}
+
+/// Whether the backup with this number reads a stored media file again. `bytes` is the size of all that it needs.
+pub(super) fn is_scrubbed(hash: &[u8; 32], number: u64, bytes: u64) -> bool {
+    bytes <= limits::BACKUP_SCRUB_ALL_BYTES
+        || u64::from(hash[0]) % limits::BACKUP_SCRUB_ROUNDS == number % limits::BACKUP_SCRUB_ROUNDS
+}

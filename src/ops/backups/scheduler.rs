@@ -1,0 +1,183 @@
+//! Runs the daily backup beside one process of each host, and raises the alarms about it.
+//!
+//! Every host checks the destination, and backs up if that has nothing from the last day. They take turns, so normally only
+//! the first does. The work runs in a child process, where neither a hung mount nor a damaged store affects the node.
+
+use std::convert::Infallible;
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::process::Command;
+use tokio::time::{sleep, timeout};
+
+use super::create::LAST;
+use super::plan;
+use crate::clock::{now, timestamp, unix_time};
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_client::{Alarm, LocalStatus};
+use gaggle_engine::wire::events::{Event, EventKind};
+
+/// What a scheduled backup prints as `backup` if its host is catching up, or is being backed up already.
+pub const POSTPONED: &str = "postponed";
+/// The gauge with the time of the newest backup that a host knows, or zero.
+const LAST_GAUGE: &str = "backup_last_seconds";
+/// The gauge that is one while a host checks the destination or backs up.
+const RUNNING_GAUGE: &str = "backup_running";
+/// The file in a host's data folder that its scheduler keeps locked.
+const LOCK: &str = "backup.scheduler";
+/// The pause between two reads of local state.
+const POLL: Duration = Duration::from_secs(3);
+/// The time between two hosts' turns, in which a gauge reaches the others.
+const TURN: Duration = Duration::from_secs(20);
+
+/// Starts the scheduler on a thread of its own, if backups are configured. A process restarts when that changes.
+pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
+    let Some(process) = file.topology.process(id).filter(|_| file.settings.backup.is_some()) else { return Ok(()) };
+    let scheduler =
+        Scheduler { topology: file.path.clone(), host: process.host, folder: file.place(process.host).folder() };
+    let failed = |error| Error::failed(format!("cannot start the backup scheduler: {error}"));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
+    let thread = std::thread::Builder::new().name("backups".to_owned());
+    thread.spawn(move || runtime.block_on(scheduler.run())).map(drop).map_err(failed)
+}
+
+/// Makes this process end with the scheduler that started it.
+pub fn become_child() {
+    // The backup is correct without it.
+    let _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL));
+}
+
+struct Scheduler {
+    topology: PathBuf,
+    host: HostId,
+    /// The host's data folder.
+    folder: PathBuf,
+}
+
+/// The error that the child process prints.
+#[derive(Deserialize)]
+struct ChildError {
+    message: String,
+    hint: String,
+}
+
+impl Scheduler {
+    async fn run(self) -> Infallible {
+        let _lock = loop {
+            sleep(POLL).await;
+            if let Some(lock) = File::create(self.folder.join(LOCK)).ok().filter(|lock| lock.try_lock().is_ok()) {
+                break lock;
+            }
+        };
+        tokio::select! {
+            never = self.back_up() => never,
+            never = self.watch() => never,
+        }
+    }
+
+    async fn back_up(&self) -> Infallible {
+        let (status, mut failures) = (LocalStatus::get(), 0_u32);
+        loop {
+            self.wait_for_turn().await;
+            status.set_gauge(RUNNING_GAUGE, 1);
+            let result = self.run_child().await;
+            status.set_gauge(RUNNING_GAUGE, 0);
+            if result.as_ref().is_ok_and(|outcome| outcome["backup"] == POSTPONED) {
+                sleep(POLL).await;
+                continue;
+            }
+            let failure = result.err();
+            failures = if failure.is_some() { failures.saturating_add(1) } else { 0 };
+            let alarm = failure.map(|ChildError { message, hint }| {
+                Alarm::new("backup_failed", format!("the backup on {} failed: {message}", self.host), hint)
+            });
+            if let Some(alarm) = alarm.as_ref().filter(|_| failures == 1) {
+                tracing::warn!("{alarm}");
+                status.record(Event::new(EventKind::Backup, &alarm.problem, "raised an alarm, and will retry"));
+            }
+            status.set_alarms("backup_failed", alarm.into_iter().collect());
+
+            let until = now() + plan::pause(self.last(), failures, unix_time().as_secs());
+            // A new backup, as by `gaggle backup now`, suggests that the cause of a failure is gone.
+            let newest = self.known().await.into_iter().max();
+            while now() < until && (failures == 0 || self.known().await.into_iter().max() <= newest) {
+                sleep(POLL).await;
+            }
+        }
+    }
+
+    /// Waits for the reachable hosts with earlier names, and for any backup in progress unless that takes too long.
+    async fn wait_for_turn(&self) {
+        let deadline = now() + limits::BACKUP_GRACE;
+        loop {
+            let hosts = LocalStatus::get().cluster().await.unwrap_or_default().hosts_up;
+            sleep(hosts.iter().filter(|host| **host < self.host).map(|_| TURN).sum()).await;
+            if gauges(RUNNING_GAUGE).await.is_empty() || now() >= deadline {
+                return;
+            }
+            sleep(POLL).await;
+        }
+    }
+
+    /// Returns what the child has printed.
+    async fn run_child(&self) -> Result<Value, ChildError> {
+        let failed = |message| ChildError { message, hint: format!("run `gaggle backup now` on {}", self.host) };
+        // This path still works after an upgrade has replaced the file.
+        let mut command = Command::new("/proc/self/exe");
+        command.arg0("gaggle").args(["backup", "now", "--scheduled", "--json", "--host", &self.host.to_string()]);
+        command.arg("--topology").arg(&self.topology).stdin(Stdio::null()).kill_on_drop(true);
+        let output = timeout(limits::BACKUP_RUN_MAX, command.output()).await;
+        let output = output.map_err(|_| failed("it did not finish in time".to_owned()))?;
+        let output = output.map_err(|error| failed(format!("it cannot start: {error}")))?;
+        if output.status.success() {
+            return Ok(serde_json::from_slice(&output.stdout).unwrap_or_default());
+        }
+        let printed = output.stderr.rsplit(|byte| *byte == b'\n').find_map(|line| serde_json::from_slice(line).ok());
+        Err(printed.unwrap_or_else(|| failed(format!("it ended with {}", output.status))))
+    }
+
+    /// Publishes the time of the newest backup, and the alarm if that is too old.
+    async fn watch(&self) -> Infallible {
+        let (status, started) = (LocalStatus::get(), now());
+        loop {
+            status.set_gauge(LAST_GAUGE, self.last());
+            sleep(POLL).await;
+            let known = self.known().await;
+            let alarm = plan::is_late(&known, started.elapsed(), unix_time().as_secs()).then(|| {
+                let last = known.iter().max().map(|last| timestamp(Wall(last.saturating_mul(1_000_000))));
+                let since = last.map_or_else(|| "yet".to_owned(), |last| format!("since {last}"));
+                Alarm::new(
+                    "backup_late",
+                    format!("no backup has finished {since}"),
+                    "run `gaggle backup now` to see why",
+                )
+            });
+            status.set_alarms("backup_late", alarm.into_iter().collect());
+        }
+    }
+
+    /// The time of the newest backup that this host knows, or zero.
+    fn last(&self) -> u64 {
+        fs::read_to_string(self.folder.join(LAST)).ok().and_then(|text| text.parse().ok()).unwrap_or(0)
+    }
+
+    /// The same for all reachable hosts that know of a backup.
+    async fn known(&self) -> Vec<u64> {
+        gauges(LAST_GAUGE).await.into_iter().chain(Some(self.last()).filter(|last| *last > 0)).collect()
+    }
+}
+
+/// The values above zero that running processes report for a gauge.
+async fn gauges(name: &str) -> Vec<u64> {
+    let reports = LocalStatus::get().cluster().await.unwrap_or_default().processes;
+    let all = reports.iter().flat_map(|report| &report.gauges);
+    all.filter(|gauge| gauge.name == name && gauge.value > 0).map(|gauge| gauge.value).collect()
+}

@@ -1,0 +1,264 @@
+//! Sets an empty machine up from an automatic backup, as the first host of a cluster.
+//!
+//! The whole backup is verified before anything is installed, and the topology file is written last. The machine gets new
+//! keys and becomes a new founder, so the backup's members do not count, and the old cluster's backups are never pruned.
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::Write;
+use std::net::IpAddr;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use tokio_util::sync::CancellationToken;
+use toml::{Table, Value};
+
+use super::configuration::{ACME_CA, Configuration, NewCluster};
+use super::files::{Files, file_error};
+use super::init::NewMachine;
+use crate::backups::{BackupId, Fetched, Inventory, Source};
+use crate::error::Error;
+use crate::topology_file::TopologyFile;
+use gaggle_base::id::{HostId, UserId};
+use gaggle_base::topology::BackupTarget;
+use gaggle_client::hosts::{Member, Roster, render};
+use gaggle_node::files::Storage;
+use gaggle_node::runtime::{self, HostPlace, parse_topology, restore_to_bucket};
+
+/// The keys of a topology file that describe the old machines.
+const MACHINE_KEYS: [&str; 4] = ["this_host", "data", "certs", "host"];
+/// The keys of `[web]` that a new `--url` replaces, along with `[acme]` and `[dns]`.
+const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_address"];
+/// The start of the name of a restore's temporary folder.
+const SCRATCH: &str = ".restore-";
+
+/// What the operator's flags change in the backup's settings.
+#[derive(Debug, Default)]
+pub struct Changes {
+    site: Option<Configuration>,
+    floating_address: Option<IpAddr>,
+    /// The host that the backup is expected to be of.
+    host: Option<HostId>,
+}
+
+impl Changes {
+    /// `site` replaces the URL, and how it is served. Its name is ignored.
+    pub fn new(
+        site: Option<&NewCluster>,
+        floating_address: Option<IpAddr>,
+        host: Option<HostId>,
+    ) -> Result<Self, Error> {
+        Ok(Self { site: site.map(Configuration::new).transpose()?, floating_address, host })
+    }
+}
+
+/// A machine that was set up from a backup.
+#[derive(Debug)]
+pub struct Restored {
+    pub file: TopologyFile,
+    pub id: BackupId,
+    /// What is missing, or is not where it was.
+    pub warnings: Vec<String>,
+}
+
+/// What tells a cluster from others with its name, including those restored from it: the id of its first process's key.
+/// For an enrolled machine, that stays when the first host is removed.
+pub fn founder(file: &TopologyFile) -> Result<UserId, Error> {
+    let (keys, roster) = (file.public_keys(), Files::of(file).roster());
+    let mut keys = file.topology.processes().filter_map(|process| keys.get(&process.id));
+    let founder = match file.settings.this_host {
+        Some(_) => keys.find_map(|key| roster.owner_of(key)).map(|member| member.founder),
+        None => keys.next().map(UserId::of),
+    };
+    founder.ok_or_else(|| Error::failed("the cluster's public keys are missing").hint("run `gaggle doctor`"))
+}
+
+impl NewMachine {
+    /// Restores a backup. After an error, the machine is as empty as before. Blocks.
+    pub fn restore(&self, source: &Source, changes: Changes, cancel: &CancellationToken) -> Result<Restored, Error> {
+        let (data, certs) = (self.folder().join("data"), self.files().certs);
+        // With its old keys, the machine would take the backup's members for its peers.
+        if fs::read_dir(&certs).is_ok_and(|mut files| files.next().is_some()) {
+            return Err(not_empty(&certs));
+        }
+        let created: Vec<&Path> = data.ancestors().take_while(|folder| !folder.exists()).collect();
+        let result = scratch_in(&data).and_then(|scratch| {
+            let fetched = source.fetch(scratch.path(), cancel)?;
+            let folder = data.join(fetched.head.host.to_string());
+            if folder.symlink_metadata().is_ok() {
+                return Err(not_empty(&folder));
+            }
+            self.unpack(&fetched, changes, scratch.path(), cancel).inspect_err(|_| {
+                // None of these had content. The first error is the one to report.
+                let _ = (fs::remove_file(&self.path), fs::remove_dir_all(&folder), fs::remove_dir_all(&certs));
+            })
+        });
+        // This removes only empty folders.
+        created.iter().for_each(|folder| drop(fs::remove_dir(folder)));
+        result
+    }
+
+    fn unpack(
+        &self,
+        fetched: &Fetched<'_>,
+        changes: Changes,
+        scratch: &Path,
+        cancel: &CancellationToken,
+    ) -> Result<Restored, Error> {
+        let (id, host) = (fetched.backup.id, fetched.head.host);
+        if changes.host.is_some_and(|wanted| wanted != host) {
+            return Err(Error::invalid(format!("the backup {id} is of the host {host}")).hint("leave out --host"));
+        }
+        let (configuration, secrets) = configuration(&fetched.inventory, changes)?;
+        // The other tables may be valid only together with the cluster's settings, which are in the rows.
+        let mut network = parse(&configuration.settings)?;
+        network.retain(|key, _| ["cluster", "web", "acme", "dns"].contains(&key));
+        let plan =
+            self.plan_with(Configuration { settings: network.to_string(), acme_ca: None }, host).map_err(|error| {
+                error.hint(
+                    "to change the backup's settings, pass --floating-address, or --url with the other flags of init",
+                )
+            })?;
+        let text = render(&plan.configuration.settings_for(host), &[self.draft(host)]).map_err(Error::invalid)?;
+        let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
+        let place = TopologyFile { path: self.path.clone(), topology, settings }.place(host);
+
+        let warnings = restore_data(fetched, &place, scratch, cancel)?;
+        let (_, keys) = self.make_keys(host)?;
+        secrets.iter().try_for_each(|(path, text)| write_secret(&self.folder().join(path), text))?;
+        let own = Member { keys, founder: UserId::of(&keys[0]), ..self.draft(host) };
+        let file = self.install(&configuration, &Roster::new([own.clone()], []), &own)?;
+        Ok(Restored { file, id, warnings })
+    }
+}
+
+fn not_empty(path: &Path) -> Error {
+    Error::invalid(format!("this machine is not empty: {} exists", path.display()))
+        .hint("stop Gaggle and move it aside")
+}
+
+/// A private folder on the data disk. It replaces those of restores that were killed.
+fn scratch_in(data: &Path) -> Result<tempfile::TempDir, Error> {
+    let create = || {
+        fs::create_dir_all(data)?;
+        let mut old =
+            fs::read_dir(data)?.flatten().filter(|one| one.file_name().to_string_lossy().starts_with(SCRATCH));
+        old.try_for_each(|folder| fs::remove_dir_all(folder.path()))?;
+        tempfile::Builder::new().prefix(SCRATCH).permissions(Permissions::from_mode(0o700)).tempdir_in(data)
+    };
+    create().map_err(|error| file_error(data, &error))
+}
+
+fn write_secret(path: &Path, text: &str) -> Result<(), Error> {
+    let write = || {
+        path.parent().map(|folder| DirBuilder::new().recursive(true).mode(0o700).create(folder)).transpose()?;
+        let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+        file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
+    };
+    write().map_err(|error| file_error(path, &error))
+}
+
+/// Verifies the media files, then installs them and the rows. Returns the warnings.
+fn restore_data(
+    fetched: &Fetched<'_>,
+    place: &HostPlace,
+    scratch: &Path,
+    cancel: &CancellationToken,
+) -> Result<Vec<String>, Error> {
+    let failed = |error| file_error(&place.folder(), &error);
+    let (storage, has_bucket) =
+        (storage(&fetched.inventory, place, scratch)?, fetched.inventory.media_bucket.is_some());
+    let (staged, outage) = (Mutex::new(Vec::new()), OnceLock::new());
+    // The files of a bucket may not fit on this disk, so they are downloaded twice instead.
+    let mut damaged = fetched.media(cancel, &|path, content| {
+        if !has_bucket {
+            fs::rename(path, scratch.join(content.hash.to_string())).map_err(failed)?;
+            staged.lock().unwrap_or_else(PoisonError::into_inner).push(content.hash);
+        }
+        Ok(())
+    })?;
+    runtime::restore(place, None, &fetched.rows, cancel)?;
+    for hash in staged.into_inner().unwrap_or_else(PoisonError::into_inner) {
+        storage.disk.install(&scratch.join(hash.to_string()), hash).map_err(failed)?;
+    }
+    if has_bucket {
+        damaged = fetched.media(cancel, &|path, content| {
+            if outage.get().is_none() {
+                let Err(error) = restore_to_bucket(&storage, File::open(path).map_err(failed)?, content) else {
+                    return Ok(());
+                };
+                outage.get_or_init(|| error);
+            }
+            // The bucket may have been lost with the machines. A host also serves the files on its disk.
+            storage.disk.install(path, content.hash).map(drop).map_err(failed)
+        })?;
+    }
+    let lost = damaged as u64 + fetched.backup.manifest.as_ref().map_or(0, |manifest| manifest.missing_media_files);
+    let lost = (lost > 0).then(|| format!("{lost} media files are damaged or missing in the backup"));
+    let outage =
+        outage.get().map(|error| format!("{error}; the files are on this machine's disk until `gaggle media move`"));
+    Ok(lost.into_iter().chain(outage).collect())
+}
+
+/// The media storage that the backed-up host had.
+fn storage(inventory: &Inventory, place: &HostPlace, scratch: &Path) -> Result<Storage, Error> {
+    let path = std::path::absolute(scratch.join("credentials")).map_err(|error| file_error(scratch, &error))?;
+    let credentials = inventory.files.get("media.s3_credentials").map(|text| write_secret(&path, text)).transpose()?;
+    let target = inventory.media_bucket.as_ref().and_then(|url| BackupTarget::parse(url, credentials.map(|()| path)));
+    let bucket = if let Some(BackupTarget::Bucket(bucket)) = &target { Some(bucket) } else { None };
+    Ok(Storage::new(&place.topology, &place.base, place.host, bucket))
+}
+
+/// Files to write beside the topology, with their contents.
+type Secrets<'a> = Vec<(PathBuf, &'a str)>;
+
+/// The backup's settings for this machine, and the files that they name.
+fn configuration(inventory: &Inventory, changes: Changes) -> Result<(Configuration, Secrets<'_>), Error> {
+    let mut table = parse(&inventory.topology)?;
+    table.retain(|key, _| !MACHINE_KEYS.contains(&key));
+    merge(&mut table, parse(&inventory.network)?);
+    if changes.site.is_some() {
+        table.retain(|key, _| key != "acme" && key != "dns");
+        if let Some(Value::Table(web)) = table.get_mut("web") {
+            web.retain(|key, _| !SITE_KEYS.contains(&key));
+        }
+    }
+    let (mut secrets, mut acme_ca) = (Vec::new(), None);
+    for (name, text) in inventory.files.iter().filter(|(name, _)| !name.contains('/')) {
+        let Some((section, key)) = name.split_once('.') else { continue };
+        let Some(value) = table.get_mut(section).and_then(|section| section.get_mut(key)) else { continue };
+        // A certificate that the operator has put back is also renewed there.
+        let is_present = |path: &str| section == "web" && path.starts_with('/') && Path::new(path).exists();
+        if name == "acme.ca" {
+            (*value, acme_ca) = (ACME_CA.into(), Some(text.clone()));
+        } else if !value.as_str().is_some_and(is_present) {
+            let path = format!("certs/private/{name}");
+            secrets.push((PathBuf::from(&path), text.as_str()));
+            *value = path.into();
+        }
+    }
+    if let Some(site) = changes.site {
+        merge(&mut table, parse(&site.settings)?);
+        acme_ca = site.acme_ca;
+    }
+    if let Some(ip) = changes.floating_address {
+        merge(&mut table, parse(&format!("web.floating_address = \"{ip}\""))?);
+    }
+    Ok((Configuration { settings: format!("{table}\n"), acme_ca }, secrets))
+}
+
+/// The parser's error would quote the text, which may hold secrets.
+fn parse(text: &str) -> Result<Table, Error> {
+    text.parse().map_err(|_| Error::failed("the backup's topology file is invalid"))
+}
+
+/// Adds the sections of `new`, but not its top-level keys.
+fn merge(table: &mut Table, new: Table) {
+    for (name, section) in new {
+        if let Value::Table(new) = section
+            && let Value::Table(old) = table.entry(name).or_insert_with(|| Table::new().into())
+        {
+            old.extend(new);
+        }
+    }
+}

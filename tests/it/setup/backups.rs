@@ -1,0 +1,215 @@
+//! Automatic backups to a folder and to a bucket, and `gaggle init --restore`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use age::secrecy::ExposeSecret;
+use object_store::ObjectStoreExt;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::{Machine, assert_fails};
+use crate::media::{download, samples, upload};
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::cli::Ended;
+use gaggle_testkit::processes::garage::Garage;
+use gaggle_testkit::processes::ports::Ports;
+use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
+
+const OPEN: &str = "[people]\nregistration = 'open'\n";
+
+impl Machine {
+    /// Creates a cluster with more settings.
+    async fn found_with(&self, ports: &Ports, settings: &str) {
+        self.found(ports).await;
+        let (path, more) = (self.path("topology.toml"), format!("{OPEN}{settings}\n[web]"));
+        fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &more, 1)).unwrap();
+    }
+
+    async fn restore(&self, ports: &Ports, from: &str) -> Ended {
+        self.gaggle(&format!("init --address {} --port {} --restore {from}", self.address, ports.get(1))).await
+    }
+
+    async fn cannot_restore(&self, ports: &Ports, from: &str, status: i32, reason: &str) {
+        assert_fails(&self.restore(ports, from).await, status, reason);
+        assert!(!self.path("").exists(), "{reason}");
+    }
+
+    /// Repeats a command until it prints a text.
+    async fn wait_for(&self, command: &str, wanted: &str) {
+        let deadline = Instant::now() + PATIENCE * 2;
+        loop {
+            let ended = self.gaggle(command).await;
+            if ended.out.contains(wanted) {
+                return;
+            }
+            assert!(Instant::now() < deadline, "no {wanted}: {ended:?}");
+            sleep(LOOK * 6).await;
+        }
+    }
+}
+
+/// The files below a folder whose names end like this, in order.
+fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let mut found: Vec<_> =
+        entries.flat_map(|path| if path.is_dir() { files(&path, "") } else { vec![path] }).collect();
+    found.retain(|path| path.to_str().unwrap().ends_with(ending));
+    found.sort();
+    found
+}
+
+/// A second call repairs the file.
+fn flip(path: &Path) {
+    let mut bytes = fs::read(path).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(path, bytes).unwrap();
+}
+
+/// Writes a new private key, and returns the public one.
+#[expect(deprecated, reason = "X25519 keys are what age-keygen creates")]
+fn new_key(path: &str) -> String {
+    let key = age::x25519::Identity::generate();
+    fs::write(path, format!("# a comment\r\n{}\r\n", key.to_string().expose_secret())).unwrap();
+    key.to_public().to_string()
+}
+
+fn register(ports: &Ports, name: &str) -> App {
+    App::register(vec![format!("127.0.0.1:{}", ports.get(8))], name)
+}
+
+/// Returns the post's path in the API.
+fn post_picture(app: &App, width: u32) -> String {
+    let media = upload(app, &samples::jpeg((width, 40), 1, None));
+    let post = app.call("POST", "/api/v1/statuses", "", &json!({"status": "confidential", "media_ids": [media["id"]]}));
+    format!("/api/v1/statuses/{}", text(&post["id"]))
+}
+
+fn picture(app: &App, post: &str) -> Vec<u8> {
+    download(&app.get(post)["media_attachments"][0]["url"])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
+    let (ports, [a, new, partial]) = (Ports::reserve(), [1, 1, 1].map(Machine::new));
+    let [to, key, wrong] = ["to", "key", "wrong"].map(|name| format!("{}/{name}", a.home.path().display()));
+    let (root, recipient, _) = (Path::new(&to), new_key(&key), new_key(&wrong));
+    a.found_with(&ports, &format!("[backup]\nto = '{to}'\nkeep = 2\nencrypt_to = '{recipient}'")).await;
+    let up = a.up();
+    a.wait_for("events", "saved and verified the backup 1-").await;
+    let ann = register(&ports, "ann");
+    let (kept, deleted) = (post_picture(&ann, 50), post_picture(&ann, 60));
+    let (bytes, both) = (picture(&ann, &kept), a.gaggle("backup now").await.json());
+    let media = || files(&root.join("media"), "");
+    assert_eq!(both["new_media_files"], media().len());
+
+    ann.call("DELETE", &format!("{deleted}?delete_media=true"), "", &Value::Null);
+    assert_eq!(a.gaggle("backup now").await.json()["new_media_files"], 0);
+    assert_eq!(both["media_files"], media().len(), "an older backup needs them");
+    assert_eq!(a.gaggle("backup now").await.json()["pruned"], 1);
+    assert_eq!(both["media_files"], media().len() * 2);
+    flip(&media()[0]);
+    let last = a.gaggle("backup now").await.json();
+    assert_eq!(last["new_media_files"], 1);
+    assert_eq!(a.gaggle(&format!("backup check --identity {key}")).await.json()["id"], last["id"]);
+    for path in [media(), files(root, ".rows"), files(root, ".inventory")].concat() {
+        assert!(fs::read(path).unwrap().starts_with(b"age-encryption.org/v1\n"));
+    }
+    drop(up);
+    ports.wait_until_free();
+
+    let (from, old) = (format!("{to} --identity {key}"), files(root, ""));
+    new.cannot_restore(&ports, &to, 2, "a key is needed").await;
+    new.cannot_restore(&ports, &format!("{to} --identity {wrong}"), 2, "wrong key").await;
+    new.cannot_restore(&ports, &format!("{from} other"), 2, "has no backup of other").await;
+    for path in [".manifest", ".rows", ".inventory", ""].map(|ending| files(root, ending).pop().unwrap()) {
+        flip(&path);
+        new.cannot_restore(&ports, &from, 1, "is damaged").await;
+        flip(&path);
+    }
+    flip(&media()[0]);
+    assert_fails(&partial.restore(&ports, &format!("{from} --skip-damaged-media")).await, 0, "1 media files");
+    flip(&media()[0]);
+    assert_eq!(new.restore(&ports, &from).await.json()["restored"], last["id"]);
+    let _up = new.up();
+    assert_eq!(picture(&ann, &kept), bytes);
+    register(&ports, "bob").post("registration is still open");
+
+    // The restored cluster has the same name and destination.
+    for _ in 0..3 {
+        new.gaggle("backup now").await.json();
+    }
+    assert!(old.iter().all(|path| path.exists()));
+    assert_eq!(new.gaggle("backup list").await.out.lines().count(), 4);
+    assert_ne!(new.gaggle(&format!("backup check {from}")).await.json()["series"], last["series"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
+    let (ports, [a, b]) = (Ports::reserve(), [1, 2].map(Machine::new));
+    let (to, aside) = (a.home.path().join("to"), a.home.path().join("aside"));
+    a.found_with(&ports, &format!("[backup]\nto = '{}'\nkeep = 1", to.display())).await;
+    let up_a = a.up();
+    a.wait_for("events", "saved and verified").await;
+    post_picture(&register(&ports, "ann"), 50);
+    a.gaggle("backup now").await.json();
+    b.join(&a.token("").await).await.json();
+    let up_b = b.up();
+    b.wait_healthy(&["a", "b"]).await;
+    b.wait_for("backup now", r#""new_media_files":0"#).await;
+    drop((up_a, up_b));
+    ports.wait_until_free();
+
+    // The backups are years old, and their folder is unusable.
+    for path in files(&to.join("backups"), "") {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        fs::rename(&path, path.with_file_name(name.replace(name.split('-').nth(1).unwrap(), "20010909T014640Z")))
+            .unwrap();
+    }
+    fs::write(b.path("data/b/backup.last"), "1000000000").unwrap();
+    fs::rename(&to, &aside).and_then(|()| fs::write(&to, "")).unwrap();
+    let _up_b = b.up();
+    b.wait_for("status", "the backup on b failed").await;
+    b.wait_for("status", "no backup has finished since 2001-09-09").await;
+    b.wait_for("events", "the backup on b failed").await;
+    fs::remove_file(&to).and_then(|()| fs::rename(&aside, &to)).unwrap();
+    b.gaggle("host remove a --force").await.json();
+    b.wait_for("events", "saved and verified the backup 4-").await;
+    b.wait_healthy(&["b"]).await;
+    assert_eq!(b.gaggle("backup check").await.json()["host"], "b");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn media_in_a_bucket_are_backed_up_and_return_to_it() {
+    let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
+    let (ports, [a, new], url) = (Ports::reserve(), [1, 1].map(Machine::new), garage.url());
+    let file = format!("{}/s3.env", a.home.path().display());
+    fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
+    let access = format!("s3_credentials = '{file}'");
+    a.found_with(&ports, &format!("[backup]\nto = '{url}'\nkeep = 1\n{access}\n[media]\ns3 = '{url}/live'\n{access}"))
+        .await;
+    let (up, site) = (a.up(), format!("http://127.0.0.1:{}", ports.get(8)));
+    a.gaggle(&format!("config set web.url {site} --yes")).await.json();
+    a.wait_for("backup list", "series").await;
+    let ann = register(&ports, "ann");
+    let post = post_picture(&ann, 50);
+    let bytes = picture(&ann, &post);
+    drop(up);
+    ports.wait_until_free();
+    fs::remove_dir_all(a.path("data/a/media/cache")).unwrap();
+    let made = a.gaggle("backup now").await.json();
+    assert_eq!(made["new_media_files"], garage.keys("media").await.len());
+    assert_eq!(a.gaggle("backup list").await.json()["id"], made["id"]);
+
+    for key in garage.keys("live").await {
+        garage.client().delete(&key).await.unwrap();
+    }
+    new.cannot_restore(&ports, &format!("{url}-typo --s3-credentials {file}"), 1, "NoSuchBucket").await;
+    new.restore(&ports, &format!("{url} --s3-credentials {file}")).await.json();
+    assert_eq!(made["media_files"], garage.keys("live").await.len());
+    drop(a);
+    let _up = new.up();
+    assert_eq!(picture(&ann, &post), bytes);
+    assert!(text(&ann.get(&post)["url"]).starts_with(&site));
+}
