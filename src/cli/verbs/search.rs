@@ -9,17 +9,19 @@ use crate::verbs::profile;
 use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
-use gaggle_client::v2::Timeline;
+use gaggle_client::v2::{Timeline, is_operator};
 
 /// Search for posts or users, newest posts first
 ///
-/// A post matches if it contains all the words, or longer words that start with them.
+/// A post matches if it contains all the words, or longer words that start with them. Operators narrow it down:
+/// from:NAME, has:media, has:poll, has:link, is:reply, is:sensitive, language:de, in:library, and before:, during: or
+/// after: with a date. A hyphen excludes a word or an operator.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users"
+    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users\n  gaggle search from:bob has:media after:2026-05-31\n  gaggle search -- geese -wild -is:reply"
 )]
 pub(crate) struct Search {
-    /// Words to find, one '#hashtag', or '@' followed by the start of a name
+    /// Words and operators, one '#hashtag', or '@' followed by the start of a name
     #[arg(required = true, value_name = "WORD")]
     words: Vec<String>,
     /// Maximum number of results
@@ -32,7 +34,8 @@ impl PersonVerb for Search {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         // Words that the shell kept together are looked for together.
         let phrase = |word: &String| {
-            if word.contains(' ') && !word.contains('"') { format!("\"{word}\"") } else { word.clone() }
+            let is_phrase = word.contains(' ') && !word.contains('"') && !word.split(' ').any(is_operator);
+            if is_phrase { format!("\"{word}\"") } else { word.clone() }
         };
         let words = self.words.iter().map(phrase).collect::<Vec<_>>().join(" ");
         if words.trim().is_empty() {

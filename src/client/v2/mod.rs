@@ -106,6 +106,8 @@ pub use gaggle_engine::social::model::preferences::Preferences;
 pub use gaggle_engine::social::model::record::{Stored, key_of, operator_id};
 #[doc(hidden)]
 pub use gaggle_engine::social::model::site::{SitePictures, shortcode};
+#[doc(hidden)]
+pub use gaggle_engine::social::search::is_operator;
 
 /// The types of administration, for the gateway and the command line.
 #[doc(hidden)]

@@ -188,9 +188,22 @@ impl Client {
             PageOf::Newest { before } => (before.and_then(first_of), None),
             PageOf::After(after) => (None, Some(after)),
         };
-        self.posts(build!(PostsQuery { before, after, ..PostsQuery::from_parts(of, limit) }))
-            .await
-            .map(|(posts, ..)| posts)
+        let mut query = build!(PostsQuery { before, after, ..PostsQuery::from_parts(of, limit) });
+        if !matches!(query.of, Timeline::Search(_)) {
+            return self.posts(query).await.map(|(posts, ..)| posts);
+        }
+        // A search that scans far returns what it has found so far, and apps take a short page for the last one.
+        let mut page = Vec::new();
+        (query.after, query.limit) = (None, limit.min(limits::ANSWER_POSTS_MAX));
+        loop {
+            let (older, more, _) = self.posts(query.clone()).await?;
+            query.before = older.first().map(|post| post.timestamp);
+            query.limit = query.limit.saturating_sub(u32::try_from(older.len()).unwrap_or(u32::MAX));
+            page.splice(..0, older);
+            if !more || query.limit == 0 || query.before.is_none() {
+                return Ok(page);
+            }
+        }
     }
 
     /// One response with posts, whether there are more, and its cursor. It continues past posts that the reader does not get.

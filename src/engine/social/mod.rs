@@ -48,5 +48,5 @@ pub mod tables;
 mod timelines;
 mod trends;
 pub mod uploads;
-mod viewer;
+pub(crate) mod viewer;
 pub(crate) mod withdrawal;

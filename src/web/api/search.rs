@@ -195,7 +195,7 @@ async fn find_posts(
         return Ok(Vec::new());
     }
     let (page, author) = (page.page(PageSize::POSTS), query.account_id.as_deref());
-    let text = query.q.trim();
+    let text = &with_local_authors(caller, query.q.trim());
     let mut lists = vec![Timeline::searched(text)];
     let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));
     // A hashtag's timeline has only public posts. The text search adds the others that the user wrote, received or marked.
@@ -224,6 +224,16 @@ async fn find_posts(
         found.drain(..found.len().saturating_sub(count));
         caller.gateway.rate_limits.request(caller.principal)?;
     }
+}
+
+/// A search in which `from:ann@this.site` has become `from:@ann`.
+fn with_local_authors(caller: &Caller, text: &str) -> String {
+    let shortened = |word: &str| {
+        let (operator, acct) = word.split_once(':')?;
+        let is_author = operator.trim_start_matches('-').eq_ignore_ascii_case("from") && acct.contains('@');
+        local_name(caller, acct).filter(|_| is_author).map(|name| format!("{operator}:@{name}"))
+    };
+    Vec::from_iter(text.split(' ').map(|word| shortened(word).unwrap_or_else(|| word.to_owned()))).join(" ")
 }
 
 /// Whether the user wrote a post, marked it or is mentioned in it.

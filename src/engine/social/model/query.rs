@@ -55,7 +55,8 @@ pub enum Timeline {
     /// The whole thread of a post.
     #[n(5)]
     Thread(#[n(0)] PostId),
-    /// The posts that contain all these words: public ones, and those that the viewer wrote, received or marked.
+    /// The posts that match all words and operators of a search, such as `geese from:ann -is:reply`: public ones, and
+    /// those that the viewer wrote, received or marked.
     #[n(6)]
     Search(#[n(0)] String),
     /// The post or boost with this timestamp. If two hosts accepted a retried post, both timestamps resolve.

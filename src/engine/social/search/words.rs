@@ -36,9 +36,6 @@ struct Word {
 
 impl Words {
     pub(crate) fn new(text: &str) -> Result<Self, Refusal> {
-        if text.chars().count() > limits::POST_CHARS_MAX {
-            return Err(too_many());
-        }
         let text = fold(text);
         let word = |word: &str| {
             let text = word.to_owned();
@@ -91,7 +88,7 @@ impl Words {
     }
 }
 
-fn too_many() -> Refusal {
+pub(super) fn too_many() -> Refusal {
     let message = format!(
         "a search may have up to {} words, and be no longer than a post: remove some",
         limits::SEARCH_WORDS_MAX
@@ -114,18 +111,22 @@ fn without_signs(text: &str) -> String {
     runs(text).collect::<Vec<_>>().join(" ")
 }
 
+/// The quoted phrase with which a text starts, and the rest.
+pub(super) fn split_phrase(text: &str) -> Option<(&str, &str)> {
+    const CURLY: [char; 3] = ['“', '”', '„'];
+    match text.strip_prefix('"') {
+        Some(rest) => rest.split_once('"'),
+        None => text.strip_prefix(CURLY)?.split_once(CURLY),
+    }
+}
+
 /// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.
 fn parts(text: &str) -> Vec<&str> {
-    const CURLY: [char; 3] = ['“', '”', '„'];
     const SIGNS: [char; 17] =
         ['.', ',', ';', ':', '!', '?', '،', '؛', '؟', '。', '、', '！', '？', '，', '।', '॥', '…'];
     let (mut parts, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
-        let phrase = match rest.strip_prefix('"') {
-            Some(rest) => rest.split_once('"'),
-            None => rest.strip_prefix(CURLY).and_then(|rest| rest.split_once(CURLY)),
-        };
-        let phrase = phrase.map(|(phrase, after)| (phrase, after.trim_start_matches(SIGNS)));
+        let phrase = split_phrase(rest).map(|(phrase, after)| (phrase, after.trim_start_matches(SIGNS)));
         let (part, after) = phrase.or_else(|| rest.split_once(char::is_whitespace)).unwrap_or((rest, ""));
         let word = part.trim().trim_end_matches(SIGNS);
         parts.push(if word.is_empty() { part.trim() } else { word });

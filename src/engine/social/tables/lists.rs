@@ -12,8 +12,8 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::time::Hlc;
 
-/// A test on the bytes of a row, which is cheaper than decoding it.
-pub(crate) type RowTest<'a> = &'a dyn Fn(&[u8]) -> bool;
+/// A test on the key and the bytes of a row, which is cheaper than decoding it.
+pub(crate) type RowTest<'a> = &'a dyn Fn(&[u8], &[u8]) -> bool;
 
 /// Rows that the first step into a list reads: a second row costs less than a second seek.
 const READ_AHEAD: usize = 2;
@@ -124,7 +124,7 @@ impl Run {
             let Range { table, from, to } = &range;
             let mut last = Vec::new();
             let visit = &mut |key: &[u8], value: &[u8]| {
-                if test.is_none_or(|test| test(value))
+                if test.is_none_or(|test| test(key, value))
                     && let Some(item) = view.item(*table, key, value)
                 {
                     self.ready.push_back(item);

@@ -15,7 +15,7 @@ impl Viewer<'_> {
     }
 
     /// Whether a search finds an author's public posts even if the viewer has not interacted with them.
-    pub(super) fn may_search(&self, author: UserId) -> bool {
+    pub(crate) fn may_search(&self, author: UserId) -> bool {
         !self.has_opted_out(author, Collection::SearchOptOut)
     }
 

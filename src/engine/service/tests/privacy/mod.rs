@@ -11,6 +11,7 @@ mod moving;
 mod namesakes;
 mod publishing;
 mod salvage;
+mod searching;
 mod texts;
 
 use super::{Host, key, refused, user};
@@ -78,6 +79,13 @@ fn club() -> Host {
     }
     host.run(BOB, Operation::follow("ann"));
     host.run(DAN, Operation::follow("bob"));
+    host
+}
+
+/// [`club`] at cluster version 10.
+fn current_club() -> Host {
+    let mut host = club();
+    host.write(Write::RaiseVersion(gaggle_base::limits::VERSION_10));
     host
 }
 

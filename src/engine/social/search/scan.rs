@@ -1,0 +1,105 @@
+//! Finds the posts of a search, the newest first.
+//!
+//! Words, dates and an author narrow what is read. No index covers the other operators, so a query stops after they have
+//! rejected a number of posts, and the client continues from there.
+
+use std::cell::Cell;
+
+use super::criteria::{Candidate, Criteria};
+use super::index::Candidates;
+use crate::replica::keys::{self, Timestamp};
+use crate::social::model::payload::Kind;
+use crate::social::model::response::QueryResponse;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::topic::Topic;
+use crate::social::timelines;
+use crate::social::viewer::{Filter, Reader, Viewer};
+use gaggle_base::convert::to_usize;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+
+/// One query of a search.
+pub(crate) struct Scan<'a> {
+    viewer: &'a Viewer<'a>,
+    criteria: Criteria,
+    author: Option<UserId>,
+    /// How many more posts the operators may reject.
+    rejections_left: Cell<usize>,
+    /// The post at which none were left.
+    stopped_at: Cell<Option<Hlc>>,
+}
+
+impl<'a> Scan<'a> {
+    pub(crate) fn new(viewer: &'a Viewer<'a>, text: &str, rejections_max: usize) -> Result<Self, Refusal> {
+        let (criteria, rejections_left) = (Criteria::new(viewer, text)?, Cell::new(rejections_max));
+        Ok(Self { viewer, author: criteria.author(), criteria, rejections_left, stopped_at: Cell::new(None) })
+    }
+
+    /// The newest `limit` results before a timestamp.
+    pub(crate) fn page(&self, before: Option<Timestamp>, limit: u32) -> QueryResponse {
+        let (view, words, period) = (self.viewer.view, &self.criteria.words, self.criteria.period());
+        if words.is_empty() && !self.criteria.has_operators() {
+            return self.respond(std::iter::empty(), limit);
+        }
+        let before = before.into_iter().chain(Timestamp::first_of(period.end)).min();
+        if let Some(author) = self.author.filter(|_| words.is_empty()) {
+            let items = Merged::new(view, &[Source::all(Topic::By(author))], before);
+            let items = items.take_while(|item| item.timestamp.hlc >= period.start);
+            let passes = |item: &Item| {
+                item.row(view.rows).is_some_and(|row| self.passes(&posts::key(author, item.timestamp), &row))
+            };
+            return self.respond(items.filter(|item| item.kind == Kind::Post && passes(item)), limit);
+        }
+        let start = keys::timestamp_of(period.start).to_vec();
+        let end = before.map_or(vec![u8::MAX], |before| keys::timestamp(before).to_vec());
+        let passes = |key: &[u8], row: &[u8]| self.passes(key, row);
+        let ranges = Candidates::new(view.rows, words, end).take_while(|(_, to)| *to > start);
+        let items = ranges.flat_map(|(from, to)| Merged::matching(view, (from.max(start.clone()), to), &passes));
+        self.respond(items, limit)
+    }
+
+    /// Whether a row of Posts matches. After the scan has stopped every row does, so that the walk over them ends.
+    fn passes(&self, key: &[u8], row: &[u8]) -> bool {
+        let words = &self.criteria.words;
+        if !self.criteria.has_operators() {
+            return words.are_in(row);
+        }
+        if self.stopped_at.get().is_some() {
+            return true;
+        }
+        if self.author.is_some_and(|author| !key.ends_with(&author.0)) || !(words.is_empty() || words.are_in(row)) {
+            return false;
+        }
+        let Some(((at, author), post)) = keys::parse_listed(key).zip(PostRow::decode(row)) else { return false };
+        // Such a post must not count, or the position at which the scan stops would reveal it.
+        if !self.viewer.may_know(author, post.extension.audience.as_ref()) {
+            return false;
+        }
+        let is_match = self.criteria.admit(self.viewer, &Candidate { author, created: at.hlc, row, post });
+        if !is_match {
+            self.rejections_left.set(self.rejections_left.get().saturating_sub(1));
+            self.stopped_at.set((self.rejections_left.get() == 0).then_some(at.hlc));
+        }
+        is_match
+    }
+
+    fn respond(&self, items: impl Iterator<Item = Item>, limit: u32) -> QueryResponse {
+        let viewer = self.viewer;
+        let items = items.take_while(|item| Some(item.timestamp.hlc) > self.stopped_at.get());
+        let items = items.filter(|item| viewer.may_know_item(item));
+        let mut response =
+            timelines::newest_of(&mut Reader::new(viewer, Filter::Search), items, viewer.view.upto.clone(), limit);
+        if let (QueryResponse::Posts { posts, more, .. }, Some(upto)) = (&mut response, self.stopped_at.get())
+            && posts.len() < to_usize(limit)
+        {
+            if posts.is_empty() {
+                return QueryResponse::OnlyHidden { upto };
+            }
+            *more = true;
+        }
+        response
+    }
+}
