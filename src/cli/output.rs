@@ -15,6 +15,7 @@ use crate::wrap::{columns, painted_rows};
 use gaggle_base::convert;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_client::v2::admin_model::Sanction;
 use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
 pub(crate) use gaggle_ops::clock::rfc3339;
 use gaggle_ops::clock::timestamp;
@@ -346,6 +347,10 @@ impl Output {
             NotificationKind::Boost => "boosted your post",
             NotificationKind::Poll => "has a poll that ended",
             NotificationKind::Quote => "quoted your post",
+            NotificationKind::Warning => &notification.warning.as_deref().map_or_else(String::new, |warning| {
+                let verb = if warning.sanction == Sanction::Silence { "silenced" } else { "warned" };
+                format!("was {verb} by the moderators: {}", escape(&warning.text)).trim_end_matches([':', ' ']).into()
+            }),
             _ => "notified you",
         };
         let about = |post: &PostView| {

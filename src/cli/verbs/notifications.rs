@@ -137,6 +137,9 @@ fn print(output: Output, notification: &Notification, reading: Reading) -> Resul
     if let Some(post) = post {
         value = with_audience_and_warning(value, post);
     }
+    if let Some(warning) = &notification.warning {
+        (value["text"], value["action"]) = (json!(warning.text), json!(warning.sanction));
+    }
     if output.is_json() {
         return output.print(value, "");
     }

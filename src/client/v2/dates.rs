@@ -21,6 +21,12 @@ impl Client {
         if_upgraded(self.query(Query::Calendar, take).await)
     }
 
+    /// Whether the cluster version is at least 10, which introduced the calendar.
+    #[doc(hidden)]
+    pub async fn has_version_10(&self) -> Result<bool, ClientError> {
+        Ok(self.try_calendar().await?.is_some())
+    }
+
     /// The cluster's calendar. That of an older cluster has no corrections.
     #[doc(hidden)]
     pub async fn calendar(&self) -> Result<Calendar, ClientError> {

@@ -1,4 +1,4 @@
-//! Fits responses to clients of the wire versions 4 to 6. They skip unknown fields of a response, but cannot decode an unknown
+//! Fits responses to clients of the wire versions 4 to 9. They skip unknown fields of a response, but cannot decode an unknown
 //! kind of notification, collection or field of an entry, and would reconnect without end.
 
 use super::client::{FeedFrame, Response, ServerFrame};
@@ -6,7 +6,7 @@ use crate::social::model::export::ExportItem;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Post, Revision};
 use crate::social::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
-use gaggle_base::limits::{VERSION_6, VERSION_7};
+use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10};
 
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
@@ -14,9 +14,9 @@ impl ServerFrame {
     pub fn for_version(mut self, version: u16) -> Self {
         if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
             if let QueryResponse::Notifications { found, .. } = response
-                && version < VERSION_7
+                && version < VERSION_10
             {
-                found.retain_mut(fit_notification);
+                found.retain_mut(|notification| fit_notification(notification, version));
             } else if let QueryResponse::Exported { items, .. } = response {
                 let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
                 *items = std::mem::take(items).into_iter().filter_map(fit).collect();
@@ -30,12 +30,12 @@ impl FeedFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < VERSION_7
+        if version < VERSION_10
             && let Self::Events { events, .. } = &mut self
         {
             events.retain_mut(|event| {
                 if let StreamEvent::Notification { notification, .. } = event {
-                    fit_notification(notification)
+                    fit_notification(notification, version)
                 } else {
                     true
                 }
@@ -45,15 +45,16 @@ impl FeedFrame {
     }
 }
 
-/// Turns a quote into a mention, as version 1 does. Returns whether the kind is older than version 7.
-fn fit_notification(notification: &mut Notification) -> bool {
-    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status};
-    if notification.kind == Quote {
+/// Turns a quote into a mention before version 7, as version 1 does. Returns whether this version has the kind.
+fn fit_notification(notification: &mut Notification, version: u16) -> bool {
+    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status, Warning};
+    if notification.kind == Quote && version < VERSION_7 {
         notification.kind = Mention;
     }
     match notification.kind {
         Mention | Reply | Follow | Like | Boost | FollowRequest => true,
-        Quote | Poll | Status => false,
+        Quote | Poll | Status => version >= VERSION_7,
+        Warning => version >= VERSION_10,
     }
 }
 

@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 
 use crate::api::common::inbox::{self, Filter};
 use crate::api::common::paging::{Page, PageParams, PageSize, with_links};
-use crate::entities::account::named;
+use crate::entities::account::{Accounts, named};
 use crate::entities::dates::wall_time;
 use crate::entities::notification::{
-    group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key,
+    group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key, warning,
 };
 use crate::entities::status::original;
 use crate::error::{ApiError, ApiResult};
@@ -146,7 +146,7 @@ async fn results(
                 statuses.insert(ids::of_timestamp(post.details.created), original(post, &known, &caller.base));
             }
         }
-        shown.extend(group(key, members, &sample).filter(|_| !sample.is_empty()));
+        shown.extend(group(key, members, &sample, &known).filter(|_| !sample.is_empty()));
     }
     Ok(json!({
         "accounts": accounts.values().collect::<Vec<_>>(),
@@ -156,7 +156,7 @@ async fn results(
 }
 
 /// The `NotificationGroup` entity. `members` are newest first, and `sample` holds account ids.
-fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Value> {
+fn group(key: &str, members: &[&Notification], sample: &[String], accounts: &Accounts) -> Option<Value> {
     let (newest, oldest) = members.first().zip(members.last())?;
     let timestamp = newest.timestamp.hlc;
     let mut group = json!({
@@ -171,6 +171,9 @@ fn group(key: &str, members: &[&Notification], sample: &[String]) -> Option<Valu
     });
     if let Some(post) = &newest.post {
         group["status_id"] = ids::of_timestamp(post.details.created).into();
+    }
+    if let Some(warning) = warning(newest, accounts) {
+        group["moderation_warning"] = warning;
     }
     Some(group)
 }

@@ -57,7 +57,7 @@ fn verdicts(policy: &mut NotificationPolicy) -> [(&'static str, &mut Verdict); 5
 
 async fn stored_policy(caller: &Caller) -> ApiResult<NotificationPolicy> {
     let records = caller.client.own_records(Collection::NotificationPolicy).await?;
-    Ok(records.first().and_then(|(.., value)| value.get()).unwrap_or_default())
+    Ok(records.first().and_then(|(.., value)| value.get()).unwrap_or_else(NotificationPolicy::initial))
 }
 
 /// Responds with a policy, under the names of both versions of the API.

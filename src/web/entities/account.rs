@@ -116,7 +116,7 @@ pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Val
         "fields": fields(profile, &preferences, base),
         "moved": null,
         "suspended": false,
-        "limited": false,
+        "limited": profile.silenced.is_some(),
         "memorial": false,
     })
 }

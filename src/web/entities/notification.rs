@@ -15,8 +15,8 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{Notification, NotificationKind};
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub(crate) const KINDS: [&str; 8] =
-    ["status", "mention", "follow", "follow_request", "favourite", "reblog", "poll", "quote"];
+pub(crate) const KINDS: [&str; 9] =
+    ["status", "mention", "follow", "follow_request", "favourite", "reblog", "poll", "quote", "moderation_warning"];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
@@ -33,6 +33,7 @@ pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Boost => "reblog",
         NotificationKind::Poll => "poll",
         NotificationKind::Quote => "quote",
+        NotificationKind::Warning => "moderation_warning",
         _ => "unknown",
     }
 }
@@ -54,7 +55,24 @@ pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) 
     if let Some(post) = &one.post {
         notification["status"] = json!(original(post, accounts, base)?);
     }
+    if let Some(warning) = warning(one, accounts) {
+        notification["moderation_warning"] = warning;
+    }
     Some(notification)
+}
+
+/// The `AccountWarning` entity of a notification from the moderators.
+pub(crate) fn warning(one: &Notification, accounts: &Accounts) -> Option<Value> {
+    let warning = one.warning.as_deref()?;
+    Some(json!({
+        "id": ids::of_timestamp(one.timestamp.hlc),
+        "action": warning.sanction,
+        "text": warning.text,
+        "status_ids": null,
+        "target_account": named(accounts, &one.by)?.json,
+        "appeal": null,
+        "created_at": wall_time(one.created_at()),
+    }))
 }
 
 /// The key of a notification's group.

@@ -43,7 +43,8 @@ fn check_roles([ann, moe, bob, _]: &[App; 4]) {
         (moe, "PUT", format!("gaggle/admin/roles/{}", bob.id), "role=admin", 403),
         (moe, "POST", format!("v1/admin/accounts/{}/action", ann.id), "type=suspend", 403),
         (moe, "POST", format!("v1/admin/accounts/{}/action", moe.id), "type=suspend", 403),
-        (moe, "POST", format!("v1/admin/accounts/{}/action", bob.id), "type=silence", 422),
+        (moe, "POST", format!("v1/admin/accounts/{}/action", ann.id), "type=silence", 403),
+        (moe, "POST", format!("v1/admin/accounts/{}/action", bob.id), "type=disable", 422),
         (ann, "DELETE", format!("gaggle/admin/roles/{}", ann.id), "", 422),
     ] {
         assert_eq!(call(app, method, &path, form).status, status, "{method} {path}");
@@ -154,6 +155,34 @@ fn check_moderation(users: &[App; 4]) {
     assert!(!ok(moe, "GET", "gaggle/admin/log", "").to_string().contains(&message));
 }
 
+fn check_sanctions([ann, moe, bob, _]: &[App; 4]) {
+    let eve = App::register(ann.doors.clone(), "eve");
+    let account = format!("v1/admin/accounts/{}", eve.id);
+    let action = |form| ok(moe, "POST", &format!("{account}/action"), form);
+    let spam = act(&eve, "statuses", "status=@bob+cheap+pills");
+    for form in ["type=none", "type=none&text=No+ads", "type=silence"] {
+        action(form);
+    }
+    assert_eq!(column(&eve, "v1/notifications", "/moderation_warning/action"), json!(["silence", "none"]));
+    let groups = eve.get("/api/v2/notifications?types[]=moderation_warning");
+    assert_eq!(groups["notification_groups"][1]["moderation_warning"]["text"], "No ads");
+    assert!(!groups.to_string().contains(&moe.id), "a warning does not name the moderator");
+    assert_eq!(column(moe, "v2/admin/accounts?status=silenced", "/account/limited"), json!([true]));
+    assert_eq!(column(bob, "v1/timelines/public", "/id"), json!([]));
+    assert_eq!(column(bob, "v1/notifications/requests", "/account/acct"), json!(["eve"]));
+    assert_eq!(ok(moe, "POST", &format!("{account}/unsilence"), "")["silenced"], false);
+    assert_eq!(column(bob, "v1/timelines/public", "/id"), json!([spam]));
+
+    assert_eq!(call(ann, "DELETE", &account, "").status, 403, "it is not suspended");
+    action("type=suspend");
+    assert_eq!(call(moe, "DELETE", &account, "").status, 403, "only admins delete accounts");
+    assert_eq!(ok(ann, "DELETE", &account, "")["username"], "eve");
+    assert_eq!(call(ann, "POST", &format!("{account}/unsuspend"), "").status, 404);
+    let expected =
+        ["delete", "suspend", "unsilence", "silence", "warn", "review"].map(|verb| format!("{verb}_account"));
+    assert_eq!(column(moe, "gaggle/admin/log?limit=6", "/action"), json!(expected));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn admins_and_moderators_run_a_site() {
     let (site, anonymous) = start().await;
@@ -164,6 +193,7 @@ async fn admins_and_moderators_run_a_site() {
         check_site(&users, &anonymous);
         check_announcements(&users);
         check_moderation(&users);
+        check_sanctions(&users);
         users
     });
     assert_eq!(site.gaggle("A1", &["admin", "list"]).await.out, "moe (moderator)\nann (admin)\n");
@@ -171,7 +201,8 @@ async fn admins_and_moderators_run_a_site() {
     assert_eq!(block_in_place(|| call(&users[1], "GET", "v1/admin/reports", "")).status, 403);
     let public = site.gaggle("A1", &["export", "--no-private-posts"]).await;
     let whole = site.gaggle("A1", &["export"]).await;
-    for collection in ["\"report\"", "\"audit_log\""] {
+    assert!(!whole.out.contains("cheap pills"), "the posts of a deleted account are gone");
+    for collection in ["\"report\"", "\"audit_log\"", "\"setting\":\"warning\""] {
         assert!(whole.out.contains(collection) && public.status == Some(0) && !public.out.contains(collection));
     }
 }

@@ -86,6 +86,7 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
         follow_requests: if is_own && locked { counts.requests } else { 0 },
         avatar: picture(Collection::Avatar),
         header: picture(Collection::Header),
+        silenced: moderation::is_silenced(view.rows, user).then_some(true),
         role: roles::of(view, user),
         admin_offer: (is_own && roles::is_offered(view, user)).then_some(true),
     })

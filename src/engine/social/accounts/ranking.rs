@@ -9,6 +9,7 @@ use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::{DirectoryOrder, TimeRange};
 use crate::social::model::response::QueryResponse;
+use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -81,9 +82,9 @@ pub(crate) fn registered<'a>(
     Box::new(accounts.into_iter())
 }
 
-/// Whether an account is active, and has not left the directory in the preferences that its apps have stored.
+/// Whether an account is active and not silenced, and has not left the directory in its preferences.
 pub(crate) fn is_discoverable(viewer: &Viewer<'_>, user: UserId) -> bool {
     let preferences = serde_json::from_str::<serde_json::Value>(&viewer.view.text(user, Collection::Preferences));
     let has_left = preferences.is_ok_and(|preferences| preferences["discoverable"] == false);
-    !has_left && profile::registration(viewer.view, user).is_some()
+    !has_left && !moderation::is_silenced(viewer.view.rows, user) && profile::registration(viewer.view, user).is_some()
 }

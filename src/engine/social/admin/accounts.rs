@@ -25,6 +25,7 @@ pub(super) fn list(view: View<'_>, filter: &AccountFilter, range: TimeRange) -> 
     let part = filter.display_name.as_deref().map(fold);
     let is_wanted = |user: UserId| {
         filter.is_suspended.is_none_or(|wanted| wanted == moderation::is_suspended(view.rows, user))
+            && filter.is_silenced.is_none_or(|wanted| wanted == moderation::is_silenced(view.rows, user))
             && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
             && part.as_ref().is_none_or(|part| fold(&view.text(user, Collection::DisplayName)).contains(&**part))
     };

@@ -60,7 +60,7 @@ pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refus
 /// [`authenticate`] for a write, which a gateway may also send for an account in a background job.
 pub(crate) fn authenticate_writer(rows: &dyn Rows, key: &PublicKey, source: Source) -> Result<UserId, Refusal> {
     match job_account(key) {
-        Some(user) if source == Source::Door => moderation::check_active(rows, user).map(|()| user),
+        Some(user) if source == Source::Door => moderation::check_job(rows, user).map(|()| user),
         Some(_) => Err(not_registered()),
         None => authenticate(rows, UserId::of(key)),
     }

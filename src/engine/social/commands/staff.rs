@@ -41,15 +41,17 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
 }
 
 fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<(), Refusal> {
-    use Collection::{Invite, InviteTerms, Remove, ReportTriage, Suspend};
-    let is_for_moderators = matches!(record.collection, Suspend | Remove | ReportTriage | Invite | InviteTerms);
+    use Collection::{DeletionOrder, Invite, InviteTerms, Remove, ReportTriage, Silence, Suspend, Warning};
+    let is_for_moderators =
+        matches!(record.collection, Suspend | Silence | Warning | Remove | ReportTriage | Invite | InviteTerms);
     let restores_own =
         record.value == Value::Off && matches!(&record.key, RecordKey::Post(post) if post.author == user);
     if role < Role::Admin && (!is_for_moderators || record.is_lockout() || restores_own) {
         return Err(needs(Role::Admin));
     }
     let (RecordKey::Account(other) | RecordKey::Id(other)) = record.key else { return Ok(()) };
-    if (record.collection == Suspend || record.is_lockout()) && roles::of(view, other) >= Some(role) {
+    let is_sanction = matches!(record.collection, Suspend | Silence | DeletionOrder) || record.is_lockout();
+    if is_sanction && roles::of(view, other) >= Some(role) {
         return Err(forbidden("This action is not allowed against an equal or higher role"));
     }
     // Otherwise the last admin could lock everybody out of the settings.

@@ -114,6 +114,10 @@ pub struct Profile {
     #[n(23)]
     #[doc(hidden)]
     pub extras: Option<Box<ProfileExtras>>,
+    /// `Some(true)` if moderators have silenced it.
+    #[n(230)]
+    #[doc(hidden)]
+    pub silenced: Option<bool>,
     /// The date of `since`, if that differs from the time in it.
     #[n(150)]
     #[doc(hidden)]

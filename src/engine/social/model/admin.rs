@@ -66,6 +66,34 @@ impl Event {
     }
 }
 
+/// What moderators did along with a warning.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum Sanction {
+    /// Nothing else.
+    #[n(0)]
+    None,
+    /// They silenced the account.
+    #[n(1)]
+    Silence,
+}
+
+/// A message from the moderators to one account. It does not name the moderator.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Warning {
+    /// The account that is warned.
+    #[n(0)]
+    pub account: UserId,
+    /// What else was done.
+    #[n(1)]
+    pub sanction: Sanction,
+    /// The moderator's explanation, which may be empty.
+    #[n(2)]
+    pub text: String,
+}
+
 /// The kind of problem that a report names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]
@@ -152,6 +180,10 @@ pub struct AccountFilter {
     #[n(3)]
     #[doc(hidden)]
     pub display_name: Option<String>,
+    /// Since cluster version 10.
+    #[n(230)]
+    #[doc(hidden)]
+    pub is_silenced: Option<bool>,
 }
 
 /// Selects reports.

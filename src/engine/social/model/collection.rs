@@ -362,6 +362,12 @@ collections! {
     HostRelocation: Id, typed::<host::Relocation>(), Operators, Cluster, ("move", "moved"), limits::VERSION_10;
     /// The latest incident with one key, by the hash of that key.
     Incident: Id, large::<Incident>(), Operators, Cluster, ("store", "stored"), limits::VERSION_10;
+    /// An account whose posts and notifications reach only those who follow it or look it up.
+    Silence: Account, Toggle, Operators, Public, ("silence", "silenced"), limits::VERSION_10;
+    /// A message from the moderators, which notifies the account that it names.
+    Warning: Id, typed::<admin::Warning>(), Operators, Private, ("warn", "warned"), limits::VERSION_10;
+    /// Lets a job delete a suspended account, which otherwise cannot write.
+    DeletionOrder: Account, Toggle, Operators, Local, ("delete", "deleted"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -483,7 +489,7 @@ impl Collection {
 
     /// Whether only moderators may read it. It may refer to restricted posts.
     pub(crate) fn is_confidential(self) -> bool {
-        matches!(self, Self::Report | Self::ReportTriage | Self::AuditLog)
+        matches!(self, Self::Report | Self::ReportTriage | Self::AuditLog | Self::Warning)
     }
 
     /// Whether exports include it.

@@ -160,8 +160,9 @@ impl Operation {
     /// Whether it counts against no quota. Users can use up the operators' quota through link previews and sign-ups, and that must
     /// stop neither jobs nor moderation.
     pub(crate) fn is_exempt_from_quota(&self) -> bool {
-        use Collection::{AuditLog, Job, JobCheckpoint, Remove, Suspend};
-        matches!(self, Self::Record(Record { collection: Job | JobCheckpoint | Suspend | Remove | AuditLog, .. }))
+        use Collection::{AuditLog, Job, JobCheckpoint, Remove, Silence, Suspend, Warning};
+        let Self::Record(record) = self else { return false };
+        matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.

@@ -217,9 +217,16 @@ pub struct NotificationPolicy {
     pub new_accounts: Verdict,
     #[n(3)]
     pub private_mentions: Verdict,
-    /// No account is limited, so this verdict applies to none.
+    /// For silenced accounts that the owner does not follow.
     #[n(4)]
     pub limited_accounts: Verdict,
+}
+
+impl NotificationPolicy {
+    /// The policy of an account that has not set one.
+    pub fn initial() -> Self {
+        Self { limited_accounts: Verdict::Filter, ..Self::default() }
+    }
 }
 
 /// The decision on a sender's notification request. A dismissal covers what came before it.

@@ -4,6 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::account::{Device, Profile, Relationship};
+use super::admin::Warning;
 use super::attachment::Attachment;
 use super::calendar::PostDates;
 use super::collection::Collection;
@@ -263,6 +264,10 @@ pub struct Notification {
     /// The mention or reply, or the post that was liked or boosted.
     #[n(3)]
     pub post: Option<PostView>,
+    /// The message of a [`NotificationKind::Warning`].
+    #[n(230)]
+    #[doc(hidden)]
+    pub warning: Option<Box<Warning>>,
     /// Its date, if that differs from the time in its timestamp.
     #[n(150)]
     #[doc(hidden)]
@@ -310,6 +315,9 @@ pub enum NotificationKind {
     /// A post quotes one of the viewer's.
     #[n(51)]
     Quote,
+    /// Moderators have warned the viewer. The notification's `by` is the viewer.
+    #[n(230)]
+    Warning,
 }
 
 /// The direct messages among one set of accounts, as one of them sees it.

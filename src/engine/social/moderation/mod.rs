@@ -1,4 +1,4 @@
-//! Suspended accounts and removed posts. Both take effect as soon as a host has them, as deletes do.
+//! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
 use crate::replica::rows::Rows;
 use crate::social::model::collection::Collection;
@@ -12,6 +12,23 @@ use gaggle_base::id::UserId;
 /// Whether an account is suspended or deleted.
 pub(crate) fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
     records::has_owner(rows, Collection::Suspend, &RecordKey::Account(user))
+}
+
+/// Whether an account is silenced.
+pub(crate) fn is_silenced(rows: &dyn Rows, user: UserId) -> bool {
+    records::has_owner(rows, Collection::Silence, &RecordKey::Account(user))
+}
+
+/// Rejects an account for which no job may write: a deleted one, or a suspended one unless admins are deleting it.
+pub(crate) fn check_job(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    let is_ordered = records::has_owner(rows, Collection::DeletionOrder, &RecordKey::Account(user));
+    if is_ordered { check_not_deleted(rows, user) } else { check_active(rows, user) }
+}
+
+/// Rejects the order to delete an account that is not suspended. It cannot be undone, so it takes two steps.
+pub(crate) fn check_deletion_order(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    let error = || Refusal::new(ErrorCode::NotAuthor, "Only a suspended account can be deleted. Suspend it first");
+    if is_suspended(rows, user) { Ok(()) } else { Err(error()) }
 }
 
 /// Rejects a suspended or deleted account.

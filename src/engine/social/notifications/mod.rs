@@ -11,12 +11,12 @@ use crate::social::model::payload::Kind;
 use crate::social::model::personal::Verdict;
 use crate::social::model::post::Visibility;
 use crate::social::model::query::{ReadOnes, Scope};
-use crate::social::model::record::RecordKey;
+use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::records::RecordRow;
+use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
@@ -31,8 +31,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
 
 /// The newest notifications that the viewer's policy has filtered.
 pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
-    let has_policy = viewer.view.has_written(viewer.user, Collection::NotificationPolicy);
-    select(viewer, Verdict::Filter, ReadOnes::Included, None, if has_policy { u32::MAX } else { 0 })
+    let may_filter = viewer.view.has_written(viewer.user, Collection::NotificationPolicy)
+        || records::is_in_use(viewer.view.rows, Collection::Silence);
+    select(viewer, Verdict::Filter, ReadOnes::Included, None, if may_filter { u32::MAX } else { 0 })
 }
 
 /// The notifications with this verdict.
@@ -113,6 +114,7 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
     let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
     (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
         date: None,
+        warning: None,
         kind: NotificationKind::Mention,
         by: post.author.clone(),
         timestamp,
@@ -157,11 +159,25 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             (Collection::Like, Some(_)) => NotificationKind::Like,
             (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
             (Collection::PollEnd, Some(_)) if viewer.scope == Scope::All => NotificationKind::Poll,
+            (Collection::Warning, _) if viewer.scope == Scope::All => return for_warning(viewer, item, &record.value),
             (_, _) => return None,
         }
     };
     let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
-    Some(Notification { kind, by, timestamp: item.timestamp, post, date: None })
+    Some(Notification { kind, by, timestamp: item.timestamp, post, warning: None, date: None })
+}
+
+/// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.
+fn for_warning(viewer: &Viewer<'_>, item: &Item, value: &Value) -> Option<Notification> {
+    let (warning, by) = (Some(Box::new(value.get()?)), names::shown_or_id(viewer.view.rows, viewer.user));
+    Some(Notification {
+        kind: NotificationKind::Warning,
+        by,
+        timestamp: item.timestamp,
+        post: None,
+        warning,
+        date: None,
+    })
 }
 
 /// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.

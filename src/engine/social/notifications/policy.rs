@@ -10,6 +10,7 @@ use crate::social::model::personal::{NotificationPolicy, RequestDecision, Verdic
 use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Notification, NotificationKind};
+use crate::social::moderation;
 use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::micros;
@@ -22,7 +23,7 @@ const NEW_FOLLOWER: Duration = Duration::from_secs(3 * 86_400);
 /// What happens to a notification from an account.
 pub(super) fn verdict(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
     let (view, user) = (viewer.view, viewer.user);
-    if !viewer.preferences.is_used() {
+    if !viewer.preferences.is_used() && !moderation::is_silenced(view.rows, by) {
         return Verdict::Accept;
     }
     let annotations = one.post.as_ref().and_then(|post| post.details.annotations.as_ref());
@@ -48,7 +49,9 @@ fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
     use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Quote, Reply};
     let (view, user) = (viewer.view, viewer.user);
     let policy = view.record_before(user, Collection::NotificationPolicy, &RecordKey::Own, Some(one.timestamp));
-    let Some(policy) = policy.and_then(|(_, row)| row.record.value.get::<NotificationPolicy>()) else {
+    let (policy, is_silenced) =
+        (policy.and_then(|(_, row)| row.record.value.get()), moderation::is_silenced(view.rows, by));
+    let Some(policy) = policy.or_else(|| is_silenced.then(NotificationPolicy::initial)) else {
         return Verdict::Accept;
     };
     if ![Mention, Quote, Reply, Like, Boost, Follow, FollowRequest].contains(&one.kind) {
@@ -63,6 +66,7 @@ fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
     let is_direct = one.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct);
     let cases = [
         (policy.not_following, is_unknown),
+        (policy.limited_accounts, is_unknown && is_silenced),
         (policy.not_followers, follows.since(by, user).is_none_or(|since| is_within(since, NEW_FOLLOWER))),
         (policy.new_accounts, is_unknown && view.registration(by).is_some_and(|(at, _)| is_within(at, NEW_ACCOUNT))),
         (policy.private_mentions, is_unknown && is_direct && [Mention, Quote].contains(&one.kind)),

@@ -55,7 +55,11 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
             if !viewer.may_know(reply.user, Post::audience_in(&reply.subject).as_ref()) {
                 continue;
             }
-            let is_hidden = interests.hides(reply.user) || hidden.has_account(reply.user);
+            // The viewer has opened this author's post, or is in the audience of a restricted reply.
+            let is_sought = reply.user == post.author || !reply.subject.is_empty();
+            let is_hidden = interests.hides(reply.user)
+                || hidden.has_account(reply.user)
+                || (!is_sought && interests.is_limited(reply.user));
             let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
             parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));
             if is_hidden {

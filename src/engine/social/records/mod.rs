@@ -13,7 +13,7 @@ use crate::social::model::text;
 use crate::social::posts::{links, polls, publish, quotes};
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{counts, graph, reports, roles, scheduled, site, uploads};
+use crate::social::{counts, graph, moderation, reports, roles, scheduled, site, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::limits;
@@ -117,6 +117,9 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         ) => Err(bad_request("only the cluster writes these records")),
         (Collection::Report, _, _) => reports::check(cx, record),
         (Collection::Role, RecordKey::Account(user), Value::Typed(_)) => roles::check_grant(cx, *user),
+        (Collection::DeletionOrder, RecordKey::Account(user), Value::On) => {
+            moderation::check_deletion_order(cx.rows, *user)
+        }
         (Collection::AdminOffer, _, Value::On) => roles::check_offer(cx),
         (Collection::Emoji, RecordKey::Tag(name), Value::Typed(_)) => site::check_emoji(cx, name),
         (_, _, _) if record.deletes_account_of(cx.user) => publish::check_nothing_left(cx),
@@ -169,7 +172,7 @@ fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usiz
 
 /// Whether a toggle is stored although it has that value already.
 fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
-    use Collection::{Block, Follow, FollowApproval, FollowTag, Locked, Mute, Remove, Suspend};
+    use Collection::{Block, Follow, FollowApproval, FollowTag, Locked, Mute, Remove, Silence, Suspend};
     // An imported line that left no trace would be new to the next import, and undo later lines.
     let (is_import, is_cut_off) = (cx.is_import(), cx.rules.is_cut_off);
     match (record.value == Value::On, record.collection) {
@@ -180,7 +183,7 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         // A new mute ends the options of the last one.
         (true, Mute) if cx.view().record(cx.user, Collection::MuteOptions, &record.key).is_some() => true,
         // Whoever is kept out now must stay out, whatever the other side of a partition did before.
-        (true, Mute | Block | Suspend | Remove | Locked) => is_import || is_cut_off,
+        (true, Mute | Block | Suspend | Silence | Remove | Locked) => is_import || is_cut_off,
         // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
         // lock on the other side of a partition.
         (true, _) | (false, Locked) => is_import,

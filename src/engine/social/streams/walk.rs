@@ -97,6 +97,7 @@ impl<'a> Walk<'a> {
                     (_, _) => bytes,
                 }
             }
+            (Collection::Warning, _) => self.pass_item(entry) + limits::RECORD_BYTES_MAX,
             (Collection::Locked, _) => {
                 self.listeners.remove(&entry.user);
                 let followers =
@@ -404,11 +405,17 @@ impl<'a> Walk<'a> {
 /// Those streams of single lists whose filter keeps a post.
 fn listed(viewers: &Viewers<'_>, streams: Vec<(Slot, Filter)>, by: UserId, post: &Rendered) -> Vec<Slot> {
     let is_public = post.details().visibility() == Visibility::Public;
+    let mut is_silenced = None;
+    let mut is_limited = |slot: Slot| {
+        let viewer = viewers.get(slot);
+        *is_silenced.get_or_insert_with(|| moderation::is_silenced(viewer.view.rows, by))
+            && Interests::new(viewer.view, viewer.user).is_limited(by)
+    };
     let keeps = |(slot, filter): &(Slot, Filter)| {
         if let Filter::List(id) = filter {
             return viewers.get(*slot).preferences.list_admits(*id, by, post.details());
         }
-        is_public || *filter != Filter::Public
+        *filter != Filter::Public || (is_public && !is_limited(*slot))
     };
     streams.into_iter().filter(keeps).map(|(slot, _)| slot).collect()
 }

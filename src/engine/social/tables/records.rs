@@ -13,6 +13,7 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::social::model::admin::Warning;
 use crate::social::model::collection::{Collection, KeyType};
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::names;
@@ -74,6 +75,7 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
             [Some(Topic::By(owner)), Some(Topic::Boosts), notify(post.author)]
         }
         (Collection::PollEnd, _, true) => [Some(Topic::Inbox(owner)), None, None],
+        (Collection::Warning, _, _) => [value.get().and_then(|warning: Warning| notify(warning.account)), None, None],
         (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
         (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],
         (Collection::Locked, _, true) => [Some(Topic::Locks), None, None],

@@ -96,7 +96,7 @@ impl Week<'_, '_> {
     }
 
     fn sees(&self, author: UserId) -> bool {
-        !self.interests.hides(author) && !self.viewer.is_blocked_by(author)
+        !self.interests.hides(author) && !self.interests.is_limited(author) && !self.viewer.is_blocked_by(author)
     }
 
     /// The post with this key, if readers see it.

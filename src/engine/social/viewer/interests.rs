@@ -28,6 +28,8 @@ pub(crate) struct Interests<'a> {
     /// Whether the user hides each account; `None` for a user who has never muted or blocked.
     hidden: Option<RefCell<BTreeMap<UserId, bool>>>,
     follows: OnceCell<Follows<'a>>,
+    /// Whether moderators have silenced any account.
+    has_silenced: OnceCell<bool>,
     /// Since when each account is followed.
     followees: RefCell<BTreeMap<UserId, Option<Timestamp>>>,
     /// Whether the home timeline includes what an account posted before it was followed.
@@ -37,7 +39,8 @@ pub(crate) struct Interests<'a> {
 impl<'a> Interests<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
         let hidden = view.has_written_between(user, Collection::Mute, Collection::Block).then(RefCell::default);
-        Self { view, user, hidden, follows: OnceCell::new(), followees: RefCell::default(), has_history: false }
+        let (follows, has_silenced, followees) = Default::default();
+        Self { view, user, hidden, follows, has_silenced, followees, has_history: false }
     }
 
     /// The same for a home timeline that includes earlier posts.
@@ -49,6 +52,13 @@ impl<'a> Interests<'a> {
     pub(crate) fn hides(&self, account: UserId) -> bool {
         let check = || mutes::hides_posts(self.view, self.user, account);
         self.hidden.as_ref().is_some_and(|known| *known.borrow_mut().entry(account).or_insert_with(check))
+    }
+
+    /// Whether moderators have silenced an account, and the user neither is nor follows it.
+    pub(crate) fn is_limited(&self, account: UserId) -> bool {
+        *self.has_silenced.get_or_init(|| records::is_in_use(self.view.rows, Collection::Silence))
+            && moderation::is_silenced(self.view.rows, account)
+            && !self.is_own_or_followed(account)
     }
 
     /// Whether the user gets no notifications from an account.
@@ -70,7 +80,11 @@ impl<'a> Interests<'a> {
 
     /// The cheap part of [`Self::wants`]: no hidden accounts, and no replies to or unlisted posts of unfollowed ones.
     pub(super) fn wants_details(&self, by: UserId, details: &PostDetails) -> bool {
-        let is_listed = || details.visibility() != Visibility::Unlisted || self.is_own_or_followed(details.user);
+        let is_listed = || match details.visibility() {
+            Visibility::Unlisted => self.is_own_or_followed(details.user),
+            Visibility::Public => !self.is_limited(details.user),
+            Visibility::Private | Visibility::Direct => true,
+        };
         !self.hides(by)
             && !self.hides(details.user)
             && (details.boosted_by.is_some() || (self.wants_reply(details) && is_listed()))

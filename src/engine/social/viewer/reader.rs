@@ -20,7 +20,7 @@ pub(crate) enum Filter {
     Boosts,
     /// Muted and blocked accounts.
     Muted,
-    /// Those, and posts that are not public.
+    /// Those, posts that are not public, and silenced accounts that the viewer does not follow.
     Public,
     /// Those and the posts of accounts that opted out of search, except posts that the viewer wrote, received or marked.
     Search,
@@ -106,7 +106,11 @@ impl<'a> Reader<'a> {
                 Filter::Nothing | Filter::Boosts => true,
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
                 Filter::Muted | Filter::Search => !self.interests.hides(details.user),
-                Filter::Public => details.visibility() == Visibility::Public && !self.interests.hides(details.user),
+                Filter::Public => {
+                    details.visibility() == Visibility::Public
+                        && !self.interests.hides(details.user)
+                        && !self.interests.is_limited(details.user)
+                }
                 Filter::Home | Filter::HomeWithHistory => {
                     self.interests.wants_details(item.user, details)
                         && self.viewer.preferences.home_admits(item.user, details)
@@ -117,7 +121,9 @@ impl<'a> Reader<'a> {
 
     fn is_searchable(&self, post: &PostView) -> bool {
         let (user, details) = (self.viewer.user, &post.details);
-        (post.visibility() == Visibility::Public && self.viewer.may_search(details.user))
+        (post.visibility() == Visibility::Public
+            && self.viewer.may_search(details.user)
+            && !self.interests.is_limited(details.user))
             || details.user == user
             || details.recipients().contains(&user)
             || !details.marks.is_empty()

@@ -142,7 +142,7 @@ pub(super) fn post_view() -> PostView {
 
 pub(super) fn notification() -> Notification {
     let kind = NotificationKind::FollowRequest;
-    Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()), date: None }
+    Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()), warning: None, date: None }
 }
 
 fn restricted_post() -> Payload {
@@ -171,6 +171,7 @@ fn responses() -> Vec<QueryResponse> {
         admin_offer: None,
         search_opt_out: None,
         hides_follows: None,
+        silenced: None,
         extras: None,
         mentions: None,
         date: None,

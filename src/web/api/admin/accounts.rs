@@ -1,4 +1,4 @@
-//! The admin API for accounts.
+//! The admin API that lists and shows accounts.
 
 use axum::extract::Path;
 use axum::http::Uri;
@@ -6,32 +6,27 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::api::admin::listing::{self, find_account};
-use crate::api::admin::reports;
 use crate::api::common::paging::PageParams;
 use crate::api::invites;
 use crate::entities::{admin, role};
-use crate::error::{ApiError, ApiResult};
+use crate::error::ApiResult;
 use crate::ids;
 use crate::params::Params;
-use crate::response::{empty_list, empty_object, json};
-use crate::server::staff::{Event, Moderator, Staff};
+use crate::response::{empty_list, json};
+use crate::server::staff::{Moderator, Staff};
 use crate::server::state::Routes;
 use gaggle_base::build;
-use gaggle_base::convert;
+use gaggle_client::v2::Role;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
-use gaggle_client::v2::{Collection, Operation, Role, Value};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/admin/accounts", get(list))
         .route("/api/v2/admin/accounts", get(list))
-        .route("/api/v1/admin/accounts/{id}", get(show).delete(delete))
-        .route("/api/v1/admin/accounts/{id}/action", post(act))
-        .route("/api/v1/admin/accounts/{id}/unsuspend", post(unsuspend))
+        .route("/api/v1/admin/accounts/{id}", get(show))
         // No account is ever in the states that these end.
         .route("/api/v1/admin/accounts/{id}/enable", post(show))
         .route("/api/v1/admin/accounts/{id}/unsensitive", post(show))
-        .route("/api/v1/admin/accounts/{id}/unsilence", post(show))
 }
 
 #[derive(Clone, Copy, PartialEq, Deserialize)]
@@ -94,7 +89,6 @@ impl Filter {
             || self.by_domain.is_some()
             || [self.remote, self.sensitized].contains(&Some(true))
             || self.has(Status::Disabled, self.disabled)
-            || self.has(Status::Silenced, self.silenced)
             || (self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended))
     }
 
@@ -109,6 +103,7 @@ impl Filter {
         let shorten = |text: &str| text.trim().chars().take(100).collect::<String>();
         build!(AccountFilter {
             is_suspended: (is_suspended || self.has(Status::Active, self.active)).then_some(is_suspended),
+            is_silenced: self.has(Status::Silenced, self.silenced).then_some(true),
             roles,
             name: self.username.map(|name| shorten(name.trim().trim_start_matches('@'))),
             display_name: self.display_name.as_deref().map(shorten),
@@ -122,7 +117,9 @@ async fn list(
     uri: Uri,
     Params((mut params, filter)): Params<(PageParams, Filter)>,
 ) -> ApiResult {
-    if filter.is_empty() {
+    if filter.is_empty()
+        || (filter.has(Status::Silenced, filter.silenced) && !staff.operator().has_version_10().await?)
+    {
         return Ok(empty_list());
     }
     if filter.is_pending() {
@@ -150,67 +147,8 @@ async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult 
     }
 }
 
-async fn respond(staff: &Staff, view: &AccountView) -> ApiResult {
+/// Responds with an account.
+pub(super) async fn respond(staff: &Staff, view: &AccountView) -> ApiResult {
     let site = staff.caller.gateway.site().await;
     json(&admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site))
-}
-
-async fn delete(_: Moderator) -> ApiError {
-    ApiError::unsupported("deleting another user's account. Suspend it instead")
-}
-
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Action {
-    None,
-    Sensitive,
-    Disable,
-    Silence,
-    Suspend,
-}
-
-#[derive(Deserialize)]
-struct ActionParams {
-    r#type: Action,
-    report_id: Option<String>,
-    /// The reason, which goes into the audit log.
-    text: Option<String>,
-}
-
-/// Suspends an account or records a note, and resolves the report that led to it.
-async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
-    let profile = find_account(&staff, &id).await?.profile;
-    let report = match &params.report_id {
-        Some(id) => Some(reports::find(&staff, id).await?),
-        None => None,
-    };
-    if report.as_ref().is_some_and(|(_, report)| report.report.account != profile.user) {
-        return Err(ApiError::invalid("The report is about another account"));
-    }
-    let reason = convert::plain(params.text.as_deref().unwrap_or_default());
-    let event = |action| Event::new(action).account(profile.user).detail(reason.trim());
-    match params.r#type {
-        Action::None => staff.log(event("review_account")).await?,
-        Action::Suspend => {
-            staff.check_outranks(&profile)?;
-            let op = Operation::set_account(Collection::Suspend, format!("~{}", profile.user), Value::On);
-            staff.act(event("suspend_account"), op).await?;
-            staff.caller.gateway.forget(&profile.name);
-        }
-        Action::Sensitive | Action::Disable | Action::Silence => {
-            return Err(ApiError::unsupported("this type of action. Use suspend or none"));
-        }
-    }
-    if let Some((id, report)) = &report {
-        reports::resolve(&staff, *id, report).await?;
-    }
-    Ok(empty_object())
-}
-
-async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    let profile = find_account(&staff, &id).await?.profile;
-    staff.check_outranks(&profile)?;
-    let op = Operation::set_account(Collection::Suspend, format!("~{}", profile.user), Value::Off);
-    staff.act(Event::new("unsuspend_account").account(profile.user), op).await?;
-    respond(&staff, &AccountView { profile, is_suspended: false }).await
 }

@@ -10,6 +10,7 @@ mod log;
 mod posts;
 mod reports;
 mod roles;
+mod sanctions;
 mod site;
 
 use crate::server::state::Routes;
@@ -22,5 +23,6 @@ pub(super) fn routes() -> Routes {
         .merge(posts::routes())
         .merge(reports::routes())
         .merge(roles::routes())
+        .merge(sanctions::routes())
         .merge(site::routes())
 }

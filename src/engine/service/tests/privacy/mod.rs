@@ -11,6 +11,7 @@ mod moving;
 mod namesakes;
 mod publishing;
 mod salvage;
+mod sanctions;
 mod searching;
 mod texts;
 
@@ -22,7 +23,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
 use crate::social::model::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
-use crate::social::model::record::{Value, operator_id};
+use crate::social::model::record::{Value, operator_id, operator_key};
 use crate::social::model::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
 use crate::social::query::QueryRequest;
 use crate::social::streams::{StreamSubscription, advance_streams};
@@ -124,6 +125,15 @@ impl Host {
     #[track_caller]
     fn run(&mut self, who: u8, op: Operation) {
         self.try_run(who, op).unwrap();
+    }
+
+    /// Writes as the operators.
+    #[track_caller]
+    fn run_as_operator(&mut self, op: Operation) {
+        let id = self.fresh_id().parse().unwrap();
+        let request = OperationRequest::from_parts(operator_key(), id, op, self.rules.clone(), Scope::All);
+        let outcome = self.write(Write::Operation(request));
+        assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
     }
 
     #[track_caller]

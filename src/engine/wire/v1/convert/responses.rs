@@ -102,7 +102,7 @@ impl From<v1::Notification> for Notification {
             v1::NotificationKind::Like => NotificationKind::Like,
             v1::NotificationKind::Boost => NotificationKind::Boost,
         };
-        Self { kind, by, timestamp, post: post.map(Into::into), date: None }
+        Self { kind, by, timestamp, post: post.map(Into::into), warning: None, date: None }
     }
 }
 
@@ -115,7 +115,10 @@ impl Notification {
             NotificationKind::Follow => v1::NotificationKind::Join,
             NotificationKind::Like => v1::NotificationKind::Like,
             NotificationKind::Boost => v1::NotificationKind::Boost,
-            NotificationKind::FollowRequest | NotificationKind::Status | NotificationKind::Poll => return None,
+            NotificationKind::FollowRequest
+            | NotificationKind::Status
+            | NotificationKind::Poll
+            | NotificationKind::Warning => return None,
         };
         let post = match self.post {
             Some(post) => Some(post.into_v1()?),

@@ -1,0 +1,55 @@
+//! Silenced and warned accounts.
+
+use super::*;
+use crate::social::model::admin::{Sanction, Warning};
+use crate::social::model::query::DirectoryOrder;
+use crate::social::model::record::RecordKey;
+use crate::wire::client::FeedFrame;
+
+#[test]
+fn a_silenced_account_reaches_only_its_followers_and_those_who_look_it_up() {
+    let mut host = current_club();
+    host.run(CAT, Operation::set(Collection::FollowTag, RecordKey::Tag("ad".parse().unwrap()), Value::On));
+    let root = host.publish(DAN, new_post(Visibility::Unlisted, "root"));
+    host.run_as_operator(Operation::set_account(Collection::Silence, "ann", Value::On));
+    let since = host.store_state().vector;
+    let post = host.publish(ANN, new_post(Visibility::Public, "buy #ad @bob @dan"));
+    for of in [Timeline::Public, Timeline::Home, Timeline::searched("#ad"), Timeline::searched("buy")] {
+        assert_eq!([ANN, BOB, CAT].map(|who| host.sees(who, of.clone()).len()), [1, 1, 0], "{of:?}");
+    }
+    for kind in [StreamKind::Public, StreamKind::Home, StreamKind::Hashtag("ad".into())] {
+        let is_quiet = |who| host.events(who, Scope::All, kind.clone(), &since).is_empty();
+        assert_eq!([BOB, CAT, DAN].map(is_quiet), [false, true, true], "{kind:?}");
+    }
+    let is_notified = |host: &Host, who| host.notifiers(who).contains(&(NotificationKind::Mention, "ann".into()));
+    assert_eq!([BOB, DAN].map(|who| is_notified(&host, who)), [true, false]);
+    assert_eq!((host.readers(&post).len(), host.sees(CAT, Timeline::Profile("ann".into())).len()), (5, 1));
+    let directory = host.response(CAT, Query::new_directory(DirectoryOrder::New, 0, 9));
+    assert!(matches!(directory, QueryResponse::Profiles { profiles, .. } if profiles.len() == 3));
+    host.publish(ANN, reply(&root, Visibility::Unlisted, "reply"));
+    assert_eq!([BOB, CAT].map(|who| host.sees(who, Timeline::Thread(root.clone())).len()), [2, 1]);
+
+    host.run_as_operator(Operation::set_account(Collection::Silence, "ann", Value::Off));
+    assert!(is_notified(&host, DAN) && host.sees(CAT, Timeline::Public).len() == 1);
+}
+
+#[test]
+fn a_warning_reaches_only_its_account() {
+    let mut host = current_club();
+    let warning = Warning { account: user(CAT), sanction: Sanction::None, text: "No ads".into() };
+    let op = Operation::set(Collection::Warning, RecordKey::Id(user(7)), Value::of(&warning));
+    let since = host.store_state().vector;
+    assert_eq!(refused(host.try_run(DAN, op.clone())), ErrorCode::NotOperator);
+    host.run_as_operator(op);
+    assert_eq!([CAT, DAN].map(|who| host.notifiers(who)), [vec![(NotificationKind::Warning, "cat".into())], vec![]]);
+    let events = |who, scope| host.events(who, scope, StreamKind::Home, &since);
+    let delivered = events(CAT, Scope::All);
+    let [StreamEvent::Notification { notification, .. }] = &delivered[..] else { panic!("{delivered:?}") };
+    assert_eq!(notification.warning.as_deref(), Some(&warning));
+    let sent = |version| {
+        let frame = FeedFrame::Events { events: delivered.clone(), cursor: since.clone(), token: Default::default() };
+        matches!(frame.for_version(version), FeedFrame::Events { events, .. } if !events.is_empty())
+    };
+    assert_eq!([9, 10].map(sent), [false, true], "an older client could not decode it");
+    assert!(events(DAN, Scope::All).is_empty() && events(CAT, Scope::Unrestricted).is_empty());
+}

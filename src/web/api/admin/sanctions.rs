@@ -1,0 +1,138 @@
+//! What staff do to accounts: warn, silence, suspend and delete them.
+
+use axum::extract::Path;
+use axum::routing::{delete, post};
+use serde::Deserialize;
+
+use crate::api::admin::accounts::respond;
+use crate::api::admin::listing::find_account;
+use crate::api::admin::reports;
+use crate::error::{ApiError, ApiResult};
+use crate::params::Params;
+use crate::response::empty_object;
+use crate::server::staff::{Admin, Event, Moderator, Staff};
+use crate::server::state::Routes;
+use crate::token::secret;
+use gaggle_base::error::Reason;
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
+use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of};
+use gaggle_engine::jobs::{Job, Task};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/admin/accounts/{id}", delete(delete_account))
+        .route("/api/v1/admin/accounts/{id}/action", post(act))
+        .route("/api/v1/admin/accounts/{id}/unsilence", post(unsilence))
+        .route("/api/v1/admin/accounts/{id}/unsuspend", post(unsuspend))
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Action {
+    None,
+    Sensitive,
+    Disable,
+    Silence,
+    Suspend,
+}
+
+#[derive(Deserialize)]
+struct ActionParams {
+    r#type: Action,
+    report_id: Option<String>,
+    /// The reason. It goes into the audit log, and to a user who is warned or silenced.
+    text: Option<String>,
+}
+
+/// Acts against an account, and resolves the report that led to it.
+async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    let report = match &params.report_id {
+        Some(id) => Some(reports::find(&staff, id).await?),
+        None => None,
+    };
+    if report.as_ref().is_some_and(|(_, report)| report.report.account != profile.user) {
+        return Err(ApiError::invalid("The report is about another account"));
+    }
+    let reason = convert::plain(params.text.as_deref().unwrap_or_default());
+    let reason = reason.trim();
+    let (action, ops) = match params.r#type {
+        Action::None if reason.is_empty() || !staff.operator().has_version_10().await? => {
+            ("review_account", Vec::new())
+        }
+        Action::None => ("warn_account", vec![warning(&profile, Sanction::None, reason)?]),
+        Action::Silence => {
+            check_possible(&staff, &profile).await?;
+            // An account that is silenced already still gets the message.
+            let silence = profile.silenced.is_none().then(|| set(Collection::Silence, &profile, Value::On));
+            ("silence_account", silence.into_iter().chain([warning(&profile, Sanction::Silence, reason)?]).collect())
+        }
+        Action::Suspend => {
+            staff.check_outranks(&profile)?;
+            ("suspend_account", vec![set(Collection::Suspend, &profile, Value::On)])
+        }
+        Action::Sensitive | Action::Disable => {
+            return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
+        }
+    };
+    staff.act_all(vec![Event::new(action).account(profile.user).detail(reason)], ops).await?;
+    staff.caller.gateway.forget(&profile.name);
+    if let Some((id, report)) = &report {
+        reports::resolve(&staff, *id, report).await?;
+    }
+    Ok(empty_object())
+}
+
+async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let mut account = find_account(&staff, &id).await?;
+    let profile = &mut account.profile;
+    if profile.silenced.take().is_some() {
+        let event = Event::new("unsilence_account").account(profile.user);
+        staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
+        staff.caller.gateway.forget(&profile.name);
+    }
+    respond(&staff, &account).await
+}
+
+async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    staff.check_outranks(&profile)?;
+    let event = Event::new("unsuspend_account").account(profile.user);
+    staff.act(event, set(Collection::Suspend, &profile, Value::Off)).await?;
+    respond(&staff, &AccountView { profile, is_suspended: false }).await
+}
+
+/// Deletes a suspended account as its user would. If this request is interrupted, the job finishes it.
+async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
+    let (account, operator) = (find_account(&staff, &id).await?, staff.operator());
+    let user = account.profile.user;
+    check_possible(&staff, &account.profile).await?;
+    let job = Job::new(Task::DeleteAccount(user), operator.time_in(limits::DELETION_TAKEOVER));
+    let ops = vec![
+        set(Collection::DeletionOrder, &account.profile, Value::On),
+        Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job)),
+    ];
+    staff.act_all(vec![Event::new("delete_account").account(user)], ops).await?;
+    operator.as_account(user).finish_deletion().await?;
+    respond(&staff, &account).await
+}
+
+/// Rejects an action against an equal or higher role, or before cluster version 10. A client sends an older primary
+/// the steps one by one, so the action would be logged before it fails.
+async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
+    staff.check_outranks(profile)?;
+    let error = || ClientError::Refused(Reason::OldCluster.into()).into();
+    if staff.operator().has_version_10().await? { Ok(()) } else { Err(error()) }
+}
+
+fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
+    Operation::set_account(collection, format!("~{}", profile.user), value)
+}
+
+/// The write that sends a warning. Earlier releases accept a text of any length, so a longer one than a post is cut.
+fn warning(profile: &Profile, sanction: Sanction, text: &str) -> ApiResult<Operation> {
+    let warning =
+        Warning { account: profile.user, sanction, text: text.chars().take(limits::POST_CHARS_MAX).collect() };
+    Ok(Operation::set(Collection::Warning, RecordKey::Id(key_of(secret()?)), Value::of(&warning)))
+}
