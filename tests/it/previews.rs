@@ -7,12 +7,15 @@ use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
+use crate::media::samples;
 use crate::polls::{eventually, path, post, users};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::Site;
 
 /// Waits for the next request, responds with a page in Windows-1252, and returns the request's path.
 fn serve(server: &TcpListener, title: &[u8]) -> String {
-    let rest = b"</title><meta property=og:description content='a &amp; b'><meta property=og:image content=/a.png>";
+    let rest = b"</title><meta property=og:description content='a &amp; b'>";
     respond(server, "content-type: text/html", &[b"<meta charset=windows-1252><title>", title, rest].concat())
 }
 
@@ -42,6 +45,28 @@ fn awkward_pages(title: &str) -> [(&'static str, Vec<u8>); 6] {
         ("content-encoding: deflate", all(&mut ZlibEncoder::new(page.as_bytes(), level))),
         ("content-encoding: deflate", all(&mut DeflateEncoder::new(page.as_bytes(), level))),
     ]
+}
+
+/// A card's picture is a clean copy on this site, which ends with its post.
+fn check_pictures(ann: &App, server: &TcpListener) {
+    let with_picture = |picture: &[u8]| {
+        let status = post(ann, &json!({"status": format!("http://{}/geese/page", server.local_addr().unwrap())}));
+        let page =
+            b"<title>Geese</title><meta property=og:image content=a.jpg><meta property=og:image:alt content=Two>";
+        respond(server, "content-type: text/html", page);
+        assert_eq!(respond(server, "content-type: image/jpeg", picture), "/geese/a.jpg");
+        eventually("a card", || Some(ann.get(&path(&status, ""))).filter(|status| status["card"].is_object()))
+    };
+    assert_eq!(with_picture(b"<svg onload='alert(1)'/>")["card"]["image"], Value::Null);
+    let status = with_picture(&samples::jpeg((64, 48), 1, None));
+    assert_eq!(json!(["width", "height", "image_description"].map(|key| &status["card"][key])), json!([64, 48, "Two"]));
+    let image = text(&status["card"]["image"]);
+    let url = format!("http://{}{}", ann.doors[0], image.strip_prefix("https://gaggle.test").unwrap());
+    let bytes = ann.agent.get(&url).call().unwrap().body_mut().read_to_vec().unwrap();
+    assert!(bytes.starts_with(b"\xff\xd8") && !samples::has_secret(&bytes));
+    assert_eq!(ann.get("/api/v2/search?q=has:embed+geese")["statuses"][0]["id"], status["id"]);
+    ann.call("DELETE", &path(&status, ""), "", &json!({}));
+    eventually("the picture to go", || (ann.agent.get(&url).call().unwrap().status() == 404).then_some(()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -82,6 +107,8 @@ async fn a_link_gets_a_preview_that_only_the_readers_of_its_post_see() {
             let number: usize = respond(&server, header, body)[1..].parse().unwrap();
             assert_eq!(card(&posts[number])["title"], title, "{header}");
         }
+
+        check_pictures(&ann, &server);
 
         // The same link in another post reveals nothing about the private one.
         assert_eq!(post(&bob, &json!({"status": link("/secret")}))["card"], Value::Null);

@@ -81,9 +81,13 @@ async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> 
     let card = |trend: &Trend| {
         let bare =
             || build!(LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() });
-        let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare));
+        let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare), &caller.base);
         // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
-        (card["image"], card["blurhash"]) = (json!(format!("{}/header.png", caller.base)), json!(""));
+        for (key, default) in [("image", format!("{}/header.png", caller.base)), ("blurhash", String::new())] {
+            if card[key].is_null() {
+                card[key] = default.into();
+            }
+        }
         with_history(card, trend)
     };
     json(&Vec::from_iter(trends(&caller, query(TrendKind::Links, params, NAMES)).await?.iter().map(card)))

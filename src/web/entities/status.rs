@@ -183,7 +183,7 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
         emojis: emoji::used_in([spoiler_text, &post.text], &author.site, base),
-        card: details.preview.as_deref().map(preview::card),
+        card: details.preview.as_deref().map(|found| preview::card(found, base)),
         poll: poll::of_post(post, &author.site, base),
         quote: details.quote.as_ref().map(|one| quote(one, accounts, base)),
         quote_approval: Approval::of_quotes(details),

@@ -3,6 +3,7 @@
 mod page_summary;
 mod poll_end;
 mod preview;
+mod preview_image;
 mod publish;
 mod push;
 mod push_queues;

@@ -1,4 +1,4 @@
-//! Reads the title and description of an HTML page.
+//! Reads the title, description and picture of an HTML page.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,23 @@ use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_client::v2::LinkPreview;
 
-/// The most bytes of a title, a description and a site's name.
-const BYTES_MAX: [usize; 3] = [400, 800, 200];
+/// The most bytes of a title, a description, a site's name and a picture's description.
+const BYTES_MAX: [usize; 4] = [400, 800, 200, 600];
 /// The key of the `title` element among those of `meta` elements.
 const TITLE: &str = "<title>";
 
-/// The preview without its URL; `None` if the page has no title. `content_type` is the lowercase header.
-pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
+/// What a page says about itself.
+pub(super) struct Summary {
+    /// The preview, without its URL and its picture.
+    pub(super) preview: LinkPreview,
+    /// The URL of the picture, which may be relative.
+    pub(super) image: Option<String>,
+    /// The picture's alt text, or an empty string.
+    pub(super) image_description: String,
+}
+
+/// The summary of a page; `None` if it has no title. `content_type` is the lowercase header.
+pub(super) fn read(body: &[u8], content_type: &str) -> Option<Summary> {
     // A byte order mark overrides the encoding.
     let fields = fields(&encoding(body, content_type).decode(body).0);
     let first = |names: &[&str], max: usize| {
@@ -29,7 +39,10 @@ pub(super) fn read(body: &[u8], content_type: &str) -> Option<LinkPreview> {
         site: first(&["og:site_name"], BYTES_MAX[2]),
         ..LinkPreview::default()
     });
-    (!preview.title.is_empty()).then_some(preview)
+    let mut images = ["og:image", "og:image:url", "twitter:image"].into_iter().filter_map(|name| fields.get(name));
+    let image = images.find(|url| !url.trim().is_empty()).cloned();
+    let image_description = first(&["og:image:alt", "twitter:image:alt"], BYTES_MAX[3]);
+    (!preview.title.is_empty()).then_some(Summary { preview, image, image_description })
 }
 
 /// The page's encoding. Servers add a default to their header and pages keep outdated declarations, so the bytes decide:
@@ -106,7 +119,7 @@ mod tests {
     use super::*;
 
     fn title(body: &[u8], content_type: &str) -> Option<String> {
-        read(body, content_type).map(|preview| preview.title)
+        read(body, content_type).map(|summary| summary.preview.title)
     }
 
     #[test]

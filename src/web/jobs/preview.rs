@@ -3,10 +3,11 @@
 use axum::http::header::CONTENT_TYPE;
 use url::Url;
 
-use super::page_summary;
+use super::page_summary::{self, Summary};
+use super::preview_image;
 use crate::server::state::Gateway;
 use gaggle_base::build;
-use gaggle_base::id::RequestId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, Value};
 use gaggle_client::{ClientError, ErrorCode};
 
@@ -16,7 +17,7 @@ const PAGE_BYTES_MAX: usize = 1 << 20;
 const RESERVED: [&str; 6] = ["example", "invalid", "test", "example.com", "example.net", "example.org"];
 
 pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: RequestId) -> Result<(), ClientError> {
-    let Some(preview) = fetch(gateway, link).await else { return Ok(()) };
+    let Some(preview) = fetch(gateway, post.author, link).await else { return Ok(()) };
     let op = Operation::set_post(Collection::LinkPreview, post.clone(), Value::of(&preview));
     match gateway.client().write(op).id(id).await {
         Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::IdReused | ErrorCode::UnknownPost) => {
@@ -26,7 +27,7 @@ pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: Reques
     }
 }
 
-async fn fetch(gateway: &Gateway, link: &str) -> Option<LinkPreview> {
+async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPreview> {
     let url = Url::parse(link).ok().filter(|url| gateway.has_link_previews && !is_reserved(url))?;
     let page = gateway.outbound.get(&url, "text/html", PAGE_BYTES_MAX).await.ok()?;
     let kind = page.headers.get(CONTENT_TYPE).map_or(Ok("text/html"), |kind| kind.to_str()).ok()?.to_ascii_lowercase();
@@ -34,7 +35,12 @@ async fn fetch(gateway: &Gateway, link: &str) -> Option<LinkPreview> {
         return None;
     }
     let parse = move || page_summary::read(&page.body, &kind);
-    Some(build!(LinkPreview { url: link.to_owned(), ..tokio::task::spawn_blocking(parse).await.ok()?? }))
+    let Summary { preview, image, image_description } = tokio::task::spawn_blocking(parse).await.ok()??;
+    let image = match image.and_then(|image| page.url.join(&image).ok()).filter(|url| !is_reserved(url)) {
+        Some(url) => Box::pin(preview_image::copy(gateway, author, &url, image_description)).await,
+        None => None,
+    };
+    Some(build!(LinkPreview { url: link.to_owned(), image, ..preview }))
 }
 
 fn is_reserved(url: &Url) -> bool {

@@ -28,6 +28,10 @@ const ARCHIVES_MAX: usize = 16;
 const USER_ARCHIVES_MAX: usize = 2;
 /// A user may store this fraction of the quota in an hour. Deleted files leave the quota at once, and the disk only later.
 const QUOTA_SHARE: u64 = 5;
+/// The most pictures of linked pages that are fetched at once. Each is held in memory.
+const LINK_IMAGES_MAX: usize = 4;
+/// The bytes of such pictures that one user's links may store in a day. They count against no quota.
+const LINK_IMAGE_DAILY_BYTES_MAX: u64 = 10_000_000;
 
 /// The free capacity for uploads and downloads.
 pub(crate) struct UploadSlots {
@@ -38,6 +42,8 @@ pub(crate) struct UploadSlots {
     videos: Semaphore,
     start: Instant,
     stored: Mutex<Budget<UserId>>,
+    link_images: Semaphore,
+    link_image_bytes: Mutex<Budget<UserId>>,
     downloads: Arc<Places<IpAddr>>,
     archives: Arc<Places<UserId>>,
 }
@@ -72,6 +78,8 @@ impl UploadSlots {
             videos: Semaphore::new(DECODERS_MAX),
             start: Instant::now(),
             stored: Mutex::new(Budget::new(hourly, Duration::from_secs(3_600))),
+            link_images: Semaphore::new(LINK_IMAGES_MAX),
+            link_image_bytes: Mutex::new(Budget::new(LINK_IMAGE_DAILY_BYTES_MAX, gaggle_base::time::DAY)),
             downloads: Places::new(DOWNLOADS_MAX, ADDRESS_DOWNLOADS_MAX),
             archives: Places::new(ARCHIVES_MAX, USER_ARCHIVES_MAX),
         }
@@ -95,6 +103,17 @@ impl UploadSlots {
         let now = gaggle_base::time::Instant::default() + self.start.elapsed();
         let taken = self.stored.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, bytes);
         taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
+    }
+
+    /// Waits until the picture of a linked page may be fetched.
+    pub(crate) async fn link_image(&self) -> ApiResult<SemaphorePermit<'_>> {
+        self.link_images.acquire().await.map_err(ApiError::internal)
+    }
+
+    /// Counts such a picture against the daily limit of the user who posted the link, if it fits.
+    pub(crate) fn may_store_link_image(&self, user: UserId, bytes: u64) -> bool {
+        let now = gaggle_base::time::Instant::default() + self.start.elapsed();
+        self.link_image_bytes.lock().unwrap_or_else(PoisonError::into_inner).take(now, user, bytes).is_ok()
     }
 
     /// Admits the import or download of an archive, which counts until the permit is dropped.

@@ -44,7 +44,12 @@ impl Payload {
                 let attachments = value.get::<Evidence>().and_then(|evidence| evidence.extension.attachments);
                 attachments.into_iter().flatten().map(|attachment| attachment.files).collect()
             }
-            Self::Record(record) => record.attachment().map(|attachment| attachment.files).into_iter().collect(),
+            Self::Record(record) => record
+                .attachment()
+                .or_else(|| record.preview_image())
+                .map(|attachment| attachment.files)
+                .into_iter()
+                .collect(),
             Self::Revision(revision) => {
                 revision.change.attachments.iter().flatten().map(|attachment| attachment.files.clone()).collect()
             }

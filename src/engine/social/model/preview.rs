@@ -2,12 +2,13 @@
 
 use minicbor::{Decode, Encode};
 
+use super::attachment::Attachment;
 use super::text::Part;
 
 /// The longest link that gets a preview or can trend, in bytes.
 const LINK_BYTES_MAX: usize = 1_000;
 
-/// The title and description of a linked page.
+/// The title, description and picture of a linked page.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]
@@ -24,13 +25,17 @@ pub struct LinkPreview {
     /// The name of its site, or an empty string.
     #[n(3)]
     pub site: String,
+    /// A scaled-down copy of the page's picture. Its files belong to the operators. Since cluster version 10.
+    #[n(230)]
+    pub image: Option<Attachment>,
 }
 
 impl LinkPreview {
-    /// The bytes of its texts.
+    /// The bytes of its texts and of its picture's metadata.
     #[doc(hidden)]
     pub fn content_bytes(&self) -> usize {
-        self.url.len() + self.title.len() + self.description.len() + self.site.len()
+        let image = self.image.as_ref().map_or(0, Attachment::content_bytes);
+        image + self.url.len() + self.title.len() + self.description.len() + self.site.len()
     }
 }
 

@@ -12,6 +12,7 @@ pub use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
 use super::files::MediaId;
 use super::post::PostId;
+use super::preview::LinkPreview;
 use super::tagged::{self, positional};
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -178,6 +179,11 @@ impl Record {
         self.collection == Collection::Suspend && self.key == RecordKey::Account(owner) && self.value == Value::On
     }
 
+    /// The picture in its value, if that is a link preview.
+    pub(crate) fn preview_image(&self) -> Option<Attachment> {
+        (self.collection == Collection::LinkPreview).then(|| self.value.get::<LinkPreview>()?.image)?
+    }
+
     /// Whether it is a lockout, which revokes all credentials of an account: an invite for the account's id that expired at 0.
     pub(crate) fn is_lockout(&self) -> bool {
         self.collection == Collection::Invite && matches!(&self.value, Value::Text(until) if until.as_str() == "0")
@@ -186,6 +192,9 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.preview_image().is_some() {
+            return limits::VERSION_10;
+        }
         if self.exceeds_version_4() {
             return limits::VERSION_6;
         }

@@ -22,7 +22,7 @@ use crate::social::model::post::PostId;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::files::{self, Reference, Referrer};
-use crate::social::tables::records;
+use crate::social::tables::{posts, records};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -42,6 +42,7 @@ impl Reference {
                     && !is_ended(rows, self.owner, key)
             }
             Referrer::Record(Collection::Evidence, key) => evidence::find(rows, key, now).is_some(),
+            Referrer::Record(_, RecordKey::Post(post)) if posts::find(rows, post).is_none() => false,
             Referrer::Record(collection, key) => {
                 records::last(rows, self.owner, *collection, key).is_some_and(|(last, _)| last == self.at)
             }
@@ -115,6 +116,7 @@ pub fn served(rows: &dyn Rows, owner: UserId, id: MediaId, now: Wall) -> Option<
     let hidden = Hidden::new(rows);
     let is_hidden = |reference: &Reference| match &reference.referrer {
         Referrer::Post(request) => hidden.has_post(&PostId { author: owner, request: request.clone() }),
+        Referrer::Record(_, RecordKey::Post(post)) => hidden.has_post(post),
         Referrer::Record(..) => hidden.has_account(owner),
     };
     let deciding = if uses.is_empty() { uploads } else { uses };

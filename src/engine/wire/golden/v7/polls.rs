@@ -23,7 +23,13 @@ fn poll() -> Box<Poll> {
 }
 
 fn preview() -> LinkPreview {
-    LinkPreview { url: "https://a.example".into(), title: "t".into(), description: "d".into(), site: "s".into() }
+    LinkPreview {
+        url: "https://a.example".into(),
+        title: "t".into(),
+        description: "d".into(),
+        site: "s".into(),
+        image: None,
+    }
 }
 
 fn writes() -> Vec<Sample> {
