@@ -12,6 +12,7 @@ pub(crate) mod conversation;
 pub(crate) mod dates;
 pub(crate) mod emoji;
 pub(crate) mod filter;
+mod markdown;
 pub(crate) mod notification;
 pub(crate) mod poll;
 pub(crate) mod preview;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::entities::content::Renderer;
 use crate::entities::dates::{day, time};
-use crate::entities::emoji;
+use crate::entities::{emoji, markdown};
 use crate::ids;
 use gaggle_base::time::Hlc;
 use gaggle_client::text::Syntax;
@@ -28,14 +28,14 @@ fn html(text: &str, base: &str) -> String {
 /// The `ExtendedDescription` or `PrivacyPolicy` entity of a setting, or of `default` if that is not set.
 pub(crate) fn document(info: &SiteInfo, setting: &str, default: &str, base: &str) -> Value {
     let (at, text) = info.settings.get(setting).map_or((Hlc::ZERO, default), |(at, text)| (*at, text.as_str()));
-    json!({"updated_at": time(at), "content": html(text, base)})
+    json!({"updated_at": time(at), "content": markdown::render(text, base)})
 }
 
 /// The `TermsOfService` entity, if the site has terms. They take effect when they are saved.
 pub(crate) fn terms(info: &SiteInfo, base: &str) -> Option<Value> {
     let (at, text) = info.settings.get("terms_of_service")?;
     Some(
-        json!({"effective_date": day(at.wall()), "effective": true, "content": html(text, base), "succeeded_by": null}),
+        json!({"effective_date": day(at.wall()), "effective": true, "content": markdown::render(text, base), "succeeded_by": null}),
     )
 }
 
