@@ -1,5 +1,6 @@
 //! The admission and the queries of an account's lists, filters and other personal settings.
 
+use crate::social::auth::issuers;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
 use crate::social::model::numbered::{ids_in, key, member_key};
@@ -116,6 +117,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
             let keys = view.keys_on(accounts::resolve(view, name)?, Collection::FeaturedTag).into_iter();
             let tags = keys.filter_map(|(key, _)| if let RecordKey::Tag(tag) = key { Some(tag) } else { None });
             Value::of(&tags.map(String::from).collect::<Vec<_>>())
+        }
+        PersonalQuery::Inviter => {
+            Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
         }
         PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
     }))

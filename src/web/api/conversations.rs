@@ -3,8 +3,10 @@
 use axum::extract::Path;
 use axum::http::Uri;
 use axum::routing::{delete, get, post};
+use serde_json::json;
 
 use crate::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::api::common::posts::timeline_response;
 use crate::api::common::writes::toggle;
 use crate::entities::conversation::conversation;
 use crate::entities::status::names;
@@ -15,10 +17,16 @@ use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::{Conversation, Operation};
+use gaggle_client::v2::{Conversation, Operation, Timeline};
+
+/// An unread count covers so many pages of the most recent conversations.
+const COUNTED_PAGES_MAX: usize = 25;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .route("/api/gaggle/conversations/unread_count", get(unread_count))
+        .route("/api/gaggle/conversations/{id}", get(read))
+        .route("/api/gaggle/conversations/{id}/statuses", get(messages))
         .route("/api/v1/conversations", get(list))
         .route("/api/v1/conversations/{id}", delete(remove))
         .route("/api/v1/conversations/{id}/read", post(mark_read))
@@ -59,6 +67,30 @@ async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>>
 async fn find(caller: &Caller, id: &str) -> ApiResult<Conversation> {
     let id = id.parse().map_err(|_| ApiError::not_found())?;
     caller.client.conversation(id).await?.ok_or_else(ApiError::not_found)
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    respond(&caller, &find(&caller, &id).await?).await
+}
+
+/// One page of a conversation's messages, also after it was removed from the list. Anyone else's has none.
+async fn messages(User(caller): User, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    let list = Timeline::Conversation(id.parse().map_err(|_| ApiError::not_found())?);
+    timeline_response(&caller, &uri, &page, &[list], |_| true).await
+}
+
+async fn unread_count(User(caller): User) -> ApiResult {
+    let (mut count, mut before) = (0, None);
+    for _ in 0..COUNTED_PAGES_MAX {
+        let batch = caller.client.conversations(before, PageSize::POSTS.max).await?;
+        count += batch.iter().filter(|one| one.unread).count();
+        if batch.len() < to_usize(PageSize::POSTS.max) {
+            break;
+        }
+        before = batch.last().map(position);
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+    json(&json!({"count": count}))
 }
 
 async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {

@@ -13,10 +13,11 @@ use crate::params::Params;
 use crate::response::{empty_object, json};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
-use gaggle_client::v2::{Collection, Operation, Profile, Query, QueryResponse, Value, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, PersonalQuery, Profile, Query, QueryResponse, Value, if_upgraded};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .route("/api/gaggle/inviter", get(inviter))
         .route("/api/v1/suggestions", get(version_1))
         .route("/api/v1/suggestions/{id}", delete(dismiss))
         .route("/api/v2/suggestions", get(version_2))
@@ -42,6 +43,13 @@ async fn version_2(User(caller): User, Params(page): Params<PageParams>) -> ApiR
         Some(json!({"source": "global", "sources": [reason], "account": named(&accounts, &profile.name)?.json}))
     };
     json(&Vec::from_iter(found.iter().filter_map(suggestion)))
+}
+
+/// The account whose invite the caller registered with. An operator's invite has none.
+async fn inviter(User(caller): User) -> ApiResult {
+    let name: Option<String> = caller.client.personal(PersonalQuery::Inviter).await?;
+    let accounts = caller.accounts(name.iter().cloned().collect()).await?;
+    json(&json!({"account": name.as_deref().and_then(|name| named(&accounts, name)).map(|account| &account.json)}))
 }
 
 /// As in Mastodon, an unknown id is no error.

@@ -85,6 +85,7 @@ const ROUTES: &[Route] = &[
     Route("GET", "/api/v1/suggestions", Scope("read:accounts"), &[]),
     Route("DELETE", "/api/v1/suggestions/{id}", Scope("write:accounts"), &[]),
     Route("GET", "/api/v2/suggestions", Scope("read:accounts"), &[]),
+    Route("GET", "/api/gaggle/inviter", Scope("read:accounts"), &[]),
     // Statuses and media
     Route("GET", "/api/v1/statuses", Scope("read:statuses"), &[]),
     Route("POST", "/api/v1/statuses", Scope("write:statuses"), &[]),
@@ -125,6 +126,9 @@ const ROUTES: &[Route] = &[
     Route("DELETE", "/api/v1/conversations/{id}", Scope("write:conversations"), &[]),
     Route("POST", "/api/v1/conversations/{id}/read", Scope("write:conversations"), &[]),
     Route("POST", "/api/v1/conversations/{id}/unread", Scope("write:conversations"), &[]),
+    Route("GET", "/api/gaggle/conversations/unread_count", Scope("read:statuses"), &[]),
+    Route("GET", "/api/gaggle/conversations/{id}", Scope("read:statuses"), &[]),
+    Route("GET", "/api/gaggle/conversations/{id}/statuses", Scope("read:statuses"), &[]),
     Route("GET", "/api/v1/favourites", Scope("read:favourites"), &[]),
     Route("GET", "/api/v1/featured_tags/suggestions", Scope("read:accounts"), &[]),
     Route("GET", "/api/v1/featured_tags", Scope("read:accounts"), &[]),

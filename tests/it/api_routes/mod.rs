@@ -7,6 +7,7 @@ mod admin;
 mod cache;
 mod decoding;
 mod documented;
+mod everyday;
 mod forms;
 mod jobs;
 mod oauth;

@@ -34,6 +34,13 @@ pub(super) fn is_reset_link_void(view: View<'_>, user: UserId) -> bool {
     is_void(view, Collection::Invite, user, Role::Admin)
 }
 
+/// The staff member who created the invite that an account registered with. The registration's id holds its hash.
+pub(crate) fn inviter(view: View<'_>, user: UserId) -> Option<UserId> {
+    let (_, row) = view.registration(user)?;
+    let hash = row.cause.request.as_str().strip_prefix("invite-")?.parse().ok()?;
+    issuer(view, Collection::InviteTerms, hash).map(|(issuer, _)| issuer)
+}
+
 fn is_void(view: View<'_>, collection: Collection, key: UserId, needed: Role) -> bool {
     let Some((issuer, issued)) = issuer(view, collection, key) else { return false };
     let grant = records::last(view.rows, operator_id(), Collection::Role, &RecordKey::Account(issuer));

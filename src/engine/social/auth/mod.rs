@@ -3,6 +3,6 @@
 pub(crate) mod credentials;
 pub(crate) mod devices;
 pub(crate) mod invites;
-mod issuers;
+pub(crate) mod issuers;
 pub(crate) mod recovery;
 pub(crate) mod totp;

@@ -260,4 +260,7 @@ pub enum PersonalQuery {
     /// The newest notifications that the caller's policy has filtered.
     #[n(5)]
     FilteredNotifications,
+    /// The name of the account whose invite the caller registered with, if any, as a value. Since cluster version 10.
+    #[n(230)]
+    Inviter,
 }

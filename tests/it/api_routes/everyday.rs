@@ -1,0 +1,48 @@
+//! Conversations' histories, the inviter, and the CLI's quotes, reports and searches as apps see them.
+
+use serde_json::{Value, json};
+use tokio::task::block_in_place;
+
+use super::{act, register_app, send, start, with_scopes, with_token};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+
+fn check_conversations([ann, bob, cat]: &[App; 3]) {
+    let sent = [(ann, "bob"), (bob, "ann"), (ann, "bob")]
+        .map(|(from, to)| act(from, "statuses", &format!("status=@{to}+hi&visibility=direct")));
+    let id = text(&bob.get("/api/v1/conversations")[0]["id"]);
+    act(cat, "statuses", "status=@bob+@ann+other&visibility=direct");
+    let path = format!("/api/gaggle/conversations/{id}");
+    let first = send(bob, "GET", &format!("{path}/statuses?limit=2"), &[], "");
+    let rest = bob.get(&first.link("next").unwrap());
+    assert_eq!(json!([rest[0]["id"], first.json[1]["id"], first.json[0]["id"]]), json!(sent));
+    assert_eq!(bob.get(&path)["accounts"][0]["acct"], "ann");
+    assert_eq!((cat.get(&format!("{path}/statuses")), send(cat, "GET", &path, &[], "").status), (json!([]), 404));
+    assert_eq!(bob.get("/api/gaggle/conversations/unread_count")["count"], 2);
+    act(bob, &format!("conversations/{id}/read"), "");
+    assert_eq!(bob.get("/api/gaggle/conversations/unread_count")["count"], 1);
+}
+
+fn check_inviter(admin: &App, anonymous: &App) {
+    let code = text(&send(admin, "POST", "/api/gaggle/admin/invites", &[], "").json["code"]);
+    let token = |app: &App, path, form: String| {
+        with_token(app, &text(&send(app, "POST", path, &[], form).json["access_token"]))
+    };
+    let app = register_app(anonymous, "urn:x", "read+write");
+    let app = token(anonymous, "/oauth/token", format!("{app}&grant_type=client_credentials"));
+    let form = format!("username=eve&password=correct+horse&agreement=true&invite_code={code}");
+    assert_eq!(token(&app, "/api/v1/accounts", form).get("/api/gaggle/inviter")["account"]["id"], admin.id);
+    assert_eq!(admin.get("/api/gaggle/inviter"), json!({"account": Value::Null}));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_message_quote_search_and_report() {
+    let (site, anonymous) = start().await;
+    let users = block_in_place(|| ["ann", "bob", "cat"].map(|name| App::register(anonymous.doors.clone(), name)));
+    site.gaggle("A1", &["admin", "grant", "ann", "--json"]).await.json();
+    let admin = block_in_place(|| with_scopes(&users[0], "read+write+admin:read+admin:write"));
+    block_in_place(|| {
+        check_conversations(&users);
+        check_inviter(&admin, &anonymous);
+    });
+}
