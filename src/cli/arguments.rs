@@ -14,7 +14,7 @@ use gaggle_base::convert::{path, text};
 use gaggle_base::topology::socket_addr;
 
 /// The arguments that hold a user's text.
-const TEXTS: [&str; 6] = ["text", "warning", "alt", "about", "display_name", "words"];
+const TEXTS: [&str; 7] = ["text", "comment", "warning", "alt", "about", "display_name", "words"];
 /// The arguments that hold a path or the empty string.
 const OPTIONAL_PATHS: [&str; 2] = ["avatar", "header"];
 

@@ -117,7 +117,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failure> {
     let text = matches.subcommand().and_then(|(_, verb)| verb.try_get_one::<String>("text").ok()?);
     let is_literal = arguments.contains(&"--".into());
-    if matches!(matches.subcommand_name(), Some("edit" | "reply" | "dm"))
+    if matches!(matches.subcommand_name(), Some("edit" | "reply" | "quote" | "dm"))
         && text.is_some_and(|text| text == "-")
         && !is_literal
     {

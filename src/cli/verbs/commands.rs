@@ -13,8 +13,8 @@ use crate::runner::PersonVerb;
 use crate::session::Session;
 use crate::verbs::switches::Un;
 use crate::verbs::{
-    delete, dm, edit, followers, join, leave, list, notifications, post, profile, reply, search, switches, thread,
-    timeline, whoami,
+    delete, dm, edit, followers, join, leave, list, notifications, post, profile, quote, reply, report, search,
+    switches, thread, timeline, whoami,
 };
 use gaggle_base::id::RequestId;
 
@@ -25,6 +25,7 @@ const ALL: &[Entry] = &[
     entry::<leave::Leave>("leave"),
     entry::<post::PostText>("post"),
     entry::<reply::Reply>("reply"),
+    entry::<quote::Quote>("quote"),
     entry::<dm::Dm>("dm"),
     entry::<edit::Edit>("edit"),
     entry::<delete::Delete>("delete"),
@@ -41,6 +42,7 @@ const ALL: &[Entry] = &[
     entry::<followers::Followers>("followers"),
     entry::<switches::Mute>("mute"),
     entry::<switches::Block>("block"),
+    entry::<report::Report>("report"),
     entry::<Un<switches::Like>>("unlike"),
     entry::<Un<switches::Boost>>("unboost"),
     entry::<Un<switches::Bookmark>>("unbookmark"),

@@ -46,7 +46,9 @@ mod post;
 mod profile;
 mod profiles;
 pub(crate) mod prompt;
+mod quote;
 mod reply;
+mod report;
 mod restart;
 mod search;
 mod site;
@@ -75,6 +77,7 @@ const GROUPS: &[Group] = &[
                 entries: &[
                     entry::<post::Post>("post"),
                     entry::<reply::Reply>("reply"),
+                    entry::<quote::Quote>("quote"),
                     entry::<poll::NewPoll>("poll"),
                     entry::<edit::Edit>("edit"),
                     entry::<delete::Delete>("delete"),
@@ -108,6 +111,7 @@ const GROUPS: &[Group] = &[
                     entry::<switches::Bookmark>("bookmark"),
                     entry::<switches::Pin>("pin"),
                     entry::<poll::Vote>("vote"),
+                    entry::<report::Report>("report"),
                 ],
             },
             Row {

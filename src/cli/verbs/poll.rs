@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::options::RequestOptions;
 use crate::runner::PersonVerb;
 use crate::session::Session;
-use crate::verbs::post::{self, Audience, Warning};
+use crate::verbs::post::{self, Audience, Labels};
 use gaggle_base::build;
 use gaggle_client::v2::{NewPost, Operation, Poll, Timeline};
 
@@ -30,7 +30,7 @@ pub(crate) struct NewPoll {
     #[arg(long)]
     hide_totals: bool,
     #[command(flatten)]
-    warning: Warning,
+    labels: Labels,
     #[command(flatten)]
     audience: Audience,
     #[command(flatten)]
@@ -55,7 +55,7 @@ impl PersonVerb for NewPoll {
         let op = Operation::Post(build!(NewPost {
             poll: Some(Box::new(poll)),
             visibility,
-            ..self.warning.before(&self.text)?
+            ..self.labels.before(&self.text)?
         }));
         let response = session.write(id.clone(), op, None).await?;
         post::print(session.output(), "posted", &id, &response)

@@ -25,7 +25,7 @@ use crate::tasks::print_aside;
 use crate::upload::Uploader;
 use gaggle_base::build;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;
-use gaggle_base::id::RequestId;
+use gaggle_base::id::{Language, RequestId};
 use gaggle_base::topology::AckLevel;
 use gaggle_base::{convert, limits};
 use gaggle_client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
@@ -54,7 +54,7 @@ pub(crate) struct Post {
     #[arg(long, value_name = "ID")]
     id: Option<RequestId>,
     #[command(flatten)]
-    warning: Warning,
+    labels: Labels,
     #[command(flatten)]
     audience: Audience,
     /// Wait until the post is stored on one host, two hosts or all hosts; default: the topology's `ack` setting
@@ -70,22 +70,27 @@ pub(super) struct Audience {
     pub(super) visibility: Option<Visibility>,
 }
 
+// `--warning` and `--language`.
 #[derive(Debug, Args)]
-pub(super) struct Warning {
+pub(super) struct Labels {
     /// Content warning; readers see it instead of the text until they open the post
     #[arg(long, value_name = "TEXT")]
     warning: Option<String>,
+    /// The language of the post, such as de or pt-BR
+    #[arg(long, value_name = "CODE")]
+    language: Option<Language>,
 }
 
-impl Warning {
-    /// A post with this text behind it.
+impl Labels {
+    /// A post with this text and these labels.
     pub(super) fn before(&self, text: &str) -> Result<NewPost, Failure> {
         self.around(text, 0)
     }
 
     fn around(&self, text: &str, attachments: usize) -> Result<NewPost, Failure> {
         let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
-        let presentation = warning.map(|warning| Presentation { warning: Some(warning), ..Presentation::default() });
+        let presentation = Presentation { warning, language: self.language.clone(), ..Presentation::default() };
+        let presentation = Some(presentation).filter(|presentation| *presentation != Presentation::default());
         Ok(build!(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) }))
     }
 }
@@ -162,7 +167,7 @@ struct Sent {
 
 impl Post {
     fn operation(&self, text: &str) -> Result<Operation, Failure> {
-        Ok(Operation::Post(build!(NewPost { visibility: self.audience.visibility, ..self.warning.before(text)? })))
+        Ok(Operation::Post(build!(NewPost { visibility: self.audience.visibility, ..self.labels.before(text)? })))
     }
 
     /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
@@ -179,7 +184,7 @@ impl Post {
         } else {
             return Ok(build!(NewPost {
                 visibility: self.audience.visibility,
-                ..self.warning.around(&self.text, self.attach.len())?
+                ..self.labels.around(&self.text, self.attach.len())?
             }));
         };
         Err(Failure::usage(problem))

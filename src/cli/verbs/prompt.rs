@@ -371,7 +371,7 @@ impl Prompt<'_> {
                 // Posts that were asked for stand among those that arrive: the command above them tells why.
                 (Place::Chat, _) if command.is_question() => format!("{typed}\n{printed}"),
                 // The stream shows the post.
-                (Place::Chat, "post" | "reply" | "edit" | "dm") => notices(&printed),
+                (Place::Chat, "post" | "reply" | "quote" | "edit" | "dm") => notices(&printed),
                 (Place::Chat | Place::Prompt, _) => printed,
             };
             (id, answer.map(told))

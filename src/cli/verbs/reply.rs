@@ -6,7 +6,7 @@ use crate::failure::{Failure, Kind};
 use crate::options::RequestOptions;
 use crate::runner::PersonVerb;
 use crate::session::Session;
-use crate::verbs::post::{self, Audience, Warning};
+use crate::verbs::post::{self, Audience, Labels};
 use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::{NewPost, Operation, PostId, Timeline, Visibility};
@@ -24,7 +24,7 @@ pub(crate) struct Reply {
     #[arg(allow_hyphen_values = true)]
     text: String,
     #[command(flatten)]
-    warning: Warning,
+    labels: Labels,
     #[command(flatten)]
     audience: Audience,
     #[command(flatten)]
@@ -33,7 +33,7 @@ pub(crate) struct Reply {
 
 impl PersonVerb for Reply {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (reply, id) = (self.warning.before(&self.text)?, self.request.id(session.client()));
+        let (reply, id) = (self.labels.before(&self.text)?, self.request.id(session.client()));
         let (parent, visibility) = (session.parent_for(&id, &self.post).await?, self.audience.visibility);
         // Without a visibility, the cluster copies the parent's, and its participants.
         let is_restricted = visibility.is_some_and(Visibility::is_restricted);

@@ -4,8 +4,10 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
 use super::{act, register_app, send, start, with_scopes, with_token};
+use crate::media::samples;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::Site;
 
 fn check_conversations([ann, bob, cat]: &[App; 3]) {
     let sent = [(ann, "bob"), (bob, "ann"), (ann, "bob")]
@@ -35,6 +37,34 @@ fn check_inviter(admin: &App, anonymous: &App) {
     assert_eq!(admin.get("/api/gaggle/inviter"), json!({"account": Value::Null}));
 }
 
+fn post_picture(app: &App) -> Value {
+    let part = b"--x\r\ncontent-disposition: form-data; name=file; filename=a.jpg\r\n\r\n";
+    let form = [&part[..], &samples::jpeg((64, 48), 1, None), b"\r\n--x--\r\n"].concat();
+    let upload = send(app, "POST", "/api/v1/media", &[("content-type", "multipart/form-data; boundary=x")], form);
+    send(app, "POST", "/api/v1/statuses", &[], format!("status=geese&media_ids[]={}", text(&upload.json["id"]))).json
+}
+
+async fn check_cli(site: &Site, admin: &App, bob: &App) {
+    let run = async |words: &[&str]| site.gaggle("A1", &[words, &["--json"]].concat()).await.json();
+    let picture = block_in_place(|| post_picture(bob));
+    let url = text(&picture["url"]);
+    run(&["login", "dan"]).await;
+    run(&["quote", &url, "Gänse", "--language", "de"]).await;
+    assert_eq!(run(&["search", "from:bob has:media has:image -has:video"]).await["text"], "geese");
+    for _ in 0..2 {
+        run(&["report", &url, "--category", "spam", "--comment", "Again", "--id", "once"]).await;
+    }
+    let long = site.gaggle("A1", &["report", &url, "--comment", &"a".repeat(1_001)]).await;
+    assert!(long.err.contains("the comment is too long"), "{long:?}");
+    block_in_place(|| {
+        let quote = &admin.get("/api/v2/search?q=from:dan@gaggle.test+language:de")["statuses"][0];
+        assert_eq!(quote["quote"]["quoted_status"]["media_attachments"], picture["media_attachments"]);
+        let reports = admin.get("/api/v1/admin/reports");
+        let shown = json!([reports[0]["category"], reports[0]["comment"], reports[0]["statuses"][0]["id"], reports[1]]);
+        assert_eq!(shown, json!(["spam", "Again", picture["id"], null]));
+    });
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_message_quote_search_and_report() {
     let (site, anonymous) = start().await;
@@ -45,4 +75,5 @@ async fn members_message_quote_search_and_report() {
         check_conversations(&users);
         check_inviter(&admin, &anonymous);
     });
+    check_cli(&site, &admin, &users[1]).await;
 }

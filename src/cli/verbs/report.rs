@@ -1,0 +1,66 @@
+//! `report`.
+
+use clap::{Args, ValueEnum};
+use serde_json::json;
+
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::runner::PersonVerb;
+use crate::session::Session;
+use crate::short_id::short_id;
+use gaggle_base::{convert, limits};
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::{self, Classification};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
+
+/// Report a post to the moderators; they can then read it, even if it is private
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  gaggle report 7hd4mc --category spam --comment 'The third advert today'")]
+pub(crate) struct Report {
+    /// A post id from `gaggle timeline`, or a post URL
+    post: String,
+    /// What the moderators should know
+    #[arg(long, value_name = "TEXT")]
+    comment: Option<String>,
+    /// The kind of problem; a violation breaks the site's rules
+    #[arg(long, value_name = "KIND", value_enum, default_value_t = Category::Other)]
+    category: Category,
+    #[command(flatten)]
+    request: RequestOptions,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Category {
+    Spam,
+    Legal,
+    Violation,
+    Other,
+}
+
+impl PersonVerb for Report {
+    async fn run_in(self, session: &Session) -> Result<(), Failure> {
+        let comment = convert::plain(self.comment.as_deref().unwrap_or_default()).trim().to_owned();
+        let is_long = graphemes(&comment) > limits::REPORT_COMMENT_CHARS_MAX;
+        let category = match self.category {
+            Category::Spam => admin_model::Category::Spam,
+            Category::Legal => admin_model::Category::Legal,
+            Category::Violation => admin_model::Category::Violation,
+            Category::Other => admin_model::Category::Other,
+        };
+        let (id, classification) = (self.request.id(session.client()), Classification { category, rules: Vec::new() });
+        let post = session.post_for(&id, &self.post).await?;
+        let value = Value::of(&admin_model::Report {
+            account: post.author,
+            posts: vec![post.clone()],
+            comment,
+            classification,
+        });
+        if is_long || matches!(&value, Value::Typed(bytes) if bytes.len() > limits::RECORD_BYTES_MAX) {
+            return Err(Failure::usage("the comment is too long").hint("shorten it"));
+        }
+        // The key follows from the request id, so that a retry is the same report.
+        let op = Operation::set(Collection::Report, RecordKey::Id(key_of(id.as_str())), value);
+        let (written, post) = (session.write(id, op, None).await?, post.request.as_str());
+        written.print(session.output(), json!({"id": post}), &format!("reported {}", short_id(post)))
+    }
+}
