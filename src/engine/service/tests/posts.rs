@@ -377,7 +377,7 @@ fn answers_below_a_muted_person_are_in_the_thread() {
     assert_eq!(host.texts(1, PostList::Thread(muted)), ["first", "muted", "asked", "answer"], "it was asked for");
     assert_eq!(host.texts(1, PostList::Thread(first.clone())), ["first", "asked", "answer"]);
     host.set(3, Setting::Boost, &first, Value::On);
-    assert_eq!(host.texts(1, PostList::Profile("carl".into())), [""; 0]);
+    assert_eq!(host.texts(1, PostList::Profile("carl".into())), ["muted", "first"], "it was asked for");
 }
 
 #[test]

@@ -14,9 +14,9 @@ use crate::social::model::record::RecordKey;
 use crate::social::model::text::{self, Syntax};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
+use crate::social::tables::{names, records};
 use crate::social::uploads;
 use crate::social::viewer::{Viewer, unknown_post};
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -28,7 +28,7 @@ use gaggle_base::time::Hlc;
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
     // The parent of an imported post may be gone.
     let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
-    parent.map_or(Ok(()), |parent| check_target(cx, parent))?;
+    parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
     check_old_client(cx)?;
     let mut recipients = BTreeSet::new();
     let visibility = request.visibility.unwrap_or_else(|| {
@@ -207,6 +207,26 @@ fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
     Viewer::new(cx.view(), cx.user, cx.scope).check_known(post)?;
     if cx.view().is_on(post.author, Collection::Block, &RecordKey::Account(cx.user)) {
         return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
+    }
+    Ok(())
+}
+
+/// Rejects new text in or below a post if the nearest other author above it has blocked the caller. A blocked user could
+/// otherwise keep writing in the blocker's thread through an earlier reply.
+pub(super) fn check_thread(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
+    let caller = RecordKey::Account(cx.user);
+    if cx.is_import() || post.author != cx.user || !records::has_owner(cx.rows, Collection::Block, &caller) {
+        return Ok(());
+    }
+    let parent = |id: &PostId| match posts::find(cx.rows, id) {
+        Some((_, row)) => PostRow::decode(&row)?.reply_to,
+        None => posts::parent_of_deleted(cx.rows, id),
+    };
+    let mut chain = std::iter::successors(Some(post.clone()), parent).take(limits::THREAD_POSTS_MAX);
+    if chain.find(|id| id.author != cx.user).is_some_and(|id| cx.view().is_on(id.author, Collection::Block, &caller)) {
+        let message =
+            "the account that you replied to has blocked you: you can delete your reply, but not edit or continue it";
+        return Err(Refusal::new(ErrorCode::Blocked, message));
     }
     Ok(())
 }

@@ -63,6 +63,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
         change.parent = before.reply_to.filter(|_| is_upgraded);
     } else {
         check_repeats(cx, id, &row, &change)?;
+        publish::check_thread(cx, post)?;
         let mut after = before.clone().revised(&change);
         change.syntax = publish::syntax(cx, &after);
         after.extension.syntax = change.syntax;

@@ -16,7 +16,7 @@ use crate::social::accounts;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::{PostsQuery, Timeline};
-use crate::social::model::record::operator_id;
+use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
@@ -62,7 +62,11 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Public)),
         Timeline::Readable => return Ok((Sources::of(vec![Source::POSTS]), Filter::Muted)),
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
-        Timeline::Profile(name) => (Topic::By(account(name)?), Filter::Muted),
+        Timeline::Profile(name) => {
+            let author = account(name)?;
+            let is_blocked = viewer.view.is_on(viewer.user, Collection::Block, &RecordKey::Account(author));
+            (Topic::By(author), if is_blocked { Filter::Muted } else { Filter::MutedBoosts })
+        }
         Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),
         Timeline::Hashtag(tag) => {
             return Ok((

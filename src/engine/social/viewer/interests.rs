@@ -4,6 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use super::mutes;
+use super::preferences::Preferences;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
 use crate::social::model::calendar::Calendar;
@@ -105,9 +106,13 @@ impl<'a> Interests<'a> {
     }
 
     /// Whether the home timeline has what an account posted or boosted at this timestamp.
-    fn includes(&self, by: UserId, at: Timestamp) -> bool {
+    fn includes(&self, by: UserId, at: Timestamp, details: &PostDetails) -> bool {
         let is_followed = || self.followed_since(by).is_some_and(|since| self.has_history || at > since);
-        by == self.user || (!self.hides(by) && is_followed())
+        let is_admitted = || {
+            !records::is_on(self.view.rows, by, Collection::Block, &RecordKey::Account(self.user))
+                && Preferences::new(self.view, self.user).home_admits(by, details)
+        };
+        by == self.user || (!self.hides(by) && is_followed() && is_admitted())
     }
 
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
@@ -128,13 +133,17 @@ impl<'a> Interests<'a> {
                     .is_some_and(|(at, _)| is_near(at) && !backdated::contains(rows, at))
                 && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
         };
-        let is_recent = created.is_some_and(|at| is_near(at) && self.includes(id.author, at)) || is_imported_with_it();
+        let original = || PostDetails { boosted_by: None, ..boost.details().clone() };
+        let is_recent =
+            created.is_some_and(|at| is_near(at) && self.includes(id.author, at, &original())) || is_imported_with_it();
         if is_recent && self.wants_reply(boost.details()) {
             return true;
         }
         let key = RecordKey::Post(id);
         let has_shown_it = |other: UserId| {
-            let is_shown = |(at, _)| is_near(at) && self.includes(other, at) && !moderation::is_suspended(rows, other);
+            let is_shown = |(at, _)| {
+                is_near(at) && self.includes(other, at, boost.details()) && !moderation::is_suspended(rows, other)
+            };
             other != by
                 && self.is_own_or_followed(other)
                 && records::is_on(rows, other, Collection::Boost, &key)

@@ -18,6 +18,8 @@ pub(crate) enum Filter {
     Removed,
     /// Boosts.
     Boosts,
+    /// Boosts of other accounts that are muted or blocked. A mute does not hide the profile that the viewer opens.
+    MutedBoosts,
     /// Muted and blocked accounts.
     Muted,
     /// Those, posts that are not public, and silenced accounts that the viewer does not follow.
@@ -35,7 +37,7 @@ pub(crate) enum Filter {
 impl Filter {
     /// Whether it omits the accounts that the viewer has muted or blocked.
     pub(crate) fn omits_muted(self) -> bool {
-        !matches!(self, Self::Nothing | Self::Removed | Self::Boosts)
+        !matches!(self, Self::Nothing | Self::Removed | Self::Boosts | Self::MutedBoosts)
     }
 }
 
@@ -105,6 +107,7 @@ impl<'a> Reader<'a> {
             && match self.filter {
                 Filter::Nothing | Filter::Boosts => true,
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
+                Filter::MutedBoosts => details.user == item.user || !self.interests.hides(details.user),
                 Filter::Muted | Filter::Search => !self.interests.hides(details.user),
                 Filter::Public => {
                     details.visibility() == Visibility::Public

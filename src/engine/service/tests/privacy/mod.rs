@@ -4,6 +4,7 @@ mod admittance;
 mod clocks;
 mod conversations;
 mod follows;
+mod hiding;
 mod imported;
 mod leaks;
 mod live;
