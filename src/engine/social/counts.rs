@@ -137,7 +137,7 @@ impl<'a> Counter<'a> {
             self.each_active(&RecordKey::Post(post.clone()).subject(collection), |_, _, _| count += 1);
             count
         });
-        let is_shown = |item: &Item| item.subject.is_empty() && !self.hidden().has_item(item);
+        let is_shown = |item: &Item| item.subject.is_empty() && !self.hidden().has_account(item.user);
         let is_revoked = |item: &Item| {
             let quote = item.cause(self.rows).map(|cause| PostId { author: item.user, request: cause.request });
             quote.is_none_or(|id| {
@@ -185,11 +185,13 @@ impl<'a> Counter<'a> {
         });
     }
 
+    /// Counts those posts of a list that are not removed and pass a test.
     fn count_posts(&self, topic: &Topic, mut is_counted: impl FnMut(&Item) -> bool) -> u32 {
         let mut count = 0;
         each_row(self.rows, Table::Topics, &topic.key(), |key, value| {
             let item = Item::parse(Table::Topics, key, value);
-            count += u32::from(item.is_some_and(|item| item.kind == Kind::Post && is_counted(&item)));
+            let item = item.filter(|item| item.kind == Kind::Post && !self.hidden().is_removed(item));
+            count += u32::from(item.is_some_and(|item| is_counted(&item)));
         });
         count
     }

@@ -71,11 +71,10 @@ impl<'a> Hidden<'a> {
         self.has_account(post.author) || (self.in_use.contains(&Collection::Remove) && is_removed())
     }
 
-    /// [`Self::has_post`] for the item of a post.
-    pub(crate) fn has_item(&self, item: &Item) -> bool {
-        match self.in_use.contains(&Collection::Remove).then(|| item.cause(self.rows)).flatten() {
-            Some(cause) => self.has_post(&PostId { author: item.user, request: cause.request }),
-            None => self.has_account(item.user),
-        }
+    /// Whether the post of an item is removed.
+    pub(crate) fn is_removed(&self, item: &Item) -> bool {
+        let cause = self.in_use.contains(&Collection::Remove).then(|| item.cause(self.rows)).flatten();
+        let key = cause.map(|cause| RecordKey::Post(PostId { author: item.user, request: cause.request }));
+        key.is_some_and(|key| records::has_owner(self.rows, Collection::Remove, &key))
     }
 }

@@ -54,3 +54,24 @@ fn a_muted_profile_shows_its_posts_and_a_blocked_one_does_not() {
         assert_eq!(host.sees(CAT, Timeline::Profile("bob".into())).join(" "), expected);
     }
 }
+
+#[test]
+fn a_profile_does_not_count_removed_posts() {
+    for index_steps in [0, 20] {
+        let mut host = current_club();
+        let posts = [Visibility::Public, Visibility::Private].map(|to| host.publish(ANN, new_post(to, "@cat")));
+        (0..index_steps).for_each(|_| _ = host.write(Write::Index));
+        for (value, expected) in [(Value::On, [0; 3]), (Value::Off, [2, 2, 1])] {
+            posts.iter().for_each(|post| {
+                host.run_as_operator(Operation::set_post(Collection::Remove, post.clone(), value.clone()))
+            });
+            let count = |who| {
+                let response = host.response(who, Query::Profile(Some("ann".into())));
+                let QueryResponse::Profiles { profiles, .. } = response else { panic!("{response:?}") };
+                profiles[0].posts
+            };
+            assert_eq!([BOB, CAT, DAN].map(count), expected);
+            assert!(index_steps == 0 || crate::social::counts::verify(&host.rows) == Some(Vec::new()));
+        }
+    }
+}

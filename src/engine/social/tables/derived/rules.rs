@@ -96,9 +96,11 @@ impl Keys {
                 self.push(Index::Conversations(*user).key(&conversation.0.0));
             }
         } else {
-            self.push(Index::Account(author).count(Count::PrivatePosts));
+            let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
+            let is_removed = records::has_owner(rows, Collection::Remove, &id);
+            self.push_unless([Index::Account(author).count(Count::PrivatePosts)], || is_removed);
             for user in &audience.recipients {
-                self.push(Index::AddressedCount(author, *user).key(&[]));
+                self.push_unless([Index::AddressedCount(author, *user).key(&[])], || is_removed);
                 self.push(Index::Addressed(author, *user).dated(at.hlc, author));
             }
         }
@@ -106,8 +108,9 @@ impl Keys {
 
     fn add_unrestricted(&mut self, rows: &dyn Rows, author: UserId, at: Timestamp, post: &PostRow<'_>) {
         let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
-        let is_hidden = is_suspended(rows, author) || records::has_owner(rows, Collection::Remove, &id);
-        self.push(Index::Account(author).count(Count::Posts));
+        let is_removed = records::has_owner(rows, Collection::Remove, &id);
+        let is_hidden = is_removed || is_suspended(rows, author);
+        self.push_unless([Index::Account(author).count(Count::Posts)], || is_removed);
         self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || is_hidden);
         self.push_unless(post.reply_to.iter().map(|parent| Index::Post(parent).count(Count::Replies)), || is_hidden);
         let day = day_of(at.hlc.wall());
