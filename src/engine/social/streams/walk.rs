@@ -264,7 +264,7 @@ impl<'a> Walk<'a> {
     }
 
     fn pass_undone_boost(&mut self, entry: &Entry, key: &RecordKey) -> usize {
-        if self.listeners(entry.user).is_empty() {
+        if self.listeners(entry.user).is_empty() && self.lists_with(entry.user).is_empty() {
             return 0;
         }
         let Some((item, ..)) = self.first_arrival(entry) else { return 0 };
@@ -272,11 +272,17 @@ impl<'a> Walk<'a> {
         boost.filter(|(_, row)| row.is_on()).map_or(0, |(at, _)| self.emit_gone_boost(entry.user, at, key))
     }
 
-    /// Reports that a boost is gone to the home streams that had it.
+    /// The streams of the lists that get an account's boosts.
+    fn lists_with(&self, member: UserId) -> Vec<Slot> {
+        let streams = self.subscribers.others(self.view, member, Kind::Record, &[Topic::By(member)]);
+        streams.into_iter().map(|(slot, _)| slot).collect()
+    }
+
+    /// Reports that a boost is gone to the streams that had it.
     fn emit_gone_boost(&mut self, by: UserId, at: Timestamp, key: &RecordKey) -> usize {
         let RecordKey::Post(post) = key else { return 0 };
         let (listeners, before, audience) = (self.listeners(by), self.delivered, posts::audience(self.view.rows, post));
-        for slot in listening(&listeners, at) {
+        for slot in listening(&listeners, at).chain(self.lists_with(by)) {
             if self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
                 self.emit(slot, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
             }

@@ -11,6 +11,7 @@ mod live;
 mod moving;
 mod namesakes;
 mod publishing;
+mod revising;
 mod salvage;
 mod sanctions;
 mod searching;
