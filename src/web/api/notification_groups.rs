@@ -9,11 +9,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::api::common::inbox::{self, Filter};
-use crate::api::common::paging::{Page, PageParams, PageSize, with_links};
+use crate::api::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::entities::account::{Accounts, named};
 use crate::entities::dates::wall_time;
 use crate::entities::notification::{
-    group_bounds, group_key, has_numeric_id, names, numeric_id, type_name, ungrouped_key, warning,
+    group_bounds, group_key, has_numeric_id, names, numeric_id, shares_numeric_id_after, type_name, ungrouped_key,
+    warning,
 };
 use crate::entities::status::original;
 use crate::error::{ApiError, ApiResult};
@@ -66,17 +67,47 @@ impl Grouping {
 async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
     let (page, filter, grouping) = params;
     let key_of = |one: &Notification| grouping.key_of(one);
-    let (mut found, links) = inbox::page(&caller, &page, &filter, key_of).await?;
-    // Some apps pass the numeric id of their last group as `max_id`. They already have that group.
-    let before = page.max_id.0;
-    let is_last = |one: &&Notification| before.is_some_and(|before| has_numeric_id(one, before));
-    let delivered: BTreeSet<String> = found.iter().filter(is_last).map(key_of).collect();
-    found.retain(|one| !delivered.contains(&key_of(one)));
+    let (found, links) = read_page(&caller, page, &filter, key_of).await?;
     let mut results = results(&caller, &found, key_of).await?;
     if grouping.expand_accounts == Some(Expansion::PartialAvatars) {
         strip_accounts(&mut results);
     }
     Ok(with_links(json(&results)?, &caller, &uri, links))
+}
+
+/// One page of groups.
+///
+/// Some apps pass the numeric id of their last group as `max_id`, and the notifications of one commit share that number.
+/// So a page has all of them or none, even if it then exceeds its limit.
+async fn read_page(
+    caller: &Caller,
+    mut params: PageParams,
+    filter: &Filter,
+    key_of: impl Fn(&Notification) -> String + Copy,
+) -> ApiResult<(Vec<Notification>, Links)> {
+    let (number, page, mut delivered) = (params.max_id.0, params.page(PageSize::NOTIFICATIONS), BTreeSet::new());
+    let is_delivered = |one: &Notification| number.is_some_and(|number| has_numeric_id(one, number));
+    loop {
+        let (mut found, mut links) = inbox::page(caller, &params, filter, key_of).await?;
+        if let Some(last) = found.last().filter(|_| !page.is_upwards())
+            && let Some(after) = shares_numeric_id_after(last)
+        {
+            let mut commit = PageParams::default();
+            (commit.since_id.0, commit.max_id.0) = (Some(after.0), Some(last.timestamp.hlc.0));
+            let (mut rest, _) = inbox::page(caller, &commit, filter, |_| String::new()).await?;
+            rest.retain(|one| page.contains(one.timestamp.hlc));
+            links.oldest = rest.last().map(|one| ids::of_timestamp(one.timestamp.hlc)).or(links.oldest);
+            found.extend(rest);
+        }
+        params.max_id.0 = found.last().map(|one| one.timestamp.hlc.0);
+        delivered.extend(found.iter().filter(|one| is_delivered(one)).map(key_of));
+        found.retain(|one| !delivered.contains(&key_of(one)));
+        // An app would take an empty page for the end.
+        if !found.is_empty() || params.max_id.0.is_none() {
+            return Ok((found, links));
+        }
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
 }
 
 /// Moves the accounts that are not the newest of any group to `partial_accounts`.

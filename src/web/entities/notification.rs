@@ -11,6 +11,7 @@ use crate::entities::account::{Accounts, named};
 use crate::entities::dates::wall_time;
 use crate::entities::status::{self, original};
 use crate::ids;
+use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{Notification, NotificationKind};
 
@@ -107,6 +108,13 @@ pub(crate) fn group_bounds(key: &str) -> Option<(Hlc, Hlc)> {
 /// notification even when JavaScript prints it up to half a step lower.
 pub(crate) fn numeric_id(one: &Notification) -> u64 {
     (one.timestamp.hlc.0 + NUMBER_STEP / 2).next_multiple_of(NUMBER_STEP)
+}
+
+/// The timestamp after which earlier notifications have the same [`numeric_id`]; `None` for the first entry of a commit.
+pub(crate) fn shares_numeric_id_after(one: &Notification) -> Option<Hlc> {
+    let at = one.timestamp.hlc;
+    let is_first = at.0 - Hlc::at(at.wall()).0 < u64::from(Origin::LANES);
+    (!is_first).then(|| Hlc(numeric_id(one).saturating_sub(NUMBER_STEP + NUMBER_STEP / 2)))
 }
 
 /// Whether a number from an app is this notification's [`numeric_id`]. JavaScript replaces its last digits with zeros.

@@ -1,5 +1,7 @@
 //! Conversations' histories, the inviter, and the CLI's quotes, reports and searches as apps see them.
 
+use gaggle::client::Identity;
+use gaggle::client::v2::Operation;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
@@ -65,6 +67,25 @@ async fn check_cli(site: &Site, admin: &App, bob: &App) {
     });
 }
 
+/// Some apps page by a group's numeric id, which the notifications of one commit share.
+async fn check_paging_by_number(site: &Site, cat: &App) {
+    let bot = site.client(Identity::load_or_make(&site.path("bot.key")).unwrap()).await;
+    bot.login("bot").await.unwrap();
+    for count in [1, 3, 2] {
+        bot.write_all((0..count).map(|n| Operation::post(format!("@cat {n}").parse().unwrap())).collect())
+            .await
+            .unwrap();
+    }
+    let (mut sizes, mut max_id) = (Vec::new(), String::new());
+    for _ in 0..4 {
+        let page = block_in_place(|| cat.get(&format!("/api/v2/notifications?limit=1&max_id={max_id}")));
+        let groups = page["notification_groups"].as_array().unwrap();
+        max_id = groups.last().map_or(max_id, |last| last["most_recent_notification_id"].to_string());
+        sizes.push(groups.len());
+    }
+    assert_eq!(sizes, [2, 3, 1, 0]);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_message_quote_search_and_report() {
     let (site, anonymous) = start().await;
@@ -76,4 +97,5 @@ async fn members_message_quote_search_and_report() {
         check_inviter(&admin, &anonymous);
     });
     check_cli(&site, &admin, &users[1]).await;
+    check_paging_by_number(&site, &users[2]).await;
 }
