@@ -341,7 +341,7 @@ impl Session {
         mut op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
-        mentions::shorten(&mut op, self.gateways());
+        self.shorten_names(&mut op);
         // Nobody asked for the marker of what was read.
         if !matches!(&op, Operation::Record(record) if record.collection == Collection::ConversationRead) {
             self.name_account();

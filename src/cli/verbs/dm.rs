@@ -40,7 +40,8 @@ pub(crate) struct Dm {
 
 impl PersonVerb for Dm {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        match (self.name.as_deref().map(recipients).transpose()?, self.text) {
+        let names = self.name.as_deref().map(recipients).transpose()?;
+        match (names.map(|names| Vec::from_iter(names.iter().map(|name| session.local_name(name)))), self.text) {
             (Some(to), Some(text)) => send(session, self.request.id(session.client()), to, &text).await,
             (Some(names), None) => show(session, names, self.count).await,
             (None, _) => list(session, self.count).await,

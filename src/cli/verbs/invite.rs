@@ -90,6 +90,7 @@ async fn invite_back(
     name: &str,
     (until, span): (Wall, &str),
 ) -> Result<(), Failure> {
+    let name = &session.local_name(name);
     let (person, code) = (find(session, name).await?, new_code(4)?);
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);

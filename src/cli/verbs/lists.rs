@@ -101,12 +101,12 @@ impl PersonVerb for Lists {
             }
             Some(Action::Add(Membership { list, name })) => {
                 let id = find(session, &list).await?;
-                client.add_to_list(id, client.profile(Some(name.clone())).await?.user).await?;
+                client.add_to_list(id, client.profile(Some(session.local_name(&name))).await?.user).await?;
                 done(id, format!("added {name} to {list}"))
             }
             Some(Action::Remove(Membership { list, name })) => {
                 let id = find(session, &list).await?;
-                client.remove_from_list(id, client.profile(Some(name.clone())).await?.user).await?;
+                client.remove_from_list(id, client.profile(Some(session.local_name(&name))).await?.user).await?;
                 done(id, format!("removed {name} from {list}"))
             }
         }

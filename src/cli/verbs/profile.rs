@@ -55,7 +55,7 @@ pub(crate) struct ShowProfile {
 
 impl PersonVerb for ShowProfile {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let mut profile = session.client().profile(self.name).await?;
+        let mut profile = session.client().profile(self.name.map(|name| session.local_name(&name))).await?;
         if let Some(name) = self.delete {
             return delete(session, &profile.name, &name).await;
         }

@@ -38,12 +38,17 @@ impl PersonVerb for Search {
             if is_phrase { format!("\"{word}\"") } else { word.clone() }
         };
         let words = self.words.iter().map(phrase).collect::<Vec<_>>().join(" ");
+        let local = |word: &str| match word.split_once(':').filter(|_| is_operator(word)) {
+            Some((operator, value)) => format!("{operator}:{}", session.local_name(value)),
+            None => word.to_owned(),
+        };
+        let words = words.split(' ').map(local).collect::<Vec<_>>().join(" ");
         if words.trim().is_empty() {
             return Err(Failure::usage("the search is empty").hint("enter a word, a '#hashtag' or an '@name'"));
         }
         let one_word = !words.contains(char::is_whitespace);
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
-            return people(session, name, to_usize(self.count)).await;
+            return people(session, &session.local_name(name), to_usize(self.count)).await;
         }
         let mut posts = session.timeline(Timeline::searched(&words), self.count, None).await?.posts;
         posts.reverse();

@@ -220,7 +220,8 @@ impl PersonVerb for Block {
             return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let blocked = session.change(Retry::ById, id, Action::Block(self.arguments.name), None).await;
+        let blocked =
+            session.change(Retry::ById, id, Action::Block(session.local_name(&self.arguments.name)), None).await;
         blocked?.print_person(session.output(), "blocked")
     }
 }
@@ -249,6 +250,7 @@ impl Verb for Suspend {
 
 async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
     let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Suspend, "suspended"));
+    let name = session.local_name(&name);
     let op = Operation::set_account(Collection::Suspend, name.clone(), value);
     // Unlike profiles, relationships include suspended accounts.
     let account = session.client().relationships(vec![name]).await.ok().and_then(|found| Some(found.first()?.user));

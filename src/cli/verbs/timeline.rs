@@ -83,7 +83,7 @@ impl PersonVerb for ShowTimeline {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let list = match self.list.title.clone() {
             Some(title) => StreamKind::List(super::lists::find(session, &title).await?),
-            None => StreamKind::from(self.list),
+            None => StreamKind::from(List { user: self.list.user.map(|name| session.local_name(&name)), ..self.list }),
         };
         let posts = list.posts().unwrap_or(Timeline::Home);
         let period = period(self.since.as_deref(), self.until.as_deref(), &Zoned::now())?;

@@ -53,6 +53,14 @@ async fn check_cli(site: &Site, admin: &App, bob: &App) {
     run(&["login", "dan"]).await;
     run(&["quote", &url, "Gänse", "--language", "de"]).await;
     assert_eq!(run(&["search", "from:bob has:media has:image -has:video"]).await["text"], "geese");
+    let full = "@bob@gaggle.test";
+    for words in [&["timeline", "--user", full][..], &["search", "from:bob@gaggle.test"]] {
+        assert_eq!(run(words).await["text"], "geese", "{words:?}");
+    }
+    for verb in ["join", "profile", "block", "unblock"] {
+        assert_eq!(run(&[verb, full]).await["name"], "bob", "{verb}");
+    }
+    run(&["dm", full, "hello"]).await;
     for _ in 0..2 {
         run(&["report", &url, "--category", "spam", "--comment", "Again", "--id", "once"]).await;
     }
