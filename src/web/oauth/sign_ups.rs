@@ -54,9 +54,8 @@ pub(crate) async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp
     list(gateway).await?.into_iter().find(|sign_up| ids::of_user(sign_up.key) == id).ok_or_else(ApiError::not_found)
 }
 
-/// Creates the account of a sign-up, by its id in the API. After a failure it can be repeated.
-pub(crate) async fn approve(gateway: &Gateway, base: &str, id: &str) -> ApiResult<Stored<SignUp>> {
-    let sign_up = find(gateway, id).await?;
+/// Creates the account of a sign-up. After a failure it can be repeated.
+pub(crate) async fn approve(gateway: &Gateway, base: &str, sign_up: &Stored<SignUp>) -> ApiResult<()> {
     let (SignUp { key, name, email, device, .. }, operator) = (sign_up.value.clone(), gateway.client());
     let code = typed_code()?;
     operator.write(Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?).await?;
@@ -68,20 +67,17 @@ pub(crate) async fn approve(gateway: &Gateway, base: &str, id: &str) -> ApiResul
     if let Some(address) = email.filter(|_| gateway.settings.email.is_some()) {
         mail::set_address(gateway, base, &client, address).await?;
     }
-    remove(gateway, sign_up.key).await?;
-    Ok(sign_up)
+    remove(gateway, sign_up.key).await
 }
 
-/// Discards a sign-up and its password, by its id in the API. Its name is free again.
-pub(crate) async fn reject(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
-    let sign_up = find(gateway, id).await?;
+/// Discards a sign-up and its password. Its name is free again.
+pub(crate) async fn reject(gateway: &Gateway, sign_up: &Stored<SignUp>) -> ApiResult<()> {
     // An interrupted approval may have created the account.
     if gateway.client().relationships(vec![format!("~{}", sign_up.key)]).await?.is_empty() {
         let applicant = gateway.client().on_behalf_of(sign_up.value.key);
         applicant.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::Password, Value::Off)).await?;
     }
-    remove(gateway, sign_up.key).await?;
-    Ok(sign_up)
+    remove(gateway, sign_up.key).await
 }
 
 async fn remove(gateway: &Gateway, user: UserId) -> ApiResult<()> {

@@ -89,6 +89,10 @@ async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
     new().log_in("bob", PASSWORD, "").ok();
     ann.post(&format!("{second}/reject"), json!({})).ok();
     assert_eq!([cat.me().status, ann.post(&format!("{second}/approve"), json!({})).status], [401, 404]);
+    let logged = ann.get("/api/gaggle/admin/log").ok()[1].take();
+    assert_eq!([&logged["action"], &logged["account"]], ["approve_account", "bob"]);
+    let later = ann.get(&format!("/api/v2/admin/accounts?since_id={}", text(&logged["id"]))).ok();
+    assert_eq!(later[0]["username"], "bob", "the decision is logged before the account exists");
     assert_eq!(ann.get(PENDING).ok(), json!([]));
 
     // An invite needs no approval.
