@@ -17,6 +17,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("export-3.txt", "4b6633eff304e6cec51cd5cedf32cc244914e6962cd9b9ea1d084e838317add5"),
     ("export-4.txt", "f01aac9a5b2db12c020d1890b8538b1f3c0998224cab91a9488186b6ac6b91bd"),
     ("disk-1.txt", "af909163df0a0a7d5cd4c39f59b36c8af140e76e847b3bc77693bd3b449d9679"),
+    ("wire-10-social.txt", "33191442a61ec2731ba104560dd0cb0baf53b70817d6f8ea4b49daca091fdec4"),
     ("wire-1.txt", "00702df476a8b74f1687c6179095a4a79fe6c5dfd08385ac8a39a776c617d9d6"),
     ("wire-4.txt", "de105298e76b69b42f1db73d61984d7a28ccc08019666e127126eee76b43cfb7"),
     ("early-disk-retired.txt", "1c20c1c889b5cf074dfd822674a1d5df6c61df59a7e35b5966512c30cec763c9"),

@@ -1,0 +1,37 @@
+//! Golden bytes of version 10: sanctions, the inviter, and pictures in link previews.
+
+use super::tagged::{notification, post_id};
+use super::{check, sample, user};
+use crate::social::model::account::Profile;
+use crate::social::model::admin::{AccountFilter, Sanction, Warning};
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::Collection;
+use crate::social::model::files::{MediaFiles, MediaId};
+use crate::social::model::personal::PersonalQuery;
+use crate::social::model::preview::LinkPreview;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::response::{Notification, NotificationKind};
+use gaggle_base::limits::VERSION_10;
+
+#[test]
+fn sanctions_and_preview_pictures_have_their_golden_bytes() {
+    let warning = |sanction| Warning { account: user(), sanction, text: "t".into() };
+    let (kind, silence) = (NotificationKind::Warning, Some(Box::new(warning(Sanction::Silence))));
+    let image = Some(Attachment::new(MediaFiles { id: MediaId::new([1; 16]), original: None, preview: None }));
+    let value = Value::of(&LinkPreview { image, ..LinkPreview::default() });
+    let preview: Record = Record { collection: Collection::LinkPreview, key: RecordKey::Post(post_id()), value };
+    assert_eq!(preview.since(), VERSION_10);
+    let samples = vec![
+        sample("Collections", [Collection::Silence, Collection::Warning, Collection::DeletionOrder]),
+        sample("Warning", Value::of(&warning(Sanction::None))),
+        sample(
+            "Notification.warning",
+            Value::of(&Notification { kind, warning: silence, post: None, ..notification() }),
+        ),
+        sample("Profile.silenced", Value::of(&Profile { silenced: Some(true), ..Profile::default() })),
+        sample("AccountFilter", Value::of(&AccountFilter { is_silenced: Some(true), ..AccountFilter::default() })),
+        sample("PersonalQuery.Inviter", Value::of(&PersonalQuery::Inviter)),
+        sample("LinkPreview.image", preview),
+    ];
+    check("wire-10-social.txt", samples);
+}
