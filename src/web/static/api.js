@@ -124,7 +124,7 @@ async function request(method, path, body, headers, until) {
       if (until?.aborted) break;
       // Too many requests were answered: the service is there.
       if (!error.wait) isReached.set(false);
-      if (!error.wait) await checkGateway();
+      if (!error.wait) checkGateway();
       if (error.name === "AbortError") await leaveDead();
       await sleep(Math.max(error.wait || 0, pause(count)));
     }

@@ -111,7 +111,15 @@ function check() {
   const asked = Date.now();
   checked.send('{"type":"ping"}');
   setTimeout(() => socket === checked && lastHeard < asked && giveUp(checked), CHECK_MAX);
-  setTimeout(() => socket === checked && lastHeard < asked && checkGateway(), CHECK_LOCAL);
+}
+
+let lastPing = 0;
+
+function checkLocal() {
+  if (socket?.readyState !== WebSocket.OPEN) return;
+  if (lastHeard < lastPing) checkGateway();
+  lastPing = Date.now();
+  socket.send('{"type":"ping"}');
 }
 
 function giveUp(silent) {
@@ -122,7 +130,7 @@ function giveUp(silent) {
 }
 
 setInterval(check, CHECK_EVERY);
-setInterval(() => hasOtherGateways() && check(), CHECK_LOCAL);
+setInterval(() => hasOtherGateways() && checkLocal(), CHECK_LOCAL);
 gateway.watch(() => (socket ? giveUp(socket) : connect()));
 addEventListener("online", check);
 // A request has failed, so the socket's gateway may be gone too.

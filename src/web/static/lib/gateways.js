@@ -6,6 +6,9 @@ import { Signal } from "../signal.js";
 const HEAD_START = 500;
 const PROBE_MAX = 2_000;
 
+// Probes must see the real network, even where tests replace `fetch`.
+const { fetch } = window;
+
 /** @type {string[]} */
 let origins = JSON.parse(localStorage.getItem("gateways") ?? "[]");
 
@@ -23,7 +26,7 @@ const probe = (origin) => fetch(`${origin}/api/v1/streaming/health?${Math.random
 async function move() {
   const current = gateway.value || location.origin;
   const own = probe(current);
-  if (await Promise.race([own.catch(() => null), new Promise((done) => setTimeout(done, HEAD_START))])) return;
+  if (await Promise.race([own.catch(() => null), new Promise((done) => (AbortSignal.timeout(HEAD_START).onabort = () => done(null)))])) return;
   const found = await Promise.any([own, ...origins.filter((origin) => origin !== current).map(probe)]).catch(() => current);
   if (found !== current) gateway.set(found);
 }
@@ -33,6 +36,9 @@ let moving = null;
 
 /** Moves to another gateway, if the current one does not respond and another does. */
 export const checkGateway = () => hasOtherGateways() && (moving ??= move().finally(() => (moving = null)));
+
+// The service worker has supplied the page, because its gateway did not.
+if (document.getElementById("app")?.dataset.session === "") checkGateway();
 
 if (["127.0.0.1", "localhost"].includes(location.hostname)) {
   fetch("/api/gaggle/gateways")
