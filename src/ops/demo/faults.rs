@@ -11,13 +11,11 @@ use super::bots::Bots;
 use crate::clock::now;
 use crate::error::Error;
 use crate::temporary_cluster::Cluster;
-use gaggle_client::{ClusterStatus, Duty, HostId, HostStatus, ProcessId, VersionVector};
+use gaggle_client::{Duty, HostId, HostStatus, ProcessId, VersionVector};
 use gaggle_node::runtime::demo::DemoFolder;
 
 /// The requests whose ids are remembered.
 const IDS_MAX: usize = 64;
-/// The elections that are listed for one action.
-const ELECTIONS_MAX: usize = 8;
 
 /// What a button does.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -47,6 +45,7 @@ pub(super) struct Request {
 struct Outcome {
     action: Action,
     at: Instant,
+    /// The last election for each duty of each host.
     elections: Vec<(HostId, Duty, ProcessId)>,
     /// The entries that existed at that time, and the most that a running host lacked.
     entries: VersionVector,
@@ -59,7 +58,8 @@ struct Outcome {
 pub(super) struct Faults {
     folder: DemoFolder,
     bots: Bots,
-    status: ClusterStatus,
+    /// What each host has last said of itself.
+    hosts: Vec<HostStatus>,
     stopped: BTreeSet<HostId>,
     cut: BTreeSet<(HostId, HostId)>,
     ids: VecDeque<u64>,
@@ -67,8 +67,8 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    pub(super) fn new(folder: DemoFolder, bots: Bots, status: ClusterStatus) -> Self {
-        Self { folder, bots, status, stopped: BTreeSet::new(), cut: BTreeSet::new(), ids: VecDeque::new(), last: None }
+    pub(super) fn new(folder: DemoFolder, bots: Bots, hosts: Vec<HostStatus>) -> Self {
+        Self { folder, bots, hosts, stopped: BTreeSet::new(), cut: BTreeSet::new(), ids: VecDeque::new(), last: None }
     }
 
     /// Performs a request once, and starts to measure.
@@ -87,17 +87,20 @@ impl Faults {
         self.ids.truncate(IDS_MAX);
         let mut entries = VersionVector::new();
         self.running().for_each(|host| entries.merge(&host.vector));
-        let missed = self.running().map(|host| host.lag).max().unwrap_or(0);
+        let lacked = |host: &HostStatus| -> u64 {
+            entries.iter().map(|(origin, seq)| seq.0.saturating_sub(host.vector.get(origin).0)).sum()
+        };
+        let missed = self.running().map(lacked).max().unwrap_or(0);
         self.last = Some(Outcome { action, at, elections: Vec::new(), entries, missed, recovery: None });
         Ok(())
     }
 
     fn running(&self) -> impl Iterator<Item = &HostStatus> {
-        self.status.hosts.iter().filter(|host| !self.stopped.contains(&host.name))
+        self.hosts.iter().filter(|host| !self.stopped.contains(&host.name))
     }
 
     async fn inject(&mut self, cluster: &mut Cluster, action: Action) -> Result<(), Error> {
-        let is_host = |host| self.status.hosts.iter().any(|known| known.name == host);
+        let is_host = |host| self.hosts.iter().any(|known| known.name == host);
         match action {
             Action::Kill(id) => cluster.signal(&[id], Signal::KILL).await?,
             Action::Stop(host) if self.running().all(|running| running.name == host) => {
@@ -129,20 +132,19 @@ impl Faults {
     }
 
     /// Notes the elections and the recovery that a new status shows.
-    pub(super) async fn observe(&mut self, cluster: &mut Cluster, status: ClusterStatus) -> Result<(), Error> {
+    pub(super) async fn observe(&mut self, cluster: &mut Cluster, status: HostStatus) -> Result<(), Error> {
         cluster.take_events()?;
         // A process that was dead when its host was stopped may have been restarted since.
         for host in &self.stopped {
             signal_host(cluster, *host, Signal::STOP).await;
         }
-        let before = duties(&std::mem::replace(&mut self.status, status));
+        let Some(known) = self.hosts.iter_mut().find(|host| host.name == status.name) else { return Ok(()) };
+        let (host, elected) = (status.name, &duties(&status) - &duties(known));
+        *known = status;
         let Some(mut last) = self.last.take() else { return Ok(()) };
-        // When a link changes, duties only become visible or invisible from here.
-        if !matches!(last.action, Action::Cut(..) | Action::Restore(..)) {
-            let new = &duties(&self.status) - &before;
-            last.elections.retain(|known| !new.contains(known));
-            last.elections.extend(new);
-            last.elections.truncate(ELECTIONS_MAX);
+        for (duty, process, _) in elected {
+            last.elections.retain(|earlier| (earlier.0, earlier.1) != (host, duty));
+            last.elections.push((host, duty, process));
         }
         if last.recovery.is_none()
             && self.running().all(|host| cluster.is_running(host) && host.vector.covers(&last.entries))
@@ -175,7 +177,7 @@ async fn signal_host(cluster: &mut Cluster, host: HostId, signal: Signal) {
     let _ = cluster.signal(&ids, signal).await;
 }
 
-fn duties(status: &ClusterStatus) -> BTreeSet<(HostId, Duty, ProcessId)> {
-    let processes = status.hosts.iter().flat_map(|host| host.processes.iter().map(|process| (host.name, process)));
-    processes.flat_map(|(host, process)| process.duties.iter().map(move |duty| (host, *duty, process.id))).collect()
+/// The holder of each duty, with its pid: a restarted process may be elected again.
+fn duties(host: &HostStatus) -> BTreeSet<(Duty, ProcessId, u32)> {
+    host.processes.iter().flat_map(|one| one.duties.iter().map(|duty| (*duty, one.id, one.pid))).collect()
 }

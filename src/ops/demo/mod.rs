@@ -21,7 +21,7 @@ use bots::Bots;
 use faults::Faults;
 use gaggle_base::topology::Topology;
 use gaggle_client::v2::{Client, Operation, Role};
-use gaggle_client::{AckLevel, ClusterStatus, Identity};
+use gaggle_client::{AckLevel, HostId, HostStatus, Identity};
 use gaggle_node::runtime::demo::DemoFolder;
 
 /// The name of the visitor's account, which is an admin.
@@ -57,7 +57,8 @@ pub async fn run<E: From<Error>>(
 
 struct Demo {
     listener: UnixListener,
-    operator: Client,
+    /// A client at each host. Behind a cut link, only the host itself knows its state.
+    observers: Vec<(HostId, Client)>,
     faults: Faults,
 }
 
@@ -70,9 +71,13 @@ impl Demo {
         let listener = UnixListener::bind(folder.socket()).map_err(|error| {
             Error::failed(format!("cannot create the demo's socket: {error}")).hint("set TMPDIR to a short path")
         })?;
-        let operator = Client::connect(options.clone().identity(identity)).await?;
+        let operator = Client::connect(options.clone().identity(identity.clone())).await?;
         while operator.try_calendar().await?.is_none() {
             sleep(POLL).await;
+        }
+        let mut observers = Vec::new();
+        for host in &file.topology.hosts {
+            observers.push((host.id, Client::connect(options.clone().identity(identity.clone()).via(host.id)).await?));
         }
         let bots = Bots::start(&options, &file.topology).await?;
         let guest = Client::connect(options.identity(Identity::generate().map_err(Error::failed)?)).await?;
@@ -85,12 +90,15 @@ impl Demo {
         let offer = Operation::offer_code(code, guest.time_in(CODE_LIFETIME)).map_err(Error::failed)?;
         guest.write(offer).ack(AckLevel::All).await?;
         guest.close().await;
-        Ok(Self { listener, operator, faults: Faults::new(folder, bots, status) })
+        operator.close().await;
+        Ok(Self { listener, observers, faults: Faults::new(folder, bots, status.hosts) })
     }
 
     async fn serve(mut self, cluster: &mut Cluster) -> Result<(), Error> {
         let ((sender, mut statuses), mut tasks) = (mpsc::channel(1), JoinSet::new());
-        tasks.spawn(poll(self.operator.clone(), sender));
+        for (host, client) in self.observers.drain(..) {
+            tasks.spawn(poll(host, client, sender.clone()));
+        }
         loop {
             tokio::select! {
                 Some(status) = statuses.recv() => self.faults.observe(cluster, status).await?,
@@ -114,11 +122,12 @@ impl Demo {
     }
 }
 
-/// Reads the status in a task of its own, because a fault can delay it.
-async fn poll(operator: Client, statuses: mpsc::Sender<ClusterStatus>) {
+/// Reads a host's own status in a task of its own, because a fault can delay it.
+async fn poll(host: HostId, client: Client, statuses: mpsc::Sender<HostStatus>) {
     loop {
-        if let Ok(status) = operator.status().await
-            && statuses.send(status).await.is_err()
+        if let Ok(status) = client.status().await
+            && let Some(own) = status.hosts.into_iter().find(|one| one.name == host)
+            && statuses.send(own).await.is_err()
         {
             return;
         }
