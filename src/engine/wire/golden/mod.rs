@@ -5,6 +5,7 @@
 
 mod tagged;
 mod v10;
+mod v10_alerts;
 mod v10_social;
 mod v10_values;
 mod v5;

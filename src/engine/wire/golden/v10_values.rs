@@ -20,7 +20,10 @@ use gaggle_base::id::PublicKey;
 use gaggle_base::time::{Hlc, Wall};
 
 /// A sample of a CBOR value, which must also decode.
-fn value<T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()> + PartialEq>(name: &str, value: &T) -> Sample {
+pub(super) fn value<T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()> + PartialEq>(
+    name: &str,
+    value: &T,
+) -> Sample {
     assert!(Value::of(value).get::<T>().as_ref() == Some(value), "{name}");
     sample(name, Value::of(value))
 }
