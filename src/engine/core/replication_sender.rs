@@ -368,6 +368,10 @@ impl ReplicationSender {
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
         let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.sent_at + limits::LINK_USE;
         self.streams.values_mut().filter(|stream| is_idle(stream)).for_each(|stream| stream.probe(now, out));
+        // Only sending restores a broken link, and the next `Open` may be seconds away.
+        let is_unanswered =
+            |stream: &Stream| stream.asked_at.is_some() && now >= stream.sent_at + limits::FORWARD_AFTER;
+        self.streams.values_mut().filter(|stream| is_unanswered(stream)).for_each(|stream| stream.ping(now, out));
     }
 
     /// When `handle_timeout` is due.
@@ -540,7 +544,12 @@ impl Stream {
     /// Asks a silent receiver for a sign of life. It says what it holds, or that it does not know this stream. What is in flight may take
     /// long over a thin link, and to send it again would take longer.
     fn probe(&mut self, now: Instant, out: &mut Outputs) {
-        (self.timer_from, self.sent_at) = (now, now);
+        self.timer_from = now;
+        self.ping(now, out);
+    }
+
+    fn ping(&mut self, now: Instant, out: &mut Outputs) {
+        self.sent_at = now;
         self.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() }, out);
     }
 

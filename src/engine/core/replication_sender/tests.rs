@@ -442,3 +442,20 @@ fn parts_grow_while_they_are_acknowledged_quickly() {
         assert_eq!(rig.bytes(), steps * limits::BATCH_BYTES_MIN, "{number}");
     }
 }
+
+/// After a partition, a link stayed down until the next `Open`, and writes missed a copy meanwhile.
+#[test]
+fn a_stream_that_is_not_answered_keeps_using_its_link() {
+    let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
+    rig.sender.on_link_up(rig.now, primary(), &mut out);
+    for _ in 0..4 {
+        out.clear();
+        rig.now = rig.sender.poll_timeout().unwrap();
+        rig.sender.handle_timeout(rig.now, &mut out);
+    }
+    rig.stream = opened(&out);
+    out.clear();
+    (0..2).for_each(|_| rig.sender.keep_links(rig.now + limits::FORWARD_AFTER, &mut out));
+    assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() })]);
+    assert_eq!(rig.sender.poll_timeout(), Some(rig.now + limits::CONNECT_TIMEOUT));
+}
