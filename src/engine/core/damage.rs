@@ -9,7 +9,7 @@ use crate::service::commit::Write;
 use crate::service::salvage::Salvage;
 use crate::wire::files::Replica;
 use crate::wire::repair::Handover;
-use gaggle_base::id::VersionVector;
+use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
 
 /// What the runtime's upkeep of the store reports to the node.
@@ -28,6 +28,8 @@ pub enum Upkeep {
     Salvaged(Vec<Write>),
     /// A machine that replication does not reach has sent these writes.
     Handover(Handover),
+    /// A second machine with the key of this process has sent a heartbeat with this boot id.
+    CloneHeard(ProcessId, u64),
 }
 
 /// How usable a damaged store is.

@@ -1,7 +1,8 @@
 //! Incoming connections, and the messages of other processes.
 //!
 //! The sender of a message is the key that its connection has proved, never a field in the message (P10). Only the
-//! newest connection of a process is read, so that an old message never arrives after a newer one.
+//! newest connection of a process is read, so that an old message never arrives after a newer one. The exception is a
+//! clone: a connection from another address does not replace an open one from the address in the topology.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,6 +18,7 @@ use super::links::{check_hello, lane_byte};
 use super::shared::Shared;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
+use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::wire::frame;
 use gaggle_engine::wire::heartbeat::Heartbeat;
@@ -64,15 +66,24 @@ struct Reader {
     lock: Arc<AsyncMutex<()>>,
     /// Cancelled when a newer connection takes over.
     replaced: CancellationToken,
+    /// Cancelled when its connection is no longer read. `None` if that is not from the address in the topology.
+    original_ended: Option<CancellationToken>,
 }
 
 impl Readers {
-    fn replace(&self, of: ProcessId) -> Reader {
+    /// Makes a connection the current one. For that of a clone, it fails with the token that the original cancels at its end.
+    fn replace(&self, of: ProcessId, original_ended: Option<CancellationToken>) -> Result<Reader, CancellationToken> {
         let mut readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let reader = readers.entry(of).or_default();
+        if let Some(open) = reader.original_ended.as_ref().filter(|ended| !ended.is_cancelled())
+            && original_ended.is_none()
+        {
+            return Err(open.clone());
+        }
+        reader.original_ended = original_ended;
         reader.replaced.cancel();
         reader.replaced = CancellationToken::new();
-        reader.clone()
+        Ok(reader.clone())
     }
 }
 
@@ -92,7 +103,17 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
         Ok(Err(reason)) => return tracing::debug!(peer = %from, reason, "rejected a connection"),
         Err(_) => return link.close(CloseCode::BadFrame, "no Hello message"),
     };
-    let reader = readers.replace(from);
+    let ended = CancellationToken::new();
+    let _end = ended.clone().drop_guard();
+    let is_original = shared.topology.process(from).is_some_and(|process| process.addr == link.remote_addr());
+    let reader = match readers.replace(from, is_original.then_some(ended)) {
+        Ok(reader) => reader,
+        Err(original_ended) => {
+            original_ended.run_until_cancelled(report_clone(shared, from, hello.boot_id, link)).await;
+            // If the process has only moved, its next connection is read.
+            return link.close(CloseCode::Replaced, "");
+        }
+    };
     let _reading = reader.lock.lock().await;
     if reader.replaced.is_cancelled() {
         return;
@@ -111,6 +132,18 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
     if let Some((code, reason)) = reason {
         tracing::debug!(peer = %from, %code, reason, "closing a connection");
         link.close(code, &reason);
+    }
+}
+
+/// Reports a clone's heartbeats for the alarm, until its connection ends. Nothing else that it sends is read.
+async fn report_clone(shared: &Shared, from: ProcessId, boot_id: u64, link: &Link) -> Option<()> {
+    let mut pulses = shared.endpoint.pulses(link)?;
+    loop {
+        tokio::select! {
+            heartbeat = link.read_datagram() => heartbeat.ok().map(drop)?,
+            pulse = pulses.recv() => pulse.map(drop)?,
+        }
+        shared.events.send(Event::Input(Input::Upkeep(Upkeep::CloneHeard(from, boot_id)))).await.ok()?;
     }
 }
 
@@ -191,5 +224,22 @@ async fn read_pulses(shared: &Shared, from: ProcessId, boot_id: u64, link: &Link
     loop {
         let pulse = pulses.recv().await?;
         shared.events.send(Event::Input(Input::Pulse { from, boot_id, pulse })).await.ok()?;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clone_replaces_its_original_only_after_that_has_gone() {
+        let (readers, id, ended) = (Readers::default(), "W1".parse().unwrap(), CancellationToken::new());
+        let clone = readers.replace(id, None).unwrap();
+        let original = readers.replace(id, Some(CancellationToken::new())).unwrap();
+        let restarted = readers.replace(id, Some(ended.clone())).unwrap();
+        let waiting = readers.replace(id, None).unwrap_err();
+        assert_eq!([clone, original, restarted].map(|reader| reader.replaced.is_cancelled()), [true, true, false]);
+        ended.cancel();
+        assert!(waiting.is_cancelled() && readers.replace(id, None).is_ok());
     }
 }

@@ -23,6 +23,11 @@ impl Node {
                 self.serving.compare_with_others(&self.members);
             }
             Upkeep::Handover(handover) => self.forward_handover(handover, out),
+            Upkeep::CloneHeard(from, boot_id) => {
+                if let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) {
+                    self.clones.on_heard(now.mono, (from, host), boot_id, out);
+                }
+            }
             Upkeep::Salvaged(writes) => {
                 if let Some(primary) = self.serving.open_primary() {
                     primary.commit_salvage(writes, out);
