@@ -117,7 +117,7 @@ fn every_mutant_of_the_first_half_is_found() {
 
 #[test]
 fn every_mutant_of_the_second_half_is_found() {
-    assert_eq!(living(&Mutant::ALL[9..25]), []);
+    assert_eq!(living(&Mutant::ALL[9..26]), []);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use gaggle_engine::core::damage::{self, Condition, DamagedStore, Upkeep};
 use gaggle_engine::core::io::Input;
 use gaggle_engine::service::log;
 use gaggle_engine::service::salvage::Salvage;
+use gaggle_engine::wire::client::{Response, ServerFrame};
 use gaggle_engine::wire::files::Replica;
 
 use super::dice::SeededRng;
@@ -35,7 +36,9 @@ pub(crate) enum Damage {
 pub(crate) fn draw(options: &Options) -> Option<Fault> {
     let mut dice = SeededRng::of(options.seed, DAMAGE);
     let at = dice.between(1_500_000, 7_000_000);
-    let is_drawn = options.mutant.map_or_else(|| dice.chance(200), |mutant| mutant == Mutant::NoSalvage);
+    let is_drawn = options
+        .mutant
+        .map_or_else(|| dice.chance(200), |mutant| matches!(mutant, Mutant::NoSalvage | Mutant::NoRefillGate));
     let is_wanted = options.faults.as_ref().is_none_or(|only| only.contains(&INDEX)) && at < options.faults_until;
     (is_drawn && is_wanted && options.scenario == Scenario::Drawn).then_some(Fault {
         index: INDEX,
@@ -118,10 +121,25 @@ impl World {
 
     /// A process that starts finds out whether its store is being refilled.
     pub(crate) fn announce_refill(&mut self, proc: usize) {
-        let is_refilling = matches!(self.damage, Some(Damage::SetAside { target: Some(_), .. }));
-        if is_refilling && self.procs[proc].host == self.history.losses.host {
+        if self.is_refilling(proc) && !self.is(Mutant::NoRefillGate) {
             self.reach(proc, self.procs[proc].life, Input::Upkeep(Upkeep::Refilling));
         }
+    }
+
+    fn is_refilling(&self, proc: usize) -> bool {
+        matches!(self.damage, Some(Damage::SetAside { target: Some(_), .. }))
+            && self.procs[proc].host == self.history.losses.host
+    }
+
+    /// P13: a store that is being refilled serves nobody.
+    pub(crate) fn check_refill_gate(&self, proc: usize, frame: &ServerFrame) -> Verdict {
+        let serves =
+            matches!(frame, ServerFrame::Response { result: Ok(Response::Written(_) | Response::Answer(_)), .. });
+        if serves && self.is_refilling(proc) {
+            let what = format!("{} responds before its store is refilled: {frame:?}", self.procs[proc].id);
+            return Err(Violation { promise: Guarantee::P13, what });
+        }
+        Ok(())
     }
 
     /// P13: every host holds what could be read from the damaged store.

@@ -80,6 +80,8 @@ pub enum Mutant {
     OmitsCutoffs,
     /// What only a damaged store had is not committed to its replacement (P13).
     NoSalvage,
+    /// The empty replacement of a damaged store serves clients before it is refilled (P13).
+    NoRefillGate,
     /// Dates stay ahead after a clock was (P13).
     NoClockCorrection,
     /// A restricted post reaches the wrong readers (P12).
@@ -87,7 +89,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 38] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -112,6 +114,7 @@ impl Mutant {
         Self::BlindRepair,
         Self::OneWayRepair,
         Self::NoSalvage,
+        Self::NoRefillGate,
         Self::NoClockCorrection,
         Self::Leak(Leak::StreamIgnoresAudience),
         Self::Leak(Leak::IgnoresBlocks),
@@ -154,6 +157,7 @@ impl Mutant {
             Self::OneWayRepair => "one-way-repair",
             Self::OmitsCutoffs => "omits-cutoffs",
             Self::NoSalvage => "no-salvage",
+            Self::NoRefillGate => "no-refill-gate",
             Self::NoClockCorrection => "no-clock-correction",
             Self::Leak(leak) => leak.name(),
         }
@@ -179,6 +183,7 @@ impl Mutant {
             | Self::ForgetsCounts
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],
+            Self::NoRefillGate => &[Kind::Cut, Kind::SlowDisk, Kind::Dark],
             Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],
             Self::BlindRepair => &[Kind::Accident(Accident::LostRows)],
             Self::OneWayRepair => &[Kind::Accident(Accident::Revert)],

@@ -6,7 +6,7 @@ use super::{LmdbStore, RowStore, Store, Table, begin, identity, lmdb, requests, 
 use crate::store::{DataFolder, Scrub, carve, finding_in};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::rows::Walk;
+use gaggle_engine::service::rows::{Rows, Walk};
 
 #[test]
 fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {
@@ -23,6 +23,24 @@ fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {
     store.put_raw(Table::SettingsBySubject, b"z", b"no checksum");
     assert_eq!([step(), step(), step()], [Some(Walk::On), Some(Walk::On), None]);
     assert!(LmdbStore::is_damaged(folder.path()));
+}
+
+/// The simulator has no checksums, so the scrub's mutants run here, on a real store.
+#[test]
+fn the_scrub_finds_a_damaged_row_that_nobody_reads_and_its_mutants_do_not() {
+    let finds_damage = |step: fn(&mut Scrub, &dyn Rows) -> Walk| {
+        let folder = tempfile::tempdir().unwrap();
+        let (store, mut scrub) = (lmdb(folder.path()), Scrub::default());
+        store.put(Table::Users, &[(b"a", b"1"), (b"b", b"2"), (b"c", b"3")]).unwrap();
+        store.put_raw(Table::SettingsBySubject, b"z", b"no checksum");
+        for _ in 0..10 {
+            let _ = store.read(&mut |rows| _ = step(&mut scrub, rows));
+        }
+        LmdbStore::is_damaged(folder.path())
+    };
+    assert!(finds_damage(|scrub, rows| scrub.step(rows, 1)));
+    assert!(!finds_damage(|_, _| Walk::Stop), "no scrub");
+    assert!(!finds_damage(|_, rows| Scrub::default().step(rows, 1)), "a scrub that forgets its position");
 }
 
 #[test]
