@@ -2,7 +2,8 @@
 //!
 //! LMDB trusts its memory map. A truncated file or an unreadable sector raises SIGBUS, and a page of garbage SIGSEGV or
 //! an assertion. The thread cannot continue, so the handler parks it and wakes another one, which runs ordinary code to
-//! end or replace the process. A crash outside the store, a panic and a signal from `kill` keep their usual effect.
+//! end or replace the process. A crash outside the store, a panic, a failed allocation and a signal from `kill` keep
+//! their usual effect.
 
 #![expect(unsafe_code, reason = "no safe wrapper handles the signals of faults")]
 
@@ -81,8 +82,9 @@ pub(crate) fn on_crash(react: impl FnOnce(&str) + Send + 'static) -> io::Result<
 extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, _context: *mut c_void) {
     // SAFETY: The kernel passes a valid pointer to a handler with SA_SIGINFO.
     let code = unsafe { (*info).si_code };
-    // Faults have positive codes, and `abort` signals its own thread.
-    let is_damage = (code > 0 || code == libc::SI_TKILL) && DEPTH.get() > 0 && !std::thread::panicking();
+    // Faults have positive codes. `abort` signals its own thread, also after an allocation has failed and set `errno`.
+    let is_assertion = code == libc::SI_TKILL && io::Error::last_os_error().raw_os_error() != Some(libc::ENOMEM);
+    let is_damage = (code > 0 || is_assertion) && DEPTH.get() > 0 && !std::thread::panicking();
     let index = (0_u8..).zip(SIGNALS).find(|(_, (known, _))| *known == signal);
     if let Some((waker, (index, _))) = WAKER.get().zip(index).filter(|_| is_damage)
         && rustix::io::write(waker, &[index]).is_ok()
@@ -95,5 +97,37 @@ extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, _context: *mut c
     unsafe {
         libc::signal(signal, libc::SIG_DFL);
         libc::raise(signal);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt as _;
+    use std::process::Command;
+
+    use rustix::process::{DumpableBehavior, set_dumpable_behavior};
+
+    use super::*;
+
+    /// Runs itself in child processes, which crash in the way that this variable names.
+    #[test]
+    fn a_failed_allocation_is_not_damage() {
+        const CRASH: &str = "GAGGLE_TEST_CRASH";
+        if let Ok(kind) = std::env::var(CRASH) {
+            set_dumpable_behavior(DumpableBehavior::NotDumpable).unwrap();
+            on_crash(|_| ()).unwrap();
+            let _in_store = InStore::enter();
+            if kind == "allocation" {
+                std::hint::black_box(Vec::<u8>::with_capacity(1 << 60));
+            }
+            std::process::abort();
+        }
+        let crash = |kind| {
+            let mut child = Command::new(std::env::current_exe().unwrap());
+            child.arg("a_failed_allocation_is_not_damage").env(CRASH, kind).env("RUST_BACKTRACE", "0");
+            child.output().unwrap().status
+        };
+        assert_eq!(crash("assertion").code(), Some(1));
+        assert_eq!(crash("allocation").signal(), Some(libc::SIGABRT));
     }
 }
