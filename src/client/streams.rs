@@ -47,7 +47,7 @@ pub(super) struct Connection;
 impl Connection {
     pub(super) async fn run(dialing: Dialing, tracker: TaskTracker) {
         let Dialing { conn, addr, key, identity, endpoint, events } = dialing;
-        let link = match endpoint.dial(addr, Some(key), identity.as_ref()).await {
+        let link = match endpoint.dial_queued(addr, key, identity.as_ref()).await {
             Ok(link) => link,
             Err(error) => return tell(&events, Input::ConnectFailed { conn, trouble: dial_trouble(&error) }).await,
         };

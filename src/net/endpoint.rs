@@ -17,6 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::accept::{accept_all, proved_key};
 use crate::close::{CloseCode, CloseReason};
 use crate::datagrams::SingleDatagrams;
+use crate::dial_queue::DialQueues;
 use crate::identity::Identity;
 use crate::link::{Alpn, Link};
 use crate::memory::Meter;
@@ -181,6 +182,7 @@ impl NodeEndpoint {
 #[derive(Debug, Clone)]
 pub struct ClientEndpoint {
     endpoint: Endpoint,
+    queues: DialQueues,
 }
 
 impl ClientEndpoint {
@@ -197,7 +199,7 @@ impl ClientEndpoint {
 
     /// Opens an endpoint on an open socket, which may be a simulated one.
     pub fn over(socket: Arc<dyn AsyncUdpSocket>) -> Result<Self, BindError> {
-        Ok(Self { endpoint: socket::endpoint(socket, EndpointConfig::default(), None)? })
+        Ok(Self { endpoint: socket::endpoint(socket, EndpointConfig::default(), None)?, queues: DialQueues::default() })
     }
 
     /// Connects to a process, as `identity` or anonymously. If a key is pinned, the process must have it.
@@ -208,6 +210,20 @@ impl ClientEndpoint {
         identity: Option<&Identity>,
     ) -> Result<Link, DialError> {
         dial(&self.endpoint, addr, Alpn::Client, pinned, identity).await
+    }
+
+    /// As [`Self::dial`], but waits while this endpoint has many handshakes with that address.
+    #[doc(hidden)]
+    pub async fn dial_queued(
+        &self,
+        addr: SocketAddr,
+        pinned: PublicKey,
+        identity: Option<&Identity>,
+    ) -> Result<Link, DialError> {
+        let Ok(Ok(_permit)) = timeout(limits::CONNECT_TIMEOUT, self.queues.enqueue(addr)).await else {
+            return Err(DialError::Timeout { addr });
+        };
+        self.dial(addr, Some(pinned), identity).await
     }
 
     /// Connects to a process for the file protocol, with the key of a process.

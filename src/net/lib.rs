@@ -12,6 +12,7 @@ mod accept;
 pub mod certs;
 pub mod close;
 mod datagrams;
+mod dial_queue;
 pub mod endpoint;
 pub mod framing;
 mod handover;
