@@ -38,7 +38,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-c640e3dc.txt", "3e6bcb243ccb4f18fe93ccd3070bfc3e3d12e6af48dcbef80d3442fa81bb0a6d"),
     ("wire-9.txt", "91556fb58fc982ae4ebd0919ecdc04b4989223ac6f21607d94b82c1016efc15d"),
     ("host-version-9.txt", "9e059fee2695e8d2c54b328a7de2c4be43da5a32088d9b164c8906e40c38ee38"),
-    ("wire-10.txt", "7b5583cdcc1a7da04422ab1a60a7b94b24a4f19da03e778caff749a6d32d893c"),
+    ("wire-10.txt", "76df0f7b22cfec77f2487781673a0d772906dda2336c4d773fc075d2e3f34203"),
     ("wire-10-alerts.txt", "9addc8dd7294c93bcdf0e9de45d846d49fe24cf098d504619ecd940f0ec8ec93"),
     ("host-version-10.txt", "1a28377dcc15a86bc31179ee32b504c648f9914393be32baca11c84f4a902d48"),
 ];

@@ -16,6 +16,8 @@ pub const REPAIR_WAIT_MAX: Duration = Duration::from_secs(600);
 pub const REPAIR_ROUTINE_DELAY: Duration = Duration::from_secs(3_600);
 /// Entries per origin that are compared when a replication stream opens. The last one alone may have left no row.
 pub const FORK_CHECK_ENTRIES: u64 = 4;
+/// Exclusions in a leaf of an author's tree. With more, the leaf is split.
+pub const EXCLUSION_LEAF_MAX: usize = 16;
 /// A host with so many origins returns to the one that it left at its start, if its peers confirm that in time.
 pub const HOST_ORIGINS_MAX: usize = 8;
 /// Half of what a token holds. With so many origins, a host returns to any of its own that all peers confirm.

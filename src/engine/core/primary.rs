@@ -23,7 +23,7 @@ use crate::core::pending_acks::PendingAcks;
 use crate::core::person_budget::PersonBudget;
 use crate::core::person_reads::PersonReads;
 use crate::core::repair::Repairs;
-use crate::core::repair::gate::{ForkGate, Incoming};
+use crate::core::repair::fork_check::ForkChecks;
 use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
@@ -73,7 +73,7 @@ pub(crate) struct Primary {
     progress: ReplicaProgress,
     receiver: ReplicationReceiver,
     repairs: Repairs,
-    gate: ForkGate,
+    forks: ForkChecks,
     elected_at: Instant,
     feeds: Feeds,
     at_store: BTreeMap<WriteId, AtStore>,
@@ -111,7 +111,7 @@ impl Primary {
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
             receiver: ReplicationReceiver::new(&store_state),
             repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
-            gate: ForkGate::new(epoch),
+            forks: ForkChecks::new(epoch),
             elected_at: now.mono,
             feeds: Feeds::new(epoch, settings.readers),
             at_store: BTreeMap::new(),
@@ -462,26 +462,18 @@ impl Primary {
         message: SenderMessage,
         out: &mut Outputs,
     ) {
-        let incoming = Incoming { relay, host, stream, message };
-        if self.store_state.version < limits::VERSION_10 || !self.takes_entries() {
-            return self.receive(now, incoming, out);
-        }
-        if let Some(incoming) = self.gate.admit(now, incoming, &self.store_state.vector, out) {
-            self.receive(now, incoming, out);
-        }
-        self.release_gated(now, out);
-    }
-
-    fn receive(&mut self, now: Instant, Incoming { relay, host, stream, message }: Incoming, out: &mut Outputs) {
         if !self.takes_entries() {
             // Their relays ask again.
             return self.receiver.close_all(out);
+        }
+        if self.store_state.version >= limits::VERSION_10 {
+            self.forks.on_message(now, (relay, host), &message, &self.store_state.vector, out);
         }
         self.receiver.handle_message(now, (relay, host), stream, message, &mut self.writer, out);
     }
 
     pub(crate) fn on_link_up(&mut self, peer: ProcessId, out: &mut Outputs) {
-        self.gate.on_link_up(peer, out);
+        self.forks.on_link_up(peer, out);
         self.receiver.on_link_up(peer, out);
     }
 

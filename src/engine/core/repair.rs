@@ -6,7 +6,7 @@
 //!
 //! Nothing here outlives an epoch: a new primary sees the mismatch again. See `docs/design/repair.md`.
 
-pub(crate) mod gate;
+pub(crate) mod fork_check;
 mod round;
 #[cfg(test)]
 mod tests;
@@ -95,11 +95,6 @@ impl Repairs {
             schedule.due = now;
             schedule.not_before = schedule.not_before.min(now + limits::REPAIR_WAIT);
         }
-    }
-
-    /// Whether a repair from a host has yet to start, as after a hint.
-    pub(crate) fn is_due(&self, now: Instant, host: HostId) -> bool {
-        self.schedules.get(&host).is_some_and(|schedule| now >= schedule.due)
     }
 
     /// Starts a repair from a host if one is due, or repeats a request that may be lost. Called about once a second

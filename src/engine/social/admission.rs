@@ -136,7 +136,8 @@ pub(crate) fn admit(
     }
     let hlc = host.hlc.tick_at(host.wall, host.next.origin);
     let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
-    let payload = dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
+    let mut payload =
+        dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
     let backdated =
         dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
     if rules.in_debt.contains(&caller) && !op.revokes() {
@@ -144,7 +145,8 @@ pub(crate) fn admit(
             "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
         return Err(Refusal::new(ErrorCode::OverBudget, message));
     }
-    let implied = implied::records(cx, host.next, op, &payload);
+    let mut implied = implied::records(cx, host.next, op, &payload);
+    implied.extend(implied::exclusions(cx, &mut payload));
     if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {
         return Err(needs_upgrade());
     }

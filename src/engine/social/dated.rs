@@ -25,7 +25,8 @@ use gaggle_base::time::Hlc;
 pub(super) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
     let Operation::Revision(Revision { post, change }) = op else { return None };
     let audience = dated.post_audience.clone().filter(|_| change.is_delete());
-    let audience = audience.map(|(visibility, recipients)| Box::new(Audience { visibility, recipients }));
+    let audience =
+        audience.map(|(visibility, recipients)| Box::new(Audience { visibility, recipients, exclusions: None }));
     if !audience.as_ref().map_or(matches!(dated.write, DatedWrite::Tombstone(_)), |given| given.check(cx.user).is_ok())
     {
         return None;

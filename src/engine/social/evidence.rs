@@ -42,6 +42,7 @@ fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
     let (created, row) = posts::find(cx.rows, post)?;
     let PostRow { text, reply_to, presentation, mut extension, .. } = PostRow::decode(&row)?;
     extension.replaced = None;
+    extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
     for attachment in extension.attachments.iter_mut().flatten() {
         // Admission has no randomness. The author and the post's other readers know only the last of these values.
         attachment.files.id = MediaId(key_of(rows::encode(&(report, cx.key, cx.wall.0, attachment.files.id))));

@@ -1,5 +1,5 @@
-//! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, and the
-//! withdrawal of a scheduled post.
+//! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
+//! withdrawal of a scheduled post, and the exclusions that a restricted post names.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
@@ -11,6 +11,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Revision};
 use crate::social::model::record::{key_of, operator_id};
+use crate::social::posts::exclusion_tree;
 use crate::social::uploads::redraft;
 use crate::social::{evidence, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
@@ -19,7 +20,7 @@ use gaggle_base::limits;
 /// What the primary writes along with a request.
 pub(crate) struct Implied {
     pub(crate) owner: UserId,
-    /// That of a record is a UUIDv7, so that retention removes it.
+    /// A UUIDv7, if retention is to remove the record.
     pub(crate) request: RequestId,
     pub(crate) payload: Payload,
 }
@@ -44,4 +45,10 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         Implied { owner, request: fixed.unwrap_or(request), payload }
     };
     payloads.into_iter().enumerate().map(implied).collect()
+}
+
+/// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.
+pub(super) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied> {
+    let implied = |(request, node)| Implied { owner: operator_id(), request, payload: Payload::Record(node) };
+    exclusion_tree::attach(cx, payload).into_iter().map(implied).collect()
 }

@@ -411,7 +411,7 @@ impl World {
         let runs: Vec<_> = places.flat_map(|place| log::read_log(rows, &[place], usize::MAX).batches).collect();
         let (mut entries, mut all) = (Vec::new(), Vec::new());
         for bytes in runs.iter().flat_map(|run| &run.entries) {
-            if super::clock_leaps::is_correction(bytes) || super::rollbacks::is_notice(bytes) {
+            if super::clock_leaps::is_correction(bytes) || super::rollbacks::is_bookkeeping(bytes) {
                 continue;
             }
             self.note_expiry(bytes);

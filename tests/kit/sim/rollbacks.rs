@@ -81,10 +81,10 @@ pub(crate) fn draw(options: &Options, hosts: usize) -> Vec<Fault> {
     plan.filter(|fault| options.faults.as_ref().is_none_or(|only| only.contains(&fault.index))).collect()
 }
 
-/// Whether an entry is the notice of a repaired write. The history's model has no such entries.
-pub(super) fn is_notice(bytes: &[u8]) -> bool {
+/// Whether an entry is a repair notice or a node of exclusions. The history's model has no such entries.
+pub(super) fn is_bookkeeping(bytes: &[u8]) -> bool {
     let payload = gaggle_base::convert::decode::<AnyEntry>(bytes).map(|entry| entry.payload);
-    matches!(payload, Ok(Payload::Record(record)) if record.collection == Collection::RepairNotice)
+    matches!(payload, Ok(Payload::Record(record)) if [Collection::RepairNotice, Collection::Exclusions].contains(&record.collection))
 }
 
 fn unhealed(what: String) -> Verdict {

@@ -182,7 +182,7 @@ impl Node {
             out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
         }
         if self.serving.primary().is_some() {
-            self.conclude_repairs(now.mono, out);
+            self.conclude_repairs(out);
             let own = self.own_record(now);
             self.compare_states(now.mono, &own);
             let others = self.members.views().filter(|view| view.up).map(|view| &view.record);

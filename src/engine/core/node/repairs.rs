@@ -57,9 +57,9 @@ impl Node {
     }
 
     /// As the primary: forgets the mismatches that repairs have dealt with. One that remains is found again.
-    pub(super) fn conclude_repairs(&mut self, now: Instant, out: &mut Outputs) {
+    pub(super) fn conclude_repairs(&mut self, out: &mut Outputs) {
         let Some(primary) = self.serving.primary_mut() else { return };
-        for finished in primary.take_finished_repairs(now, out) {
+        for finished in primary.take_finished_repairs(out) {
             self.reports.on_repaired(finished.with, &finished.mismatches);
             if finished.gained > 0 {
                 let hint = PeerMessage::Repair(RepairMessage::Hint(self.host));

@@ -1,5 +1,7 @@
 //! A primary and its store meet another branch of a fork: what readers get during and after the repair.
 
+mod exclusions;
+
 use std::collections::VecDeque;
 
 use super::tests::settings;
@@ -8,7 +10,6 @@ use crate::core::repair::Pairing;
 use crate::core::testing::{at, id};
 use crate::service::commit::{self, WriterMark};
 use crate::service::log::read_log;
-use crate::service::repair::Finding;
 use crate::service::snapshot::{Part, read_chunk};
 use crate::service::tables::Tables;
 use crate::social::admission::OperationRequest;
@@ -94,6 +95,30 @@ impl Branch {
         self.request(key, id.into(), op)
     }
 
+    fn compact_after_a_year(&mut self) {
+        self.wall.0 += 365 * micros(limits::DAY);
+        let mut outcome = WriteOutcome::Compacting(CompactionStep::first(self.wall, self.held()));
+        while let WriteOutcome::Compacting(step) = outcome {
+            outcome = self.write(Write::Compact(step));
+        }
+    }
+
+    /// Ann's posts after a cursor, as Bob reads them in pages of a size.
+    fn pages(&self, since: &VersionVector, size: u32) -> Vec<String> {
+        let (mut since, mut texts) = (since.clone(), Vec::new());
+        loop {
+            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) };
+            let page = self.query(UserId::of(&BOB), Query::Posts(query));
+            let Ok(QueryResponse::Posts { posts, cursor, .. }) = page else { panic!("{page:?}") };
+            if posts.is_empty() {
+                return texts;
+            }
+            texts.extend(posts.into_iter().map(|post| post.text));
+            assert!(texts.len() < 100, "{texts:?}");
+            since = cursor;
+        }
+    }
+
     /// Uses up sequence numbers until this branch is as long as another.
     fn pad_to(&mut self, other: &Self) {
         while !self.held().covers(&other.held()) {
@@ -133,7 +158,7 @@ impl Branch {
                 }
                 queue.extend(out.drain(..));
             }
-            primary.take_finished_repairs(now.mono, &mut out);
+            primary.take_finished_repairs(&mut out);
             let common = self.held().common(&other.held());
             primary.repair_from(now.mono, host, Pairing { me, relay, common, mismatches: Vec::new() }, &mut out);
         }
@@ -184,7 +209,7 @@ fn a_repair_brings_a_block_before_the_post_that_followed_it() {
 }
 
 #[test]
-fn a_post_in_the_log_waits_for_a_block_on_its_branch() {
+fn a_post_in_the_log_is_hidden_until_the_block_on_its_branch_arrives() {
     let (mut ours, mut theirs) = fork();
     theirs.run(ANN, block());
     ours.pad_to(&theirs);
@@ -228,11 +253,7 @@ fn a_replica_that_was_away_for_a_year_brings_back_nothing_that_compaction_remove
         writes.iter().filter(|(_, value)| *value == Value::On).count()
     };
     current.run(BOB, Operation::unfollow("ann"));
-    current.wall.0 += 365 * micros(limits::DAY);
-    let mut outcome = WriteOutcome::Compacting(CompactionStep::first(current.wall, current.held()));
-    while let WriteOutcome::Compacting(step) = outcome {
-        outcome = current.write(Write::Compact(step));
-    }
+    current.compact_after_a_year();
     let secret = current.run(ANN, post(Visibility::Private, "secret"));
     let kept = away.run(BOB, post(Visibility::Public, "kept"));
     away.pad_to(&current);
@@ -262,18 +283,23 @@ fn an_edit_is_not_exported_while_its_post_and_thus_its_audience_are_missing() {
 }
 
 #[test]
-fn a_snapshot_is_requested_only_after_the_check_for_a_fork() {
-    let (ours, mut theirs) = fork();
-    theirs.run(ANN, block());
-    let (now, host, mut out) = (at(0), "b".parse().unwrap(), Outputs::new());
-    let mut primary = Primary::new(now, settings(&[host]), commit::store_state(&ours.rows));
-    for message in [SenderMessage::Open, SenderMessage::SnapshotOffer { cut: theirs.held() }] {
-        primary.handle_sender(now.mono, (id("W2"), host), 1, message, &mut out);
+fn pages_after_a_cursor_have_each_repaired_post_once() {
+    const TEXTS: [&str; 7] = ["ours 1", "ours 2", "ours 3", "theirs 1", "theirs 2", "theirs 3", "later"];
+    let (mut ours, mut theirs) = fork();
+    let before_fork = ours.held();
+    for (own, other) in TEXTS[..3].iter().zip(&TEXTS[3..]) {
+        ours.run(ANN, post(Visibility::Public, own));
+        theirs.run(ANN, post(Visibility::Public, other));
     }
-    assert!(primary.receiver.has_no_snapshot());
-    let Output::Send { message: PeerMessage::Repair(RepairMessage::Request(check)), .. } = out.remove(0) else {
-        panic!()
-    };
-    primary.on_repair_response(now.mono, id("W1"), (check.id, Finding::Differing(Vec::new())), &mut out);
-    assert!(!primary.receiver.has_no_snapshot());
+    ours.begin("a");
+    let before_repair = ours.held();
+    ours.meet(&theirs, |_| ());
+    ours.run(ANN, post(Visibility::Public, "later"));
+    for cut in [VersionVector::new(), ours.held()] {
+        ours.write(Write::Truncate(cut));
+        for size in [1, 2, 20] {
+            assert_eq!(ours.pages(&before_repair, size), TEXTS[3..]);
+            assert_eq!(ours.pages(&before_fork, size), TEXTS);
+        }
+    }
 }

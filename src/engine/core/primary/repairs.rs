@@ -25,10 +25,7 @@ impl Primary {
     }
 
     pub(crate) fn on_repair_hint(&mut self, now: Instant, host: HostId) {
-        if self.settings.hosts.contains(&host) {
-            self.gate.suspect(now, host);
-            self.repairs.on_hint(now, host);
-        }
+        self.repairs.on_hint(now, host);
     }
 
     pub(crate) fn on_repair_response(
@@ -38,31 +35,16 @@ impl Primary {
         (id, finding): (u64, Finding),
         out: &mut Outputs,
     ) {
-        if let Some(forked) = self.gate.on_response(me, id, &finding, out) {
+        if let Some(forked) = self.forks.on_response(me, id, &finding, out) {
             self.on_repair_hint(now, forked);
         }
-        self.release_gated(now, out);
         // The last space of a disk is not for repairs.
         let finding = if self.is_writable() { finding } else { Finding::Unavailable };
         self.repairs.on_response(now, (id, finding), &mut self.writer, out);
     }
 
-    pub(crate) fn take_finished_repairs(&mut self, now: Instant, out: &mut Outputs) -> Vec<Finished> {
-        let finished = self.repairs.take_finished(&mut self.writer, out);
-        for one in finished.iter().filter(|one| !self.repairs.is_due(now, one.with)) {
-            self.gate.on_repaired(one.with);
-        }
-        self.release_gated(now, out);
-        finished
-    }
-
-    /// Receives what the gate releases. After a snapshot that is everything, because repairs then wait for the log.
-    pub(super) fn release_gated(&mut self, now: Instant, out: &mut Outputs) {
-        let can_repair = self.store_state.unheld.is_empty();
-        let released = if can_repair { self.gate.take_released(now) } else { self.gate.take_all() };
-        for incoming in released {
-            self.receive(now, incoming, out);
-        }
+    pub(crate) fn take_finished_repairs(&mut self, out: &mut Outputs) -> Vec<Finished> {
+        self.repairs.take_finished(&mut self.writer, out)
     }
 
     /// Commits the writes of a machine that replication does not reach.

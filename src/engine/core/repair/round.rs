@@ -1,7 +1,7 @@
 //! One pass over the table of requests: a depth-first search for the spans in which two replicas differ.
 //!
 //! The table is not in causal order. So the search fetches only permanent requests, such as blocks, and posts follow after
-//! its end (P12).
+//! its end. That protects posts which name no exclusions: public ones, and those from before version 10.
 
 use crate::service::repair::{Finding, RepairQuery, Span};
 use gaggle_base::limits;

@@ -113,7 +113,7 @@ fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
 
 /// Whether the viewer may know of all of an author's followers-only posts.
 fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
-    viewer.may_know(author, Some(&Audience { visibility: Visibility::Private, recipients: Vec::new() }))
+    viewer.may_know(author, Some(&Audience { visibility: Visibility::Private, ..Audience::NOBODY }))
 }
 
 /// Whether a post or boost counts as its author's activity for the viewer.

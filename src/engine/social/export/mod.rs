@@ -154,10 +154,11 @@ impl Page<'_> {
             return;
         }
         if let Payload::Post(post) = &mut payload {
+            post.extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
-            // An older reader would reject it.
-            change.audience = None;
+            // An older reader would reject these.
+            (change.audience, change.exclusions) = (None, None);
             change.parent.take_if(|id| !self.viewer.may_know_stored_post(id));
         }
         // A post that retention has forgotten may have been restricted.

@@ -368,6 +368,8 @@ collections! {
     Warning: Id, typed::<admin::Warning>(), Operators, Private, ("warn", "warned"), limits::VERSION_10;
     /// Lets a job delete a suspended account, which otherwise cannot write.
     DeletionOrder: Account, Toggle, Operators, Local, ("delete", "deleted"), limits::VERSION_10;
+    /// A part of the blocks, unfollows and locks that precede a restricted post, by its hash. Only the primary writes it.
+    Exclusions: Id, large::<super::exclusion::ExclusionNode>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

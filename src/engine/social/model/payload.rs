@@ -58,15 +58,6 @@ impl Payload {
     }
 }
 
-/// Whether an encoded entry may have a text for a restricted audience. An edit does not name its audience.
-pub(crate) fn may_be_restricted(bytes: &[u8]) -> bool {
-    crate::replica::entry::parse(bytes).is_ok_and(|entry| match entry.payload {
-        Payload::Post(post) => post.visibility().is_restricted(),
-        Payload::Revision(revision) => !revision.change.is_delete(),
-        Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => false,
-    })
-}
-
 /// The kind of a payload, as rows store it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {

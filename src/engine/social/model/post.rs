@@ -1,13 +1,11 @@
 //! Posts: as a client sends them ([`NewPost`]), and as they are stored ([`Post`]).
 
-use std::fmt;
-use std::str::FromStr;
-
 use data_encoding::HEXLOWER;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::attachment::{self, Attachment};
+pub use super::audience::{Audience, Visibility};
 pub use super::conversation::ConversationId;
 use super::files::{MediaFiles, MediaId};
 use super::poll::Poll;
@@ -74,43 +72,7 @@ pub struct Presentation {
 
 positional!(PostId, Presentation);
 
-/// Who may read a post, from the widest audience to the narrowest.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
-#[cbor(index_only)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Visibility {
-    /// Everybody who may read the site.
-    #[default]
-    #[n(0)]
-    Public,
-    /// The same readers, but the post is not in public timelines or searches.
-    #[n(1)]
-    Unlisted,
-    /// The author's followers, and the recipients.
-    #[n(2)]
-    Private,
-    /// Only the recipients.
-    #[n(3)]
-    Direct,
-}
-
 impl Visibility {
-    /// The name in Mastodon's API and in JSON output.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Public => "public",
-            Self::Unlisted => "unlisted",
-            Self::Private => "private",
-            Self::Direct => "direct",
-        }
-    }
-
-    /// Whether only some accounts may read the post.
-    pub fn is_restricted(self) -> bool {
-        self >= Self::Private
-    }
-
     /// The visibility of a post with this audience and these display options.
     #[doc(hidden)]
     pub fn of(audience: Option<&Audience>, presentation: Option<&Presentation>) -> Self {
@@ -119,60 +81,6 @@ impl Visibility {
             None if presentation.is_some_and(|options| options.unlisted) => Self::Unlisted,
             None => Self::Public,
         }
-    }
-}
-
-impl fmt::Display for Visibility {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-impl FromStr for Visibility {
-    type Err = String;
-
-    /// Accepts each [name](Self::name), and `followers` for [`Self::Private`].
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.to_ascii_lowercase().as_str() {
-            "public" => Ok(Self::Public),
-            "unlisted" => Ok(Self::Unlisted),
-            "private" | "followers" => Ok(Self::Private),
-            "direct" => Ok(Self::Direct),
-            _ => Err("the visibility must be public, unlisted, private (or followers) or direct".to_owned()),
-        }
-    }
-}
-
-/// The readers of a restricted post. It is fixed when the post is written.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-#[cbor(map)]
-#[non_exhaustive]
-pub struct Audience {
-    /// [`Visibility::Private`] or [`Visibility::Direct`].
-    #[n(0)]
-    pub visibility: Visibility,
-    /// The accounts that may read it whether or not they follow the author. Sorted, and without the author.
-    #[n(1)]
-    pub recipients: Vec<UserId>,
-}
-
-impl Audience {
-    /// The audience that is assumed when the real one is unknown: only the author.
-    pub(crate) const NOBODY: Self = Self { visibility: Visibility::Direct, recipients: Vec::new() };
-
-    /// The conversation of a direct message with this audience: the hash of the set of participants.
-    pub fn conversation(&self, author: UserId) -> Option<ConversationId> {
-        let participants = self.recipients.iter().copied().chain([author]);
-        (self.visibility == Visibility::Direct).then(|| ConversationId::of(participants))
-    }
-
-    /// Rejects an audience that admission never creates.
-    pub(crate) fn check(&self, author: UserId) -> Result<(), &'static str> {
-        let is_valid = self.visibility.is_restricted()
-            && self.recipients.len() <= limits::POST_RECIPIENTS_MAX
-            && self.recipients.is_sorted_by(|one, next| one < next)
-            && !self.recipients.contains(&author);
-        if is_valid { Ok(()) } else { Err("an invalid audience") }
     }
 }
 
@@ -302,6 +210,9 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some()) {
+            return limits::VERSION_10;
+        }
         if self.created.is_some() || self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
             return limits::VERSION_7;
         }
@@ -380,6 +291,9 @@ impl Post {
         if let Some(poll) = &change.poll {
             self.extension.poll = (!poll.options.is_empty()).then(|| poll.clone());
         }
+        if let Some(audience) = &mut self.extension.audience {
+            audience.exclusions = change.exclusions.or(audience.exclusions);
+        }
         self.extension.syntax = change.syntax;
         let text = change.text.clone().unwrap_or(self.text);
         Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
@@ -454,6 +368,9 @@ pub struct Change {
     #[n(190)]
     #[doc(hidden)]
     pub audience: Option<Box<Audience>>,
+    /// The root of the author's exclusions at an edit of a restricted post. Since version 10.
+    #[n(210)]
+    pub(crate) exclusions: Option<UserId>,
 }
 
 impl Change {
@@ -465,19 +382,31 @@ impl Change {
     /// The change as a client requested it, without what admission adds or consumes.
     #[doc(hidden)]
     pub fn requested(&self) -> Self {
-        Self { redraft: None, syntax: None, notifies: None, parent: None, audience: None, ..self.clone() }
+        Self {
+            redraft: None,
+            syntax: None,
+            notifies: None,
+            parent: None,
+            audience: None,
+            exclusions: None,
+            ..self.clone()
+        }
     }
 
     /// Whether it has a field that the version 1 format lacks.
     fn is_tagged(&self) -> bool {
         let is_added = self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some();
-        is_added || self.audience.is_some() || self.attachments.is_some() || self.poll.is_some()
+        is_added
+            || self.audience.is_some()
+            || self.exclusions.is_some()
+            || self.attachments.is_some()
+            || self.poll.is_some()
     }
 
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if self.audience.is_some() {
+        if self.audience.is_some() || self.exclusions.is_some() {
             return limits::VERSION_10;
         }
         if self.poll.is_some() {
@@ -538,6 +467,8 @@ struct ReadableChange {
     parent: Option<PostId>,
     #[serde(skip)]
     audience: Option<Box<Audience>>,
+    #[serde(skip)]
+    exclusions: Option<UserId>,
 }
 
 impl Serialize for Change {

@@ -1,6 +1,7 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
 pub(crate) mod backdate;
+pub(crate) mod exclusion_tree;
 pub(crate) mod history;
 pub(crate) mod links;
 pub(crate) mod polls;

@@ -121,7 +121,7 @@ fn audience(
     if recipients.len() > max {
         return Err(too_many());
     }
-    Ok(Audience { visibility, recipients: recipients.into_iter().collect() })
+    Ok(Audience { visibility, recipients: recipients.into_iter().collect(), exclusions: None })
 }
 
 fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {

@@ -111,6 +111,7 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             | Collection::Cutoff
             | Collection::DependentCutoff
             | Collection::RepairNotice
+            | Collection::Exclusions
             | Collection::ClockCorrection,
             _,
             _,

@@ -16,6 +16,7 @@ use crate::replica::rows::Walk;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::repair_notices;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
@@ -90,7 +91,7 @@ impl<'a> TableReader<'a> {
         }
         reader.take_writes(operator_id(), Collection::RepairNotice);
         let lists = followed.into_iter().map(Some).chain(subscribers.lists(view.rows));
-        let first = keys::timestamp_of(log::first_clock_after::<Payload>(view.rows, from));
+        let first = keys::timestamp_of(repair_notices::first_clock_after(view, from));
         for topic in lists.chain([Some(Topic::Revisions)]) {
             let (table, list) = Source { topic, after: None }.place();
             view.rows.ascend(table, &[&list[..], &first].concat(), &keys::end(&list), &mut |key, value| {

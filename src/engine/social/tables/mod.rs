@@ -5,6 +5,7 @@
 
 pub(crate) mod backdated;
 pub(crate) mod derived;
+pub(crate) mod exclusions;
 pub mod files;
 pub(crate) mod follows;
 pub(crate) mod item;

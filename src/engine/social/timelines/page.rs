@@ -4,18 +4,18 @@
 //! backwards, each item lowers the cursor below every entry that carries its request. That is exact, because within an
 //! origin sequence numbers and timestamps rise together. In one case a cursor repeats an item, but it never skips one:
 //! if two hosts accepted a post and only the later entry is visible yet, the cursor cannot hold the earlier one.
-//! Imported posts are in pages by time, and after a cursor by their [arrival](super::arrivals).
+//! Imported and repaired posts are in pages by time, and after a cursor by their [arrival](super::arrivals).
 
 use std::collections::BTreeSet;
 
-use super::arrivals::Arrivals;
+use super::arrivals::{Arrivals, Repaired};
 use super::sources::Sources;
 use crate::replica::keys::Timestamp;
 use crate::replica::log;
-use crate::social::model::payload::Payload;
 use crate::social::model::query::PostsQuery;
 use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::model::tagged::PAGE_RESERVED_MAX;
+use crate::social::repair_notices;
 use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
 use crate::social::viewer::Reader;
@@ -176,18 +176,20 @@ pub(super) fn after_cursor(
     query: &PostsQuery,
 ) -> QueryResponse {
     let (viewer, view) = (reader.viewer, reader.viewer.view);
-    let new = sources.rising(view, log::first_clock_after::<Payload>(view.rows, since));
+    let new = sources.rising(view, repair_notices::first_clock_after(view, since));
     let is_new = |item: &Item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item);
     let is_in_time = |item: &&Item| query.before.is_none_or(|before| item.timestamp < before);
-    let mut imported = Arrivals::new(view, sources, since, |item| is_new(item) && is_in_time(&item));
-    let upto = imported.upto.clone();
+    let repaired = Repaired::after(view, since);
+    let mut arrivals =
+        Arrivals::new(view, sources, since, &repaired, |item| viewer.may_know_item(item) && is_in_time(&item));
+    let upto = arrivals.upto.clone();
     let new = new.filter(|item| is_new(item) && item.entries.any_in(&upto, item.timestamp.origin));
-    let mut new = new.filter(|item| !item.is_imported(view.rows)).peekable();
+    let mut new = new.filter(|item| repaired.notice(item).is_none() && !item.is_imported(view.rows)).peekable();
     let (mut capacity, mut more) = (Capacity::new(query.limit), false);
     let (mut passed, mut count) = (Vec::new(), 0);
     while count < query.limit
         && let next = new.peek().filter(is_in_time)
-        && let Some(item) = imported.before(next).or(next)
+        && let Some(item) = arrivals.before(next).or(next)
     {
         let post = reader.read(item);
         if let Some(post) = &post {
@@ -197,10 +199,10 @@ pub(super) fn after_cursor(
             }
             count += 1;
         }
-        passed.extend(imported.take_before(next).or_else(|| new.next()).map(|item| (item, post)));
+        passed.extend(arrivals.take_before(next).or_else(|| new.next()).map(|item| (item, post)));
     }
     more |= count < query.limit && upto != *view.upto;
-    let mut cursor = imported.into_cursor();
+    let mut cursor = arrivals.cursor();
     cursor.merge(since);
     lower_below(view, new, since, &mut cursor);
     let (reached, mut posts) = (cursor.clone(), Vec::new());
@@ -209,7 +211,7 @@ pub(super) fn after_cursor(
             post.cursor = cursor.clone();
             posts.push(post);
         }
-        item.lower(&mut cursor);
+        repaired.lower(&item, &mut cursor);
     }
     posts.reverse();
     QueryResponse::Posts { posts, more, cursor: reached }

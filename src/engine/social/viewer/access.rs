@@ -20,7 +20,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, posts, records};
+use crate::social::tables::{exclusions, names, posts, records};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -55,6 +55,8 @@ pub struct Viewer<'a> {
     /// Whether the host has any restricted post.
     has_restricted: OnceCell<bool>,
     follows: RefCell<BTreeMap<UserId, bool>>,
+    /// Whether the host has what concerns the viewer in each tree of exclusions that was looked up.
+    trees: RefCell<BTreeMap<UserId, bool>>,
     /// The toggles that the account has ever used. No other needs a lookup for each post.
     marks: OnceCell<Vec<(Collection, MayHave)>>,
 }
@@ -71,6 +73,7 @@ impl<'a> Viewer<'a> {
             blocked_by,
             has_restricted,
             follows,
+            trees: RefCell::default(),
             marks,
         }
     }
@@ -98,14 +101,21 @@ impl<'a> Viewer<'a> {
         *self.follows.borrow_mut().entry(author).or_insert_with(check)
     }
 
+    /// Whether the host has the blocks, unfollows and locks that preceded a post, as far as they concern the viewer.
+    fn has_exclusions(&self, author: UserId, audience: &Audience) -> bool {
+        let check = |root: &UserId| exclusions::are_stored(self.view.rows, author, *root, self.user);
+        audience.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry(root).or_insert_with_key(check))
+    }
+
     /// Whether the viewer may know that a post with this audience exists.
     pub(crate) fn may_know(&self, author: UserId, audience: Option<&Audience>) -> bool {
         let Some(audience) = audience else { return true };
+        let is_member = || {
+            audience.recipients.contains(&self.user)
+                || (audience.visibility == Visibility::Private && self.follows(author))
+        };
         self.scope == Scope::All
-            && (self.is_moderating
-                || author == self.user
-                || audience.recipients.contains(&self.user)
-                || (audience.visibility == Visibility::Private && self.follows(author)))
+            && (self.is_moderating || author == self.user || (is_member() && self.has_exclusions(author, audience)))
     }
 
     /// [`Self::may_know`] for a post by its id, also a deleted one.

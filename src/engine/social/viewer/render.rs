@@ -83,7 +83,7 @@ impl Viewer<'_> {
         if details.reply_to.take_if(|parent| !self.may_know(parent.author, parent_audience.as_ref())).is_some() {
             details.reply_to_created = None;
         }
-        if !self.may_read(details.user, details.audience.as_ref()) {
+        if !self.admit(details) {
             return None;
         }
         details.may_quote =
@@ -102,7 +102,14 @@ impl Viewer<'_> {
         let Uncounted(mut post, _) =
             Renderer::new(self.view).uncounted(item).filter(|_| !self.is_blocked_by(item.user))?;
         post.details.reply_to = None;
-        self.may_read(post.details.user, post.details.audience.as_ref()).then_some(post)
+        self.admit(&mut post.details).then_some(post)
+    }
+
+    /// Whether the viewer may read a post. Removes the root of its exclusions, which would reveal when its author blocks.
+    fn admit(&self, details: &mut PostDetails) -> bool {
+        let may_read = self.may_read(details.user, details.audience.as_ref());
+        details.audience.iter_mut().for_each(|audience| audience.exclusions = None);
+        may_read
     }
 
     /// A quoted post passes the same check as any other.

@@ -44,7 +44,7 @@ fn presentation() -> Box<Presentation> {
 }
 
 fn audience() -> Audience {
-    Audience { visibility: Visibility::Direct, recipients: vec![UserId([9; 16])] }
+    Audience { visibility: Visibility::Direct, recipients: vec![UserId([9; 16])], exclusions: None }
 }
 
 /// Numbers the samples of one kind. New ones go to the end of a list.

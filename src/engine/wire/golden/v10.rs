@@ -7,6 +7,7 @@ use crate::replica::log::EntryBatch;
 use crate::replica::payload::Carrier;
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
 use crate::social::model::collection::Collection;
+use crate::social::model::exclusion::{Exclusion, ExclusionKind, ExclusionNode};
 use crate::social::model::job::Task;
 use crate::social::model::post::{Audience, Change};
 use crate::social::model::query::Query;
@@ -14,6 +15,12 @@ use crate::social::model::record::Value;
 use crate::wire::files::{FileRequest, FileResponse, Replica};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
+
+fn exclusion_node() -> ExclusionNode {
+    let kinds = [ExclusionKind::Unfollow, ExclusionKind::Block, ExclusionKind::Lock(gaggle_base::time::Hlc(5))];
+    let exclusions = kinds.map(|kind| Exclusion { account: user(), kind, request: "r".parse().unwrap() }).to_vec();
+    ExclusionNode { author: user(), exclusions, children: vec![None, Some(user())] }
+}
 
 #[test]
 fn version_10_messages_have_their_golden_bytes() {
@@ -52,6 +59,9 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("FileResponse.Replica", Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true }))),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
         sample("Change.audience", Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() }),
+        sample("Change.exclusions", Change { exclusions: Some(user()), ..Change::default() }),
+        sample("Audience.exclusions", Value::of(&Audience { exclusions: Some(user()), ..Audience::NOBODY })),
+        sample("Exclusions", (Collection::Exclusions, Value::of(&exclusion_node()))),
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),
     ];

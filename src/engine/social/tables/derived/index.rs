@@ -74,6 +74,8 @@ pub(crate) enum Index<'a> {
     FollowRequests(UserId),
     /// The last revocation of each of an account's devices, dated.
     Revocations(UserId),
+    /// The blocks and unfollows that narrow an author's audience: the encoded exclusion.
+    Exclusions(UserId),
     /// The accounts that follow an account, or have liked or boosted a post, dated.
     Owners(Collection, &'a RecordKey),
     /// The numbers of reactions to announcements: the key of the reaction.
@@ -126,6 +128,7 @@ impl Index<'_> {
             Self::Keys(user, collection) => account(user, KEYS, &[collection as u8]),
             Self::FollowRequests(user) => account(user, 8, &[]),
             Self::Revocations(user) => account(user, 9, &[]),
+            Self::Exclusions(user) => account(user, 11, &[]),
             Self::Owners(Collection::Follow, RecordKey::Account(user)) => account(*user, FOLLOWERS, &[]),
             Self::Owners(collection, key) => site(OWNERS, &key.subject(collection)),
             Self::Reactions => site(3, &[]),

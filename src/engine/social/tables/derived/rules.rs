@@ -14,7 +14,9 @@ use crate::social::model::payload::Kind;
 use crate::social::model::poll::Vote;
 use crate::social::model::post::{Post, PostId, Visibility};
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::tagged;
 use crate::social::model::text::{fold, terms};
+use crate::social::tables::exclusions;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
@@ -53,6 +55,9 @@ impl Keys {
             }
         } else if let Some((at, row)) = records::last_with_prefix(rows, &source.key) {
             found.add_record(rows, owner, at, &row.record);
+            if let Some((author, exclusion)) = exclusions::of_record(rows, owner, &row) {
+                found.push(Index::Exclusions(author).key(&tagged::encode(&exclusion)));
+            }
         }
         found
     }

@@ -92,6 +92,7 @@ pub(crate) struct KnownPost {
     pub(crate) intent: Intent,
     carriers: Vec<Carrier>,
     deletes: Vec<EntryId>,
+    edits: Vec<EntryId>,
     pub(crate) replies: BTreeSet<PostId>,
 }
 
@@ -106,8 +107,16 @@ impl KnownPost {
             && !self.deletes.iter().any(|delete| host.sure.holds(*delete))
     }
 
+    /// An unfinished snapshot can bring a restricted text before its exclusions, and then the post must be hidden.
+    fn may_be_in_doubt(&self, host: &HostState) -> bool {
+        let mut texts = self.carriers.iter().map(|carrier| &carrier.entry).chain(&self.edits);
+        self.intent.visibility.is_restricted()
+            && texts.any(|text| host.possible.holds(*text) && !host.sure.holds(*text))
+    }
+
     fn must_be_at(&self, host: &HostState) -> bool {
-        self.carriers.iter().any(|carrier| host.visible.holds(carrier.entry))
+        !self.may_be_in_doubt(host)
+            && self.carriers.iter().any(|carrier| host.visible.holds(carrier.entry))
             && self.carriers.iter().all(|carrier| carrier.hlc >= host.trim)
             && !self.deletes.iter().any(|delete| host.possible.holds(*delete))
     }
@@ -247,9 +256,10 @@ impl Privacy {
             return Ok(post.reply_to.as_ref());
         }
         if let Payload::Revision(revision) = &entry.payload
-            && let Some(post) = self.posts.get_mut(&revision.post).filter(|_| revision.change.is_delete())
+            && let Some(post) = self.posts.get_mut(&revision.post)
         {
-            post.deletes.push(entry.id);
+            let list = if revision.change.is_delete() { &mut post.deletes } else { &mut post.edits };
+            list.push(entry.id);
         }
         let Payload::Record(record) = &entry.payload else { return Ok(None) };
         never(record.collection == Collection::NotificationsCleared, Guarantee::Rules, || {

@@ -1,0 +1,72 @@
+//! Exclusions: the writes that have narrowed an author's audience, and the hash tree by which a post names them.
+//!
+//! See "Private posts" in `docs/design/repair.md`.
+
+use minicbor::{Decode, Encode};
+
+use super::collection::Collection;
+use super::record::RecordKey;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::time::Hlc;
+
+/// The children of an inner node.
+pub(crate) const FANOUT: usize = 8;
+
+/// What an exclusion does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub(crate) enum ExclusionKind {
+    /// The account unfollowed the author, or was removed as a follower.
+    #[n(0)]
+    Unfollow,
+    /// The author blocked the account.
+    #[n(1)]
+    Block,
+    /// Follows after this timestamp need the author's approval.
+    #[n(2)]
+    Lock(#[n(0)] Hlc),
+}
+
+/// A write without which a host could show an author's restricted posts to the wrong account.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct Exclusion {
+    /// The reader that it concerns. For a lock, this is the author.
+    #[n(0)]
+    pub(crate) account: UserId,
+    #[n(1)]
+    pub(crate) kind: ExclusionKind,
+    /// The id of the write, or of the cutoff that has replaced it.
+    #[n(2)]
+    pub(crate) request: RequestId,
+}
+
+impl Exclusion {
+    /// The owner, collection and key of the record that it wrote.
+    pub(crate) fn record(&self, author: UserId) -> (UserId, Collection, RecordKey) {
+        match self.kind {
+            ExclusionKind::Unfollow => (self.account, Collection::Follow, RecordKey::Account(author)),
+            ExclusionKind::Block => (author, Collection::Block, RecordKey::Account(self.account)),
+            ExclusionKind::Lock(_) => (author, Collection::Locked, RecordKey::Own),
+        }
+    }
+}
+
+/// A node of an author's tree. It is the value of a record whose key is its hash, so it never changes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub(crate) struct ExclusionNode {
+    #[n(0)]
+    pub(crate) author: UserId,
+    /// The content of a leaf, sorted.
+    #[n(1)]
+    pub(crate) exclusions: Vec<Exclusion>,
+    /// The hashes of an inner node's children, at the positions that [`path`] gives.
+    #[n(2)]
+    pub(crate) children: Vec<Option<UserId>>,
+}
+
+/// The child that has an account's exclusions, at each depth.
+pub(crate) fn path(account: UserId) -> [usize; size_of::<UserId>()] {
+    account.0.map(|byte| usize::from(byte) % FANOUT)
+}
