@@ -86,6 +86,8 @@ const LINEAR: &[(&[&str], &[&str])] = &[
     // Each post is compared with every keyword.
     (&["at", "one", "versions", "thread", "search", "hashtag", "by", "profile posts"], &["filters"]),
     (&["home", "home with history", "public", "readable"], &["filters"]),
+    // The post names all of its author's exclusions.
+    (&["post privately"], &["blocks"]),
     // These write one batch, and leave the rest to background steps.
     (&["lock", "unlock", "suspend"], &["followers", "follow requests"]),
     (&["suspend", "delete the account"], &["follows", "posts", "private posts", "conversations"]),
