@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use tokio::task::spawn_blocking;
+
+use crate::backups::{self, Destination, Encryption};
 use crate::clock::now;
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
@@ -72,14 +75,21 @@ impl<'a> Proposal<'a> {
     pub async fn new(file: &'a TopologyFile, client: Option<&'a Client>, changes: &[Change]) -> Result<Self, Error> {
         let current = read(file, client).await?;
         let (layers, settings) = current.changed(changes, disk::now())?;
+        if let Some(recipient) = settings.iter().find(|setting| setting.key == "backup.encrypt_to") {
+            Encryption::new(recipient.value.as_deref())?;
+        }
         let resolve = |layers: &Layers| layers.resolve("").map_err(SettingError::from);
         Ok(Self { file, client, settings, before: resolve(&current)?, after: resolve(&layers)?, layers })
     }
 
     /// What the change would delete or break. The operator must confirm each.
     pub async fn warnings(&self) -> Result<Vec<String>, Error> {
-        let found =
-            [self.deleted_posts(), self.deleted_backups(), self.abandoned_media().await, self.bucket_problem().await?];
+        let found = [
+            self.deleted_posts(),
+            self.deleted_backups().await,
+            self.abandoned_media().await,
+            self.bucket_problem().await?,
+        ];
         Ok(found.into_iter().flatten().collect())
     }
 
@@ -92,10 +102,16 @@ impl<'a> Proposal<'a> {
         Some(format!("this permanently deletes {amount} posts, and later every post that passes the limit"))
     }
 
-    fn deleted_backups(&self) -> Option<String> {
+    async fn deleted_backups(&self) -> Option<String> {
         let (before, after) = self.before.settings.backup.as_ref().zip(self.after.settings.backup.as_ref())?;
-        let excess = before.keep.saturating_sub(after.keep);
-        (excess > 0).then(|| format!("this permanently deletes up to {excess} backups"))
+        if after.keep >= before.keep {
+            return None;
+        }
+        let (to, base) = (before.to.clone(), self.file.base());
+        let listed = spawn_blocking(move || backups::list(&Destination::open(&to, &base)?)).await;
+        // A destination that cannot be listed may have as many as the old limit allows.
+        let stored = listed.ok().and_then(Result::ok).map_or(before.keep, |all| all.len().min(before.keep));
+        (stored > after.keep).then(|| format!("this permanently deletes up to {} backups", stored - after.keep))
     }
 
     async fn abandoned_media(&self) -> Option<String> {

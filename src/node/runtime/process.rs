@@ -244,8 +244,7 @@ async fn run(
     let store_in_use = Arc::downgrade(&store);
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
-    let signals = Signals::new().map_err(start_error)?;
-    let mut ends = Signals::new().map_err(start_error)?;
+    let (signals, mut ends) = (Signals::new().map_err(start_error)?, Signals::new().map_err(start_error)?);
     // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
     let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
 
@@ -261,7 +260,6 @@ async fn run(
     };
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
-    tasks.driver.last_replica = Some(Arc::clone(&repair.last_replica));
     let (applied, layers) = watch::channel(None);
     let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
     start_settings(&tasks, sync, &settings, process);
@@ -314,12 +312,13 @@ fn start_settings(
 
 /// Starts everything that checks and repairs the open store.
 fn start_upkeep(
-    Tasks { first, events, tracker, cancel, .. }: &mut Tasks,
+    Tasks { driver, first, events, tracker, cancel }: &mut Tasks,
     process: &LocalProcess,
     repair: &Repair,
     store: Arc<LmdbStore>,
     history: Arc<Notify>,
 ) -> std::io::Result<()> {
+    driver.last_replica = Some(Arc::clone(&repair.last_replica));
     let siblings = process.host.processes.iter().filter(|other| other.id != process.spec.id);
     watchdog::start(&store, siblings.map(|other| pids::pid_path(&process.data, other.host, other.id)).collect())?;
     first.extend(repair.folder.is_refilling().then_some(Input::Upkeep(Upkeep::Refilling)));

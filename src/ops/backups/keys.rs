@@ -24,11 +24,11 @@ fn label(recipient: &Recipient) -> String {
 }
 
 /// How new backups are encrypted, if they are.
-pub(super) struct Encryption(Option<Recipient>);
+pub(crate) struct Encryption(Option<Recipient>);
 
 impl Encryption {
     /// Parses `[backup] encrypt_to`.
-    pub(super) fn new(recipient: Option<&str>) -> Result<Self, Error> {
+    pub(crate) fn new(recipient: Option<&str>) -> Result<Self, Error> {
         recipient.map(str::parse).transpose().map(Self).map_err(|_| {
             Error::invalid("backup.encrypt_to is not a valid age public key").hint("copy it from `age-keygen -y FILE`")
         })

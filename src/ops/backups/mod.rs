@@ -28,4 +28,5 @@ pub use destination::Destination;
 pub use fetch::{Fetched, OnDamagedMedia, Source};
 pub(crate) use format::Inventory;
 pub use format::{Backup, BackupId, Manifest};
+pub(crate) use keys::Encryption;
 pub use keys::Identities;

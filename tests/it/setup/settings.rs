@@ -170,3 +170,13 @@ async fn hand_written_files_that_differ_raise_an_alarm_until_the_cluster_has_the
     assert!(shown.contains("127.0.0.1:2") && shown.contains("overrides this machine's file"), "{shown}");
     assert_eq!(fs::read_to_string(site.path("a/site.toml")).unwrap(), typed);
 }
+
+#[tokio::test]
+async fn a_mistyped_backup_key_is_rejected_and_keeping_fewer_of_no_backups_needs_no_confirmation() {
+    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    a.found(&ports).await;
+    let mistyped = format!("config set backup.encrypt_to age1{} --offline", "q".repeat(58));
+    assert_fails(&a.gaggle(&mistyped).await, 2, "not a valid age public key");
+    a.gaggle("config set backup.to cluster --offline").await.json();
+    assert_eq!(a.gaggle("config set backup.keep 2 --offline").await.json()["value"], 2);
+}

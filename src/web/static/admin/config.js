@@ -4,6 +4,7 @@ import { html, useState } from "../vendor/preact-htm.js";
 import { useLoaded } from "./parts.js";
 import { account, patch } from "../api.js";
 import { useForm } from "../dialog.js";
+import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 
@@ -111,7 +112,12 @@ function Group({ id, fields, loaded }) {
 function TestEmail() {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     // The usual client repeats a slow request, and each repeat would send another message.
-    const response = await fetch(`${CONFIG}/test_email`, { method: "POST", headers: { "X-Account": account }, body: new FormData(form) });
+    const response = await fetch(`${gateway.value}${CONFIG}/test_email`, {
+      method: "POST",
+      credentials: "include",
+      headers: { "X-Account": account },
+      body: new FormData(form),
+    });
     if (!response.ok) throw new Error((await response.json()).error);
     notice.set(t("The SMTP server has accepted the e-mail."));
   });
